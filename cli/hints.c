@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Hints are extra lines, so the error keeps the form that scripts expect. A hint that needs the daemon is left out if
- * the daemon can't be asked.
+ * Prints hints after a command-line error. Hints go on lines of their own, so the error keeps the form that scripts
+ * expect. A hint that needs data from the daemon is left out if the daemon can't be reached.
  */
 #include "cli/hints.h"
 
@@ -80,7 +80,8 @@ static void suggest_property(Cli *c, const char *typed)
 }
 
 /*
- * Prints the other invalid properties. A dry run reports all of them at once, and tries nothing while any is invalid.
+ * Prints the property errors that are not in `known`, by repeating the request as a dry run. A dry run reports all
+ * invalid properties at once, and does not test the storage while any property is invalid.
  */
 static void print_other_errors(Cli *c, json_object *known)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Lines on stderr that follow the error of a wrong command line, so that one more try is enough. */
+/* Prints hints on stderr after a command-line error, so that the user can correct all mistakes in the next attempt. */
 #include "cli/cli.h"
 
 /* Names all arguments and required options that are missing, in one line. */

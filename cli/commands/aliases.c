@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Other names of commands. An old name keeps the prefixes that it had: tests/data/old-commands.txt has them all.
- * docs/internals/develop.md has the rule for new names.
+ * Defines the aliases of commands. Every abbreviation that an old name accepted must keep working;
+ * tests/data/old-commands.txt lists them all. The rule for new names is in docs/internals/develop.md.
  */
 #include "cli/verbs.h"
 
@@ -24,7 +24,7 @@ const Alias storage_aliases[] = {
         /* A user who guesses `fence list` must not fence a node. `fencing add list` fences a node called "list". */
         { "fence list", "fencing list", VERB_EXACT },
 
-        /* Old names of Proxmox VE. */
+        /* Command names that earlier versions of Proxmox VE used. */
         { "cifsscan", "scan cifs", VERB_EXACT },
         { "iscsiscan", "scan iscsi", VERB_EXACT },
         { "lvmscan", "scan lvm", VERB_EXACT },
@@ -32,7 +32,7 @@ const Alias storage_aliases[] = {
         { "nfsscan", "scan nfs", VERB_EXACT },
         { "zfsscan", "scan zfs", VERB_EXACT },
 
-        /* Our old names. */
+        /* Command names that earlier versions of storaged used. */
         { "snapshot", "snapshot add" },
         { "snapshots", "snapshot list" },
         { "rollback", "snapshot rollback" },

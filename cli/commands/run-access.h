@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* `run` and `show` of the commands for users, tokens, groups, roles, ACLs and pools. */
+/* The callbacks that run the commands for users, tokens, groups, roles, ACLs and pools, and print their results. */
 #include "cli/cli.h"
 
 int run_acl_delete(Cli *c);

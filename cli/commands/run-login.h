@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* `run` and `show` of the commands in verbs-login.c. */
+/* The callbacks that run the commands for realms, passwords and second factors, and print their results. */
 #include "cli/cli.h"
 
 int run_ticket(Cli *c); /* asks for the password if it is left out */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The commands for tasks. A UPID is too long for a terminal, so users see a short hash of it, which only pvesm knows.
+ * The commands for tasks. A task's full ID (UPID) is too long for a terminal, so users see a short hash of it. Only
+ * pvesm understands these short IDs.
  */
 #include "cli/commands/run-tasks.h"
 

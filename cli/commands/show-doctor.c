@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The doctor's findings as text. */
+/* Prints the problems that `pvesm doctor` has found as text. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,7 +32,7 @@ bool finding_is_problem(json_object *row)
         return severity && (strcmp(severity, "warning") == 0 || strcmp(severity, "error") == 0);
 }
 
-/* --- for people: a paragraph for each cause */
+/* --- human-readable output, which groups the findings into one paragraph for each cause */
 
 static bool has_same(json_object *a, json_object *b, const char *key)
 {
@@ -193,7 +193,7 @@ static void show_briefly(json_object *rows)
                 (void) printf("No problems in %zu check%s.\n", n, n == 1 ? "" : "s");
 }
 
-/* --- the commands */
+/* --- the output callbacks that the commands use */
 
 void show_doctor(Cli *c, json_object *data)
 {

@@ -66,7 +66,10 @@ static int list_guests_of_node(Cli *c)
         return 0;
 }
 
-/* Appends the guests that a route lists. `state`, unless NULL, replaces their own. Returns 0 or an exit code. */
+/*
+ * Appends the guests that the API returns for `path` to `guests`. If `state` is not NULL, it replaces each guest's
+ * state. Returns 0 or an exit code.
+ */
 static int append_guests(Cli *c, const char *path, const char *state, json_object *guests)
 {
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
@@ -117,7 +120,7 @@ int run_guest_list(Cli *c)
         return list_guests_of_cluster(c);
 }
 
-/* --- one guest */
+/* --- printing the details of a single guest */
 
 const char *cell_disk_source(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The plan and the status of a separation as text. */
+/* Prints the plan and the status of a node's separation from the cluster as text. */
 #include "cli/cli.h"
 
 void show_separate_plan(Cli *c, json_object *plan);

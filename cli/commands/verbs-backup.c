@@ -11,7 +11,7 @@
 
 #define ARCHIVE_MAX (32u << 20)
 
-/* --- unfinished work */
+/* --- `pvesm work list`, which shows unfinished operations */
 
 static const char *cell_since(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
@@ -76,7 +76,7 @@ static void show_work(Cli *c, json_object *rows)
         }
 }
 
-/* --- backup and restore */
+/* --- backing up and restoring the configuration */
 
 static int run_backup(Cli *c)
 {
@@ -85,7 +85,10 @@ static int run_backup(Cli *c)
         struct stat st;
         int r;
 
-        /* The file is replaced by a rename, which would remove a link or a device. */
+        /*
+         * Accept only a regular file. The backup replaces it by a rename, which would remove a symlink or a device
+         * node.
+         */
         if (lstat(file, &st) == 0 && !S_ISREG(st.st_mode))
                 return cli_param_error(c, "file", "'%s' is not a regular file", file);
         r = cli_request(c, &(Request) { .method = "GET", .path = c->verb->path, .wants_text = true }, &a);

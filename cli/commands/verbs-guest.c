@@ -80,7 +80,7 @@ static int run_guest_task(Cli *c)
         return follow_answer(c, answer.data, follow_log_file(c), NULL);
 }
 
-/* Migrates a guest. Without --node, the migration check is asked first on which node the guest is. */
+/* Migrates a guest. Without --node, it first calls the API's migration check to find the guest's current node. */
 static int run_guest_migrate(Cli *c)
 {
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;

@@ -43,7 +43,10 @@ static int run_status(Cli *c)
         return r != 0 ? r : cli_show(c, a.data);
 }
 
-/* Runs a step that tests storage access, and prints the results even if the task fails, when they matter most. */
+/*
+ * Runs a separation step that tests storage access, and prints the test results. They are also printed if the task
+ * fails, because the user needs them most in that case.
+ */
 static int run_proof(Cli *c)
 {
         AUTO(answer_deinit) Answer task = ANSWER_INIT, status = ANSWER_INIT;

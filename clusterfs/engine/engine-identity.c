@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Gives the tree the cluster's identity, and keeps foreign and removed nodes out of a term.
+ * Stores the cluster's identity in the replicated file tree, and excludes removed nodes and nodes of other clusters
+ * from each term.
  *
- * The first member proposes an identity when storaged has made the cluster's authority, and confirms it when all
- * configured nodes have stored it. Only a confirmed identity refuses a node: a proposal that was lost in a split or a
- * crash must not lock a member out.
+ * The first member proposes an identity once storaged has created the cluster's certificate authority, and confirms it
+ * when all configured nodes have stored it. Nodes are refused only after the identity is confirmed, because a proposal
+ * that was lost in a split or a crash must not lock a member out.
  */
 #include "clusterfs/engine/engine-parts.h"
 
@@ -31,7 +32,7 @@ void engine_add_identity(const Engine *e, MemberState *s)
                 removals_parse(removed->content->data, removed->content->size, &s->removed);
 }
 
-/* --- creating the identity */
+/* --- proposing and confirming the cluster's identity */
 
 void engine_identity_on_change(Engine *e, const char *path)
 {

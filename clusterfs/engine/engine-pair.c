@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Applies the rules of pair.h, and keeps this node's promise as an empty file in the state directory. */
+/*
+ * Lets one of two nodes with a quorum device write alone, by the rules of pair.h. Each daemon promises that after
+ * leaving the group it will wait for its partner. An empty file in the state directory records that promise.
+ */
 #include "clusterfs/engine/engine-parts.h"
 
 #include <limits.h>
@@ -14,7 +17,10 @@ static const char *promise_path(const Engine *e, char ret[static PATH_MAX])
         return ret;
 }
 
-/* Returns whether the group is a pair. Promises are also made without a device, which may be added within a term. */
+/*
+ * Returns whether the group has exactly two daemons, and the cluster at most two voters. The daemons promise to wait
+ * for each other even without a quorum device, because a device may be added during the term.
+ */
 static bool is_pair(const Engine *e)
 {
         return e->peers.n == 2 && cluster_count_voters(corosync_info(e->corosync)) <= 2;
@@ -27,7 +33,10 @@ static bool is_alone_with_device(const Engine *e)
         return e->peers.n == 1 && info->has_quorum_device && info->nodes.n == 2;
 }
 
-/* Sets the role of a daemon that is outside the group. If the file can't be checked, the promise counts as made. */
+/*
+ * Resets this daemon's role while it is outside the group. The role depends on the file that records its promise to
+ * wait for the partner. If that file can't be checked, the promise is assumed to exist.
+ */
 void engine_pair_reset(Engine *e)
 {
         char path[PATH_MAX];
@@ -54,7 +63,10 @@ void engine_pair_report_wait(const Engine *e)
                     promise_path(e, path));
 }
 
-/* Stores the promise before a term of two daemons. Returns whether the partner may rely on it. */
+/*
+ * Before a term of two daemons, records on disk that this daemon will wait for its partner if it leaves the group.
+ * Returns whether the partner may rely on that promise.
+ */
 bool engine_pair_promise(Engine *e)
 {
         char path[PATH_MAX];
@@ -72,7 +84,10 @@ bool engine_pair_promise(Engine *e)
         return r >= 0;
 }
 
-/* Sets the role once this node has the tree of a new term. A term without the partner ends this node's promise. */
+/*
+ * Updates this daemon's role once it has the file tree of a new term. A term without the partner cancels this node's
+ * promise to wait for the partner.
+ */
 void engine_pair_on_active(Engine *e)
 {
         char path[PATH_MAX];
@@ -80,7 +95,8 @@ void engine_pair_on_active(Engine *e)
         if (e->pair_role != PAIR_SURVIVOR)
                 e->pair_role = PAIR_NONE;
         if (e->peers.n != 2) {
-                (void) fs_unlink(promise_path(e, path)); /* a leftover only makes the next start wait */
+                /* if the file remains, the only harm is that the daemon waits for its partner at the next start */
+                (void) fs_unlink(promise_path(e, path));
                 return;
         }
         VEC_EACH (peer, &e->peers)
@@ -88,7 +104,10 @@ void engine_pair_on_active(Engine *e)
                         e->pair_role = PAIR_TOGETHER;
 }
 
-/* Corrects the result of the ordinary quorum rule for a lone daemon beside a quorum device. */
+/*
+ * Returns whether this daemon has quorum. `is_quorate` is the result of the ordinary rule, which is overridden only if
+ * this is the sole running daemon of two nodes with a quorum device.
+ */
 bool engine_pair_is_quorate(const Engine *e, bool is_quorate)
 {
         if (!is_alone_with_device(e))

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each member judges the other members by its own tree. A foreign node's tree says that the others are foreign, so the
- * judgement that counts is that of the member whom the fewest refuse. The age of a tree is no proof: a node that ran
- * alone can have any term.
+ * Finds the members that belong to another cluster. Each member checks the others against its own file tree. From a
+ * foreign node's point of view all others are foreign, so we use the verdict of the member that is refused by the
+ * fewest members. The age of a tree proves nothing, because a node that ran alone can have any term number.
  */
 #include "clusterfs/engine/foreign-nodes.h"
 
@@ -29,8 +29,8 @@ static enum stranger classify_member(const MemberState *by, const MemberState *s
 }
 
 /*
- * Returns whether `by` refuses `s`. A member of the first release sends no identity, and sides with the members of its
- * last term.
+ * Returns whether the member `by` refuses the member `s`. A member that runs storaged's first release sends no cluster
+ * identity, so it is assumed to agree with the members of its last term.
  */
 static bool refuses(const MemberState *states, size_t n, const MemberState *by, const MemberState *s)
 {

@@ -10,10 +10,10 @@
 #include <stddef.h>
 
 typedef enum PairRole {
-        PAIR_NONE,     /* no promise applies */
+        PAIR_NONE,     /* neither daemon is bound by a promise to wait for the other */
         PAIR_TOGETHER, /* this node has the current tree, and the partner has promised to wait */
-        PAIR_SURVIVOR, /* the partner's daemon has left since then, and is bound by its promise */
-        PAIR_WAITING,  /* this daemon has left after its own promise, so its tree may be outdated */
+        PAIR_SURVIVOR, /* the partner's daemon has left the group, and has promised to wait for this one */
+        PAIR_WAITING,  /* this daemon left the group after promising to wait, so its tree may be outdated */
 } PairRole;
 
 /* Returns the role in a new configuration that includes this daemon. */

@@ -37,7 +37,7 @@ typedef struct Alias Alias;
 
 struct Alias {
         Alias *next_by_id, *next_by_ino, *next_postponed;
-        uint64_t id, dir; /* the kernel's ids */
+        uint64_t id, dir; /* the FUSE node ids of the alias and of its directory */
         uint64_t ino;
         uint32_t generation;
         uint64_t listed_usec, postponed_usec; /* postponed_usec is 0 if no invalidation is outstanding */

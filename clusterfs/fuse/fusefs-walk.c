@@ -13,7 +13,10 @@
 #include "clusterfs/fuse/fusefs-parts.h"
 
 #define WALKS_MAX 1024u
-/* How long a walk keeps a removed file in memory. The time is limited, as most lookups are never followed by open(). */
+/*
+ * How long a file that a thread has looked up stays in memory after its removal. The time is limited, because most
+ * lookups are never followed by open().
+ */
 #define KEEP_REMOVED_USEC (10 * USEC_PER_SEC)
 
 Walk *walk_of(FuseFs *fs, pid_t pid)

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* In local mode a change is applied when it is submitted, so the tree shows at once whether it was accepted. */
+/*
+ * Imports a directory by submitting each entry as a change. In local mode the engine applies a change immediately, so a
+ * look at the tree shows whether the change was accepted.
+ */
 #include "clusterfs/store/import.h"
 
 #include <errno.h>

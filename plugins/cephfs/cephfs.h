@@ -15,7 +15,7 @@ typedef struct CephFs {
         struct ceph_mount_info *session; /* the session, whose root is `subdir`; NULL if disconnected */
         char *name;                      /* the file system's name; NULL for the cluster's first */
         char *subdir;                    /* "/" or "/a/b" */
-        CephNudge nudge;                 /* speeds up slow servers */
+        CephNudge nudge;                 /* makes the metadata servers flush their journals without delay */
         int slot;                        /* descriptor of the lock on the session's name, or -EBADF */
 } CephFs;
 

@@ -156,7 +156,7 @@ static int cifs_try(void *self, const struct storaged_identify_spec *spec, struc
         return netstore_try(self, spec, ret, ret_identity, err);
 }
 
-/* --- scan */
+/* --- listing the shares of a server */
 
 static int list_shares(const Share *s, int credentials, storaged_scan_fn fn, void *userdata, STORAGED_ERR)
 {
@@ -194,7 +194,7 @@ static int cifs_scan(const struct storaged_host *host, const struct storaged_con
         return list_shares(&s, credentials, fn, userdata, err);
 }
 
-/* --- the plugin's description */
+/* --- the properties and operations that the plugin declares */
 
 #define FIXED STORAGED_PROPERTY_FIXED
 #define MOUNT STORAGED_PROPERTY_MOUNT

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * mount.cifs copies the share's name and the account into the kernel's list of options without escaping them, so a
- * comma is refused there. The password only ever travels in a file.
+ * Builds the arguments for mounting an SMB share. mount.cifs copies the share's name and the account into the kernel's
+ * option list without escaping them, so they must not contain a comma. The password is always passed in a file.
  */
 #include "cifs/share.h"
 
@@ -105,7 +105,7 @@ int share_ping(Share *s, uint64_t deadline_ms, STORAGED_ERR)
                            err);
 }
 
-/* --- the mount table */
+/* --- recognizing the share in the mount table */
 
 char *share_source(const Share *s)
 {
@@ -140,7 +140,7 @@ bool share_is_mounted_as(Share *s, const MountInfo *m)
                remote_is_called(&s->server, m->addr);
 }
 
-/* --- mounting */
+/* --- building the credentials and options for mount.cifs */
 
 /* Returns true if the mount options select Kerberos or name the administrator's own credentials file. */
 static bool has_login_in_options(const Share *s)

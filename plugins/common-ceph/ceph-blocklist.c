@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A record is a file in the cluster directory, because a blocklisted node can't read a pool. It is written before the
- * entry is added, so an interrupted fence leaves no entry without a record. It names an entry by its address and its
- * end: if somebody else replaces the entry, the end changes, and the entry is no longer storaged's.
+ * Keeps a record of each entry that storaged adds to Ceph's blocklist. A record is a file in the cluster directory,
+ * because a blocklisted node can't read a pool. It is written before the entry is added, so an interrupted fence leaves
+ * no entry without a record. A record identifies its entry by address and expiry time. If somebody else replaces the
+ * entry, the expiry time changes, and storaged no longer treats the entry as its own.
  */
 #include "common-ceph/ceph-blocklist.h"
 
@@ -20,7 +21,7 @@
 #define RECORD_MAX 1024
 #define PATH_SIZE 768
 
-/* --- decisions */
+/* --- deciding from its expiry time who added a blocklist entry */
 
 int blocklist_parse_time(const char *until, int64_t *ret)
 {
@@ -58,7 +59,7 @@ enum blocklist_owner blocklist_find_owner(const BlocklistRecord *record, int64_t
         return BLOCKLIST_FOREIGN;
 }
 
-/* --- records */
+/* --- reading and writing the files that record storaged's blocklist entries */
 
 static void make_record_path(CephCluster *c, const char *address, char ret[static PATH_SIZE])
 {
@@ -112,7 +113,7 @@ static int store_record(CephCluster *c, const char *address, const BlocklistReco
         return r;
 }
 
-/* --- the list */
+/* --- reading and changing Ceph's blocklist */
 
 /* Uses `osd dump`, because the output of `osd blocklist ls` has changed its format after Ceph 20. */
 int blocklist_read(CephCluster *c, json_object **ret, STORAGED_ERR)
@@ -220,7 +221,10 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const ch
                 note_entry(c, address, &record);
                 return blocklist_command(c, "add", address, seconds, err);
         }
-        /* An entry that was made for another boot must now stop the clients of any boot. */
+        /*
+         * The existing entry was added for a different boot of the node. Clear the recorded boot ID, because the entry
+         * must now stop the clients of every boot.
+         */
         if (entry.record.boot[0] && !str_eq(entry.record.boot, boot)) {
                 entry.record.boot[0] = '\0';
                 r = store_record(c, address, &entry.record);

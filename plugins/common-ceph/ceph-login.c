@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* All code that passes on or tests a Ceph login gets it here, so a check tests exactly what the guests will use. */
+/*
+ * Builds the settings for logging in to Ceph. All code that passes on or tests a login gets it here, so a check tests
+ * exactly what the guests will use.
+ */
 #include "common-ceph/ceph-login.h"
 
 #include <errno.h>

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The steps of chain-step.c on files. Each changes the chain with a single rename or unlink.
+ * Changes the snapshot chain of a running guest on a file storage, in the steps that chain-step.c describes. Each step
+ * is a single rename or unlink.
  *
- * After a snapshot is renamed, the header above it has the old name until QEMU rewrites it. If that never happens, the
- * note .<file>.renamed, with both names, lets chain_reconcile_rename() do it once the guest has stopped.
+ * After a snapshot is renamed, its child's header has the old name until QEMU rewrites it. The file .<file>.renamed
+ * records both names. If QEMU never rewrites the header, chain_reconcile_rename() uses that file to do so once the
+ * guest has stopped.
  */
 #include <errno.h>
 #include <string.h>
@@ -87,7 +89,7 @@ static int scan_chain(FileStore *fs, STORAGED_VOL, LiveChain **ret, struct stora
         return 0;
 }
 
-/* --- the note of a rename */
+/* --- recording a snapshot's rename, so that its child's header can be corrected later */
 
 static int note_path(FileStore *fs, STORAGED_VOL, char ret[static TREE_PATH_MAX])
 {
@@ -160,7 +162,7 @@ int chain_reconcile_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *e
         return 0;
 }
 
-/* --- the steps */
+/* --- adding, renaming and removing the images of a chain */
 
 static int add_overlay(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {

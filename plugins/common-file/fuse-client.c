@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Under systemd the client gets a scope of its own, as stopping a service ends all processes of its control group. */
+/*
+ * Starts the daemon (client) of a FUSE file system. Under systemd the client gets its own scope, because stopping
+ * storaged's service ends all processes of the service's control group.
+ */
 #include "common-file/fuse-client.h"
 
 #include <fcntl.h>
@@ -13,7 +16,7 @@
 #include "common-file/filestore.h"
 
 #define DEADLINE_MS 20000u
-#define TRIAL_MS 90000 /* longer than storaged waits for a trial */
+#define TRIAL_MS 90000 /* the lifetime of a test mount's client; longer than storaged waits for the test */
 #define UNMOUNT_MS 1000
 
 static int add_words(StrList *argv, const char *const *words)
@@ -66,7 +69,7 @@ static int run_client(const struct storaged_host *host, const FuseClient *c, STO
                          result.last_error[0] ? result.last_error : "failed without a message");
 }
 
-/* --- the client of a trial */
+/* --- running a short-lived FUSE client for a test mount */
 
 /* Returns the ID of a child process, or 0 if there is none. */
 static pid_t find_child(void)
@@ -78,8 +81,9 @@ static pid_t find_child(void)
 }
 
 /*
- * A worker that waits for a hung client can't be killed, and the client has left its process group. So this process
- * starts the client, adopts it, and kills it if it outlasts the trial or storaged.
+ * Runs in a supervisor process that starts the FUSE client, adopts it, and kills it if it outlives the test mount or
+ * storaged. The supervisor is needed because a worker that waits for a hung client can't be killed, and the client has
+ * left the worker's process group.
  */
 static _Noreturn void keep_client(const struct storaged_host *host, const FuseClient *c, pid_t storaged, int answer_fd)
 {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The daemon of a FUSE file system, which must survive a restart of storaged, unless it serves a trial. */
+/*
+ * Starts the daemon of a FUSE file system. The daemon must survive a restart of storaged, unless it only serves a
+ * temporary test mount.
+ */
 #include <storaged/plugin.h>
 
 typedef struct FuseClient {

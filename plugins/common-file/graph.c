@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Makes a "json:{…}" file name of the headers. It tells QEMU the driver and the file of each level, ending with
- * "backing": null, so that QEMU doesn't use the headers itself.
+ * Reads the headers of an image and its backing files, and builds a "json:{…}" file name from them. That name tells
+ * QEMU the driver and the file of each level, and ends with "backing": null, so that QEMU does not follow the headers
+ * itself.
  */
 #include "common-file/graph.h"
 

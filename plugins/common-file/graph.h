@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The files of an image. QEMU would open whatever file the headers name, as root and by any protocol, and guess the
- * format of a backing file from content that a guest wrote. So we read the headers ourselves and pass QEMU each file
- * with its format.
+ * Finds and checks the files that an image consists of. QEMU would open whatever file the headers name, as root and by
+ * any protocol, and guess the format of a backing file from content that a guest wrote. So we read the headers
+ * ourselves and pass QEMU each file with its format.
  */
 #include "common-file/filestore.h"
 

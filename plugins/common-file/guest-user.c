@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Tests whether libvirt's QEMU could open a new disk. At each start, libvirt makes QEMU's user the disk's owner, which
- * a squashed root may not do. The server may map both users to one, so only a real attempt gives the answer.
+ * Tests whether libvirt's QEMU could open a new disk. At each guest start, libvirt changes the disk's owner to QEMU's
+ * user, which fails if the server squashes root. But the server may map root and QEMU's user to the same account, so
+ * only a real attempt gives the answer.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A new connection gets new file handles, so only a request through the mount shows that the kernel's handles are
- * stale. A thread makes that request, because it may queue behind the guests' writes or wait for a reconnection.
+ * Detects stale mounts by sending a request through the mount. A separate connection can't detect them, because it gets
+ * new file handles. A thread makes the request, because it may queue behind the guests' writes or wait for a
+ * reconnection.
  */
 #include "common-file/mount-probe.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Asks the server for the root of a mount, through that mount, without hanging on it. */
+/* Queries the root directory of a network mount in a thread, so that a dead server does not block the caller. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/statvfs.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Both trees are the mount. Each operation begins with a probe of it, which a thread makes, so a dead server costs a
- * few seconds and doesn't hang the worker. The server itself is only asked before mounting, and to explain a failure.
+ * Accesses a storage only through its mount, for both control operations and data. Each operation first probes the
+ * mount in a thread, so a dead server costs a few seconds and doesn't hang the worker. The server is contacted directly
+ * only before mounting, and to explain a failure.
  *
  * Invariants: a mount that works is used as it is, whoever made it; nothing is unmounted lazily or by force, because a
  * guest that still runs on it would go unnoticed; a failed activation leaves no new mount.
@@ -105,13 +106,16 @@ static int explain_failure(NetStore *n, int code, STORAGED_ERR)
                          fs->storage, fs->path, strerror(-code));
 }
 
-/* Two late answers are required, because a single late answer may just be the end of an outage. */
+/* A mount counts as slow after two late answers in a row. A single late answer may just be the end of an outage. */
 bool netstore_is_slow(const NetStore *n)
 {
         return n->n_slow >= 2;
 }
 
-/* Probes the mount and updates n->space. For a slow mount, the previous answer counts until the next is overdue. */
+/*
+ * Probes the mount and updates n->space. For a slow mount it does not wait, and keeps the previous result until the
+ * running probe is overdue.
+ */
 static int probe(NetStore *n, unsigned wait_ms)
 {
         MountAnswer answer;
@@ -201,7 +205,7 @@ int netstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         return 0;
 }
 
-/* --- mounting */
+/* --- mounting the storage, and replacing a stale mount */
 
 /*
  * Takes the storage's mount lock, and returns its descriptor. Tasks have their own workers, and two workers would
@@ -275,7 +279,7 @@ int netstore_deactivate(void *self, STORAGED_ERR)
         return name_storage(n, mount_end(n->files.path, &why), &why, err);
 }
 
-/* --- identity */
+/* --- checking whether the nodes see the same storage */
 
 static int mount_for_trial(NetStore *n, STORAGED_ERR)
 {
@@ -290,7 +294,10 @@ static int mount_for_trial(NetStore *n, STORAGED_ERR)
         return r;
 }
 
-/* Fills in the storage's identity. A mount shows no ID that is the same on all nodes, so only a probe file is proof. */
+/*
+ * Fills in the storage's identity. A mount has no ID that is the same on all nodes, so only a probe file that one node
+ * writes and the others find proves that they share the storage.
+ */
 static void describe(const NetStore *n, uint32_t mark, struct storaged_identity *ret)
 {
         *ret = (struct storaged_identity) { .size = ret->size, .mark = mark };

@@ -55,7 +55,10 @@ int netstore_identify(void *self, const struct storaged_identify_spec *spec, str
 int netstore_try(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
                  struct storaged_identity *ret_identity, STORAGED_ERR);
 
-/* Runs a scan's program, from the Debian package `package`. Returns 0 if it ends in time. The caller frees ret->out. */
+/*
+ * Runs a program that lists what the server offers. `package` is the Debian package that provides it. Returns 0 if the
+ * program ends in time. The caller frees ret->out.
+ */
 int netstore_run_scan(const Remote *server, const char *const *argv, int stdin_fd, const char *package,
                       struct storaged_proc_result *ret, STORAGED_ERR);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* GNU tar reads the archive, as it does when Proxmox VE unpacks it: so both see the same members. */
+/* Reads OVA archives with GNU tar. Proxmox VE unpacks them with the same program, so it sees the same members. */
 #include "common-file/ova.h"
 
 #include <errno.h>
@@ -96,7 +96,7 @@ int ova_read(const struct storaged_host *host, int fd, const char *name, size_t 
         AUTO(closep) int out = memfd_create("member", MFD_CLOEXEC | MFD_ALLOW_SEALING);
         int r;
 
-        /* When the file is full, tar fails instead of reading all of a large disk. */
+        /* Limit the output file to `max` bytes, so that tar fails there instead of extracting all of a large disk. */
         if (out < 0 || ftruncate(out, (off_t) max) < 0 || fcntl(out, F_ADD_SEALS, F_SEAL_GROW) < 0)
                 return error_set(err, -errno, "can't create a file in memory: %m");
         r = untrusted_run(host, argv, fd, out, &result, err);

@@ -186,7 +186,7 @@ int filestore_partial(void *self, const struct storaged_partial_spec *spec, int 
         }
 }
 
-/* --- space */
+/* --- reserving space for unfinished files */
 
 static int add_claim(Walk *w, const char *name, const char *rel)
 {
@@ -308,7 +308,7 @@ int filestore_reserve_partial(void *self, const struct storaged_partial_spec *sp
         return r;
 }
 
-/* --- listing and removing */
+/* --- listing and removing unfinished files */
 
 static int report(Walk *w, const char *name, const char *rel)
 {

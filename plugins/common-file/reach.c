@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Finds a volume's file. On a file server, a name may lead to another file than the leases and safety checks assume. */
+/*
+ * Finds a volume's file. On a file server, a cached name may refer to a different file than the one that the leases and
+ * safety checks assume.
+ */
 #include "base/try.h"
 #include "common-file/layout.h"
 #include "common-file/store.h"

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Replacing a file. On SMB, a rename onto an open file fails and deletes that file, so it is moved aside first. If the
- * node dies just then, the name is missing, and the old file's temporary name has the hash of the file that belongs
- * there. The rename is then finished, not undone: a running guest may already have written to the new file.
+ * Replaces a file by another. On SMB, a rename onto an open file fails and deletes that file, so the old file is first
+ * moved to a temporary name. That name includes a hash that identifies the new file. If the node dies between the two
+ * renames, no file has the final name. Recovery then finishes the replacement instead of undoing it, because a running
+ * guest may already have written to the new file.
  */
 #include <errno.h>
 #include <fcntl.h>

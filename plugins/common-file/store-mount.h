@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The mount at the path of a storage. */
+/* Finds and manages the mount at a storage's path. */
 #include "common-file/filestore.h"
 #include "common-file/mountpoint.h"
 

@@ -23,7 +23,7 @@ int store_may_commit(FileStore *fs, struct storaged_error *err)
         const struct storaged_host *host = fs->host;
 
         if (host->size < offsetof(struct storaged_host, may_commit) + sizeof(host->may_commit) || !host->may_commit)
-                return 0; /* an older host, which lacks this service */
+                return 0; /* an older storaged does not offer may_commit() */
         return host->may_commit(host->handle, err);
 }
 
@@ -99,7 +99,7 @@ int store_absolute(const FileStore *fs, const char *rel, char ret[static TREE_PA
         int n = snprintf(ret, TREE_PATH_MAX, "%s/%s", fs->path[1] ? fs->path : "", rel);
 
         return n < 0 || n >= TREE_PATH_MAX ? error_set(err, -ENAMETOOLONG, "path of %s is too long", rel) : 0;
-} /* --- temporaries */
+} /* --- naming temporary files, and checking whether their creator still runs */
 
 /* Reads the start time of a process, in clock ticks since boot. Returns -ESRCH if there is no such process. */
 static int process_start(const char *pid, uint64_t *ret)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The mount of a trial is on RUN_DIR/trial-PID only until it is opened; then it is detached. If a worker is killed in
- * between, the next trial removes what it has left.
+ * Mounts a storage temporarily to test it. The mount stays on RUN_DIR/trial-PID only until its directory is opened, and
+ * is then detached. If a worker is killed in between, the next test removes the leftover mount.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A partition is on the LUN of its disk, and a map such as dm-crypt on those of its devices. A RAID has no WWID,
- * because its disks may be replaced. A loop device is known by its file, as in LVM's devices file.
+ * Finds the WWIDs of the LUNs beneath a block device. A partition has the LUN of its disk, and a device-mapper device
+ * such as dm-crypt has the LUNs of its underlying devices. A RAID has no WWID, because its disks may be replaced. A
+ * loop device is identified by its backing file, as in LVM's devices file.
  */
 #include "common-lvm/disk.h"
 

@@ -13,7 +13,7 @@
 int disk_list_luns(dev_t device, StrList *luns);
 /* The WWID of the one LUN beneath the device, or "". */
 void disk_get_lun(const char *device, char ret[static WWID_SIZE]);
-/* Whether `name` is the device, or its LUN `lun` in any spelling. */
+/* Returns whether `name` refers to `device`, or is any spelling of `lun`, the WWID of the device's LUN. */
 bool disk_is_called(const char *device, const char *lun, const char *name);
 /* Whether the kernel or the array has made the device read-only. */
 bool disk_is_write_protected(const char *device);

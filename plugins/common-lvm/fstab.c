@@ -36,7 +36,10 @@ int fstab_list_sources(const char *root, StrList *ret)
         return 0;
 }
 
-/* The rest of `text` after `name` as device-mapper spells it, with each dash doubled; or NULL. */
+/*
+ * If `text` begins with `name` in device-mapper's spelling (each dash doubled), returns the rest of `text`. Otherwise
+ * returns NULL.
+ */
 static const char *skip_mapped(const char *text, const char *name)
 {
         for (; *name; name++)

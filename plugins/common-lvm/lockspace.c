@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node that joins a lockspace before it has found the others, as in the first seconds after boot, founds a second
- * group of that name. dlm_controld can't merge the two: the node waits for start messages until it is rebooted.
- * libdlmcontrol only prints the quorum, so we ask Corosync.
+ * Keeps a node from joining a DLM lockspace without quorum. A node that joins before it has found the other nodes, as
+ * in the first seconds after boot, creates a second lockspace of the same name. dlm_controld can't merge the two, and
+ * the node waits for start messages until it is rebooted. We ask Corosync for the quorum, because libdlmcontrol can
+ * only print it.
  */
 #include "common-lvm/lockspace.h"
 

@@ -3,7 +3,8 @@
 /* Which volume the LV of a snapshot belongs to. */
 #include "common-lvm/store.h"
 
-#define OWNER_THIN_TAG "storaged-snapshot-of/" /* + the volume's name; thick snapshots have LVM_CHAIN_TAG */
+/* followed by the volume's name; thick snapshots use LVM_CHAIN_TAG instead */
+#define OWNER_THIN_TAG "storaged-snapshot-of/"
 
 /* Whether the LV is a snapshot of the volume, or may be one. */
 bool owner_may_be(const Lvm *l, const VgLv *lv, const char *volume);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The record of a shared storage is in the cluster directory. Each node has a copy, which adds its names for the
- * devices, and which counts while the cluster's can't be read. Other storages have only that copy: a group such as
- * `pve` is a different one on each node. The daemon removes the files with the storage (core/storage/group.c).
+ * Stores the record of which volume group a storage uses. A shared storage's record is in the cluster directory. Each
+ * node also keeps a local copy, which adds the node's device names and is used while the cluster's record can't be
+ * read. A storage that is not shared has only the local copy, because a group such as `pve` is a different one on each
+ * node. The daemon removes these files with the storage (core/storage/group.c).
  */
 #include "common-lvm/pin.h"
 
@@ -92,7 +93,8 @@ void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret)
 
         if (p->host && p->storage && is_file_name)
                 path = locate(p, VG_RECORDS_FORMER, uuid);
-        (void) read_record(path, NULL, ret); /* a former record only serves as a warning */
+        /* errors are ignored, as a removed storage's record only serves as a warning */
+        (void) read_record(path, NULL, ret);
 }
 
 /*

@@ -11,7 +11,10 @@
 typedef struct VgPin {
         const struct storaged_host *host; /* NULL: the record is only in memory */
         const char *storage;              /* borrowed; NULL means any storage of this node on a group of that name */
-        /* WWIDs or devices, separated by commas, that choose among groups without a record. Borrowed. */
+        /*
+         * A comma-separated list of WWIDs or devices. It selects the volume group if several have the same name and
+         * there is no record yet. Borrowed.
+         */
         const char *wanted;
         bool is_shared;
         bool may_save; /* set once the storage is activated, so that merely trying a storage writes no files */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The metadata does not say which guests run on other nodes, so each thin disk that can still grow counts. */
+/*
+ * Computes the space that is reserved for the growth of thin disks. Every thin disk that can still grow is included,
+ * because LVM's metadata does not say which guests run on other nodes.
+ */
 #include "common-lvm/reserve.h"
 
 #include <errno.h>

@@ -11,11 +11,11 @@ static inline bool thin_is(const VgLv *lv)
 }
 /* The size at which a thin LV contains the full image and stops growing. For any other LV, its present size. */
 uint64_t thin_limit(const Lvm *l, const VgLv *lv);
-/* The free bytes that only running guests and merges may take. */
+/* Returns the size of the reserve: the free bytes that only running guests and snapshot merges may use. */
 uint64_t thin_reserve(const Lvm *l);
 /* The largest that the reserve can become, whichever volumes the group has. */
 uint64_t thin_reserve_max(const Lvm *l);
-/* The free bytes that guests may take. While there are thin snapshots, they leave half of the reserve to merges. */
+/* Returns the free bytes that guests may use. While thin snapshots exist, half of the reserve is kept for merges. */
 uint64_t thin_free_for_guests(const Lvm *l);
 /* Fails with -ENOSPC if `bytes` more for the LV `name` would fit only by taking from the reserve. */
 int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);

@@ -53,7 +53,8 @@ bool sanlock_has_dropped(const struct storaged_host *host, const char *vg)
 }
 
 /*
- * Tries the group's lock for as long as lvmlockd answers `passing`, at most `wait_s` seconds. Returns the last answer.
+ * Retries the volume group's lock while lvmlockd returns the transient answer given in `passing`, for at most `wait_s`
+ * seconds. Returns the last answer.
  */
 static enum lockd_answer wait_while(const char *vg, enum lockd_answer passing, unsigned wait_s)
 {

@@ -7,7 +7,9 @@
 
 /* Appends the volume groups whose lockspaces sanlock has joined. Returns -EHOSTDOWN if sanlock does not answer. */
 int sanlock_list_groups(const struct storaged_host *host, StrList *ret);
-/* Whether lvmlockd counts on a lockspace that sanlock has left. It causes no I/O. */
+/*
+ * Returns whether lvmlockd still treats the group's lockspace as started although sanlock has left it. Causes no I/O.
+ */
 bool sanlock_has_dropped(const struct storaged_host *host, const char *vg);
 /*
  * Makes lvmlockd forget a lockspace that sanlock has left, so that the lockspace can start again. Returns -EBUSY while

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * LVM lists all physical volumes, also duplicates, and we choose: it would pick any one of two copies. With a record
- * only its group on its LUNs counts. Without one the name must be unambiguous, or become so by the LUNs that the caller
- * wants, or by the filter and the devices file of the host's own LVM.
+ * Chooses a volume group's devices from LVM's list of all physical volumes, including duplicates. LVM itself would pick
+ * either of two copies.
+ *
+ * If the storage has a record, only the recorded group on the recorded LUNs is accepted. Otherwise the group's name
+ * must match only one group. The candidates may be narrowed down by the LUNs that the caller asks for, or by the filter
+ * and the devices file of the host's own LVM.
  */
 #include "common-lvm/search.h"
 

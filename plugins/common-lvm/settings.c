@@ -35,8 +35,9 @@ static void write_devices(FILE *f, const LvmCmd *c)
 }
 
 /*
- * Each change leaves a backup, and each removal an archive, unless the host has turned them off. Other changes are not
- * archived: thin disks would add a file for each extension, and would stop growing when the root disk is full.
+ * Writes LVM's settings for metadata backups. Each change leaves a backup, and each removal an archive, unless the host
+ * has turned them off. Other changes are not archived: thin disks would add a file for each extension, and would stop
+ * growing when the root disk is full.
  */
 static void write_backup(FILE *f, const LvmCmd *c, const char *command, enum lvm_access kind)
 {
@@ -58,7 +59,9 @@ static void write_activation(FILE *f, enum lvm_access kind)
         (void) fprintf(f, "activation { monitoring=0%s } ", kind == LVM_WRITES_LOCKED ? " udev_sync=0" : "");
 }
 
-/* A new group gets no system ID, which would keep all other nodes from using it. */
+/*
+ * Writes LVM's global settings. A new group gets no system ID, because an ID would keep all other nodes from using it.
+ */
 static void write_global(FILE *f, const LvmCmd *c, const char *command)
 {
         (void) fprintf(f, "global { use_lvmlockd=%d%s } ", !c->is_unlocked && access(LOCKD_SOCKET, F_OK) == 0,

@@ -8,7 +8,8 @@
 enum lvm_access {
         LVM_READS,        /* the command leaves the metadata as it is */
         LVM_WRITES,       /* the command changes the metadata */
-        LVM_WRITES_LOCKED /* the command changes it under the writer lock (writer.h), while other nodes wait */
+        /* the command changes the metadata under the cluster-wide writer lock, while other nodes wait */
+        LVM_WRITES_LOCKED
 };
 
 /* Appends the option --config for `command`. */

@@ -21,7 +21,7 @@ static bool is_gap(const Lvm *l, json_object *row)
                !strpbrk(json_get_string(row, "pv_name") ?: ":", ": '\"\\");
 }
 
-/* The report needs no lock, as lvcreate takes only extents that are still free. */
+/* Reads the free extents without a lock. That is safe, because lvcreate takes only extents that are still free. */
 void spread_choose(Lvm *l, uint64_t bytes, char ret[static PATH_MAX])
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

@@ -17,7 +17,7 @@ typedef struct VgWriter {
  * following change to report.
  */
 void vg_writer_await(const VgRecord *record, const char *vg);
-/* Waits until nobody holds that lock file of LVM. */
+/* Waits until no process holds a lock on LVM's lock file `path`. */
 void vg_writer_await_lock(const char *path);
 /* Whether changes of the group need the writer lock. */
 bool vg_writer_is_needed(const LvmCmd *c);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Work on one portal, in a process that outlives the call and the worker: a dead portal must delay nothing, and an
- * iscsiadm that is killed leaves its database locked. The process locks a file, and leaves its result there. So all
- * workers of a storage see the same state.
+ * Runs an attempt, such as a login at one portal, in a background process that outlives the call and the worker. A dead
+ * portal must not delay anything, and a killed iscsiadm would leave its database locked. The process locks a file and
+ * writes its result there, so all workers of a storage see the same state.
  */
 #include "common-san/target.h"
 

@@ -41,7 +41,7 @@ int discovery_ask(const Target *t, const Portal *p, Offers *ret, Offer *ret_here
         return 0;
 }
 
-/* --- scan */
+/* --- listing the targets that a portal offers */
 
 static int compare_offers(const void *a, const void *b)
 {
@@ -93,7 +93,7 @@ int discovery_scan(const Target *t, storaged_scan_fn fn, void *userdata, STORAGE
         return give_rows(t, &offers, fn, userdata);
 }
 
-/* --- identify */
+/* --- testing whether the target accepts this node, for the operation `identify` */
 
 typedef struct Trial {
         const Target *target;
@@ -136,7 +136,7 @@ static int try_portal(void *arg, int fd)
         return r;
 }
 
-/* Replaces the state of each route with the result of a trial. */
+/* Tests the login at each route's portal, and stores the result as the route's state. */
 static int try_routes(const Target *t, Routes *routes)
 {
         Trial trials[ROUTES_MAX];
@@ -159,8 +159,8 @@ static int try_routes(const Target *t, Routes *routes)
 }
 
 /*
- * Checks that the target accepts this node. Our own session is no proof, as the secret may have changed since the
- * login. A foreign session is accepted, because it has its own secret.
+ * Checks that the target accepts this node. A session that storaged made is no proof, because the storage's secret may
+ * have changed since the login. A session that other software made is accepted as proof, because it has its own secret.
  */
 static int check_access(const Target *t, STORAGED_ERR)
 {

@@ -9,7 +9,10 @@
  */
 int discovery_ask(const Target *t, const Portal *p, Offers *ret, Offer *ret_here, STORAGED_ERR);
 
-/* The operations of the plugin contract. A row of the scan has `target`, and `portal` as a list. */
+/*
+ * The plugin operations `scan` and `identify`. Each row of a scan has the target's name in `target`, and the list of
+ * its portals in `portal`.
+ */
 int discovery_scan(const Target *t, storaged_scan_fn fn, void *userdata, STORAGED_ERR);
 int discovery_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
                        STORAGED_ERR);

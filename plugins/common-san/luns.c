@@ -30,7 +30,7 @@ const struct storaged_feature_row luns_features[] = {
         { 0 },
 };
 
-/* --- finding LUNs */
+/* --- finding the block devices of the target's LUNs */
 
 static int take_map(void *userdata, int dir, const char *name, uint64_t inode)
 {
@@ -157,7 +157,8 @@ static bool awaits_map(const Disk *d)
  */
 static void wait_for_volume(const Target *t, STORAGED_VOL)
 {
-        uint64_t end = now_usec() + ARRIVAL_USEC; /* a portal that flaps always has a new session */
+        /* limit the wait, because a portal that flaps always has a new session */
+        uint64_t end = now_usec() + ARRIVAL_USEC;
         bool needs_map = false;
         Disk d;
 
@@ -171,7 +172,7 @@ static void wait_for_volume(const Target *t, STORAGED_VOL)
         }
 }
 
-/* --- links */
+/* --- maintaining a symlink to each volume's device */
 
 typedef struct Paths {
         const Disks *all;
@@ -249,7 +250,10 @@ static bool wants_maps(const Target *t)
                !target_has_pve_module(t, PVE_MULTIPATH_MODULE);
 }
 
-/* Lists the LUN for multipath, unless `lun remove` has blocked it. `doctor` reports a LUN that gets no map. */
+/*
+ * Asks multipath to create a map for the LUN, unless `lun remove` has blocked the LUN. `doctor` reports a LUN that gets
+ * no map.
+ */
 static void request_map(const Target *t, const Disk *d)
 {
         AUTO(proc_result_deinit) ProcResult listed = PROC_RESULT_INIT, added = PROC_RESULT_INIT;
@@ -308,9 +312,12 @@ void luns_keep_links(Target *t)
         } while (last.is_running && now_usec() < now + LINK_WAIT_USEC);
 }
 
-/* --- users of LUNs */
+/* --- checking whether this node uses a LUN */
 
-/* Only device-mapper counts its users. Other disks are claimed by mounts, swap and RAID, or opened by processes. */
+/*
+ * Returns whether anything on this node uses the disk. Only device-mapper devices have an open count. For other disks,
+ * we look for an exclusive claim (by a mount, swap or RAID) and for processes that have the disk open.
+ */
 bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files)
 {
         AUTO_JSON *holders = json_array();
@@ -370,7 +377,7 @@ int luns_check_replaceable(const Target *t, const Session *s, STORAGED_ERR)
                                   d.block);
 }
 
-/* --- the operations */
+/* --- the plugin operations on volumes */
 
 static int give_row(const Disk *d, storaged_volume_fn fn, void *userdata)
 {
@@ -393,7 +400,10 @@ int luns_list(void *self, const struct storaged_list_filter *filter, storaged_vo
         return r;
 }
 
-/* The stamp is the kernel's count of uevents, which grows whenever a disk appears, disappears or changes its size. */
+/*
+ * Sets *ret to a number that changes whenever the volume list may have changed. It is the kernel's count of uevents,
+ * which grows whenever a disk appears, disappears or changes its size.
+ */
 int luns_list_stamp(void *self, uint64_t *ret, STORAGED_ERR)
 {
         const Target *t = self;

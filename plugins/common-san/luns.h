@@ -9,7 +9,7 @@
  * device's own link in `d`.
  */
 int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks);
-/* Appends a disk for each path. */
+/* Appends a Disk to `ret` for each path, that is, for each LUN of each session. */
 int luns_read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORAGED_ERR);
 int luns_make_link(const Target *t, const Disk *d);
 bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files);

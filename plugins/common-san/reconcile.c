@@ -17,7 +17,7 @@
 
 enum { PORTAL_E_NO_DISCOVERY = 1 };
 
-/* --- in the background */
+/* --- logging in at one portal, in a background process */
 
 static int log_in(const Target *t, const Offer *here, STORAGED_ERR)
 {
@@ -67,7 +67,7 @@ static int reconcile_portal(const Target *t, const Portal *p, STORAGED_ERR)
         return offers.n == 0 ? PORTAL_E_NO_DISCOVERY : 0;
 }
 
-/* --- in the worker */
+/* --- starting the background logins from the worker, and reporting their results */
 
 static int fail(const Target *t, const Routes *routes, STORAGED_ERR)
 {

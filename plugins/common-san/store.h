@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The part of a plugin's table that is the same for all transports. */
+/* The traits and operations that the SAN plugins of all transports have in common. */
 #include "common-san/discovery.h"
 #include "common-san/luns.h"
 #include "common-san/reconcile.h"

@@ -156,7 +156,10 @@ int target_list_sessions(const Target *t, Sessions *ret, STORAGED_ERR)
         return r < 0 && r != -ENOENT ? error_set(err, r, "can't read the sessions in /sys: %s", strerror(-r)) : 0;
 }
 
-/* sysfs dates an entry when it is first looked up, so a session is at least as old as its entry. */
+/*
+ * Estimates a session's age from its sysfs entry. sysfs sets an entry's timestamp when the entry is first looked up, so
+ * the session is at least that old.
+ */
 bool session_entry_is_new(const Target *t, int dir, const char *name)
 {
         struct stat st;

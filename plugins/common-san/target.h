@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A storage that is one target behind several portals, and what its transport has to provide. */
+/*
+ * Defines a storage that consists of one iSCSI or NVMe target with several portals, and the operations that each
+ * transport must implement.
+ */
 #include <storaged/plugin.h>
 
 #include "base/macro.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Lists one large directory in batches. While helper threads stat the names of one batch, the caller passes on the
- * previous batch and reads the names of the next; then it helps them. Each entry is written by the one thread that has
- * drawn its number, and is read only after the helpers were joined.
+ * Lists one large directory in batches. While helper threads stat the names of one batch, the calling thread delivers
+ * the previous batch and reads the names of the next; then it joins in the stat calls. Each entry is written only by
+ * the thread that has claimed its index, and is read only after the helpers were joined.
  */
 #include "common-tree/tree-local.h"
 

@@ -70,7 +70,7 @@ uint64_t zfs_parse_block_size(const char *text)
         return n <= 16 * MIB >> shift && n << shift >= 512 && powerof2(n) ? n << shift : 0;
 }
 
-/* --- datasets */
+/* --- parsing and checking lists of datasets */
 
 static const char *skip_pool(const char *full, const char *pool)
 {
@@ -185,7 +185,7 @@ void dataset_get_base(const Dataset *d, char ret[static ZFS_NAME_MAX])
         (void) snprintf(ret, ZFS_NAME_MAX, "%.*s", is_linked ? (int) n : 0, origin);
 }
 
-/* --- pools */
+/* --- parsing a pool's health from `zpool status` */
 
 static bool take_line(const char **text, char *ret, size_t size)
 {

@@ -5,16 +5,19 @@
 
 #define ZFS_RET char ret_volname[static STORAGED_VOLNAME_MAX]
 
-/* pool.c */
+/* --- pool.c: reporting the pool's space and health */
 /* Fails unless the storage can be used. */
 int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR);
-/* Adds a reason if a device has failed. This may be slow on a pool that works, so nothing else should wait for it. */
+/*
+ * Sets status->reason to a warning if one of the pool's devices has failed. The check may be slow even on a working
+ * pool, so nothing else should wait for it.
+ */
 void zfs_check_devices(Zfs *z, struct storaged_status *status);
 int zfs_try(Zfs *z, struct storaged_trial *ret, STORAGED_ERR);
 int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);
 int zfs_list_stamp(void *self, uint64_t *ret, STORAGED_ERR);
 
-/* volume.c */
+/* --- volume.c: listing, creating and changing volumes */
 int zfs_list(void *self, const struct storaged_list_filter *filter, storaged_volume_fn fn, void *userdata,
              STORAGED_ERR);
 int zfs_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, STORAGED_ERR);
@@ -31,11 +34,14 @@ int zfs_create(Zfs *z, const char *name, bool is_filesystem, uint64_t bytes, STO
 int zfs_create_clone(Zfs *z, const Dataset *d, const char *snap, const char *name, STORAGED_ERR);
 /* Renames a volume. With `is_template`, the volume also gets the snapshot for clones. */
 int zfs_give_name(Zfs *z, const Datasets *family, const char *name, bool is_template, STORAGED_ERR);
-/* Publishes a withdrawn volume again. Returns `r`, the result of what was done meanwhile, if that is an error. */
+/*
+ * Makes a volume available again after ZfsAccess.withdraw, which has returned `state`. `r` is the result of the
+ * operation that ran in between, and is returned if it is an error.
+ */
 int zfs_put_back(Zfs *z, const Dataset *d, int state, int r, STORAGED_ERR);
 ZfsWord zfs_quota(uint64_t bytes);
 
-/* snapshot.c */
+/* --- snapshot.c: taking, rolling back and deleting snapshots */
 int zfs_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int zfs_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int zfs_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
@@ -43,7 +49,7 @@ int zfs_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR
 int zfs_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
 int zfs_take_snapshot(Zfs *z, const Dataset *d, const char *snap, STORAGED_ERR);
 
-/* stream.c: raw+size and tar+size */
+/* --- stream.c: exporting and importing volumes in the formats raw+size and tar+size */
 int zfs_export(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots, int fd,
                STORAGED_ERR);
 int zfs_import(void *self, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET, STORAGED_ERR);

@@ -5,7 +5,7 @@
 #include "base/try.h"
 #include "common-zfs/operations.h"
 
-/* Returns 1 if the pool works, but is degraded. */
+/* Checks the pool's state. Returns 0 if it is online, 1 if it works but is degraded, and otherwise an error. */
 static int check_state(Zfs *z, STORAGED_ERR)
 {
         AUTO(freep) char *state = NULL;
@@ -56,7 +56,9 @@ static int read_health(Zfs *z, PoolHealth *ret, STORAGED_ERR)
         return r;
 }
 
-/* OpenZFS 2.3 may leave a pool ONLINE when one of its devices has failed. */
+/*
+ * Checks each device's state, because OpenZFS 2.3 may report a pool as ONLINE although one of its devices has failed.
+ */
 void zfs_check_devices(Zfs *z, struct storaged_status *status)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the pool works, and zfs_health() reports the error */

@@ -91,7 +91,7 @@ bool zfs_pause(uint64_t end_usec)
         return now_usec() < end_usec;
 }
 
-/* --- reading */
+/* --- reading datasets and their properties */
 
 static int read_datasets(Zfs *z, const char *full, const char *types, Datasets *ret, STORAGED_ERR)
 {
@@ -147,7 +147,7 @@ int zfs_get_number(Zfs *z, const char *full, const char *property, uint64_t *ret
         return r;
 }
 
-/* --- removing */
+/* --- destroying volumes and leftover temporary datasets */
 
 int zfs_destroy(Zfs *z, const char *full, STORAGED_ERR)
 {

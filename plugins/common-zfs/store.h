@@ -71,7 +71,10 @@ int zfs_init(Zfs *z, const struct storaged_host *host, const ZfsAccess *access, 
  */
 int zfs_exec(const char *const *argv, char **ret, STORAGED_ERR);
 int zfs_check_name(const Zfs *z, const char *name, STORAGED_ERR);
-/* Passes the fault point, and checks that we still hold the cluster lock. Call this right before a change. */
+/*
+ * Triggers the fault injection point named `point`, and checks that we still hold the cluster lock. Call this right
+ * before a change.
+ */
 int zfs_commit(const Zfs *z, const char *point, STORAGED_ERR);
 /* For loops that wait for udev: pauses, and returns false once `end_usec` has passed. */
 bool zfs_pause(uint64_t end_usec);
@@ -85,7 +88,7 @@ int zfs_find_to_change(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, ST
 /* Reads a numeric property. *ret is 0 if the value is not a number. */
 int zfs_get_number(Zfs *z, const char *full, const char *property, uint64_t *ret, STORAGED_ERR);
 
-/* Destroys a withdrawn volume with its snapshots. */
+/* Destroys a volume with its snapshots. ZfsAccess.withdraw must have shown that nothing uses the volume. */
 int zfs_destroy(Zfs *z, const char *full, STORAGED_ERR);
 /* Removes a temporary dataset, if it exists. After a failure, zfs_sweep() tries again. */
 void zfs_discard(Zfs *z, const char *name);

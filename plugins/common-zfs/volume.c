@@ -8,7 +8,7 @@
 
 #define CONTAINER_OPTIONS "-oacltype=posixacl", "-oxattr=sa"
 
-/* --- listing */
+/* --- listing volumes */
 
 static void make_volname(const Dataset *d, const char *name, ZFS_RET)
 {
@@ -84,7 +84,7 @@ int zfs_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_s
         return zfs_check_name(z, vol->name, err);
 }
 
-/* --- creating */
+/* --- creating volumes and clones */
 
 int zfs_pick_name(Zfs *z, uint32_t vmid, bool is_filesystem, const char *wanted, ZFS_RET, STORAGED_ERR)
 {
@@ -184,7 +184,7 @@ int zfs_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, ZFS_RET
         return 0;
 }
 
-/* --- changing */
+/* --- changing and removing existing volumes */
 
 int zfs_put_back(Zfs *z, const Dataset *d, int state, int r, STORAGED_ERR)
 {
@@ -197,7 +197,10 @@ int zfs_put_back(Zfs *z, const Dataset *d, int state, int r, STORAGED_ERR)
         return published;
 }
 
-/* Proves first that the volume is unused. ZFS would destroy the snapshots before it finds that the volume is busy. */
+/*
+ * Removes a volume, after checking that it is unused. Without that check, ZFS would destroy the snapshots before it
+ * finds that the volume is busy.
+ */
 int zfs_free(void *self, STORAGED_VOL, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };

@@ -43,7 +43,11 @@ static bool has_flag(json_object *bitmap, const char *flag)
 typedef struct Batch {
         const ImageDir *dir;
         const char *rel;
-        const char *to, *from; /* the images, and the names of their nodes. `from` is only read, and may be NULL */
+        /*
+         * The target and source images; each text is also the name of the image's block node in QEMU. `from` is only
+         * read, and may be NULL.
+         */
+        const char *to, *from;
         json_object *changes;  /* {BITMAP: [the actions of its transaction]} */
         json_object *failures; /* {BITMAP: the reason why QEMU has refused its change} */
         bool is_incomplete;    /* a change is missing because memory was short */
@@ -158,7 +162,7 @@ static int batch_run(Batch *b, struct storaged_error *err)
         return batch_fail(b, json_text(b->failures), err);
 }
 
-/* --- the changes */
+/* --- dropping, copying and moving bitmaps */
 
 int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice which, const char *rel,
                  struct storaged_error *err)

@@ -6,7 +6,7 @@
 #include "common/open-files.h"
 
 #define CHAIN_MAX 256
-/* A chain with this many snapshots gets no more. libvirt opens 200 layers, including a clone's template. */
+/* The maximum number of snapshots in a chain. libvirt opens at most 200 layers, including a clone's template. */
 #define CHAIN_NEW_MAX 198
 
 typedef struct LiveImage {

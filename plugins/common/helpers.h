@@ -11,7 +11,10 @@ typedef struct Helpers {
         unsigned n;
 } Helpers;
 
-/* The number of useful helpers for work that is worth `n_threads`, including the caller. */
+/*
+ * Returns how many helper threads to start for work that could keep `n_threads` threads busy. `n_threads` includes the
+ * calling thread.
+ */
 unsigned helpers_count(size_t n_threads);
 /* Starts `n` helper threads with all signals blocked. The caller must cope if fewer, or none, can be started. */
 void helpers_start(Helpers *h, unsigned n, void *(*fn)(void *), void *userdata);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Partitions don't count as users, as they are removed with their disk. But their users count as users of the disk.
- * There are partitions of the kernel (sda1, a directory below its disk), and those that kpartx maps on a LUN (UUID
- * "part1-mpath-WWID"), which multipath removes itself.
+ * Finds the users of a disk and of its partitions. A partition itself is not a user, because it is removed with its
+ * disk. Two kinds of partitions are handled: the kernel's (sda1, a sysfs directory below its disk), and those that
+ * kpartx maps on a LUN (UUID "part1-mpath-WWID"), which multipath removes itself.
  */
 #include "common/use.h"
 

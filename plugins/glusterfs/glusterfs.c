@@ -32,7 +32,7 @@ typedef struct GlusterPlan {
         const Gluster *gluster;
 } GlusterPlan;
 
-/* --- the servers */
+/* --- checking that a configured server answers */
 
 static int ping_glusterd(Remote *server, uint64_t deadline_ms, STORAGED_ERR)
 {
@@ -65,7 +65,7 @@ static int gluster_ping(NetStore *n, uint64_t deadline_ms, STORAGED_ERR)
         return 0;
 }
 
-/* --- the mount */
+/* --- mounting the volume and checking its mount */
 
 /*
  * Explains a failed mount from the client's log, the only place that has the cause. `log` is positioned where this
@@ -196,7 +196,7 @@ static const NetStoreKind gluster_kind = {
         .mount = gluster_mount,
 };
 
-/* --- lifecycle */
+/* --- starting and stopping the plugin for a storage */
 
 static void gluster_stop(void *self)
 {
@@ -267,7 +267,7 @@ static int gluster_scan(const struct storaged_host *host, const struct storaged_
                          server.name, result.last_error[0] ? result.last_error : "no reason given");
 }
 
-/* --- the plugin's description */
+/* --- the properties and operations that the plugin declares */
 
 #define FIXED STORAGED_PROPERTY_FIXED
 #define MOUNT STORAGED_PROPERTY_MOUNT

@@ -150,8 +150,9 @@ static int log_in(const Offer *o, const char *iface, const char *record, STORAGE
 }
 
 /*
- * Starts logins through the interfaces to which the site has bound the portal, and returns true if any has started. Our
- * own session would keep Proxmox VE from logging in through those interfaces.
+ * Starts logins through the open-iscsi interfaces to which the administrator has bound the portal. Returns true if any
+ * login has started. We use these interfaces because a session on our own interface would keep Proxmox VE from logging
+ * in through them.
  */
 static bool log_in_as_bound(const Target *t, const Offer *o)
 {
@@ -189,7 +190,10 @@ static bool wait_for_session(const Target *t, const Portal *p)
         return false;
 }
 
-/* Retries the logins through the site's interfaces, as an interface may have been down when the others logged in. */
+/*
+ * Retries the logins through the open-iscsi interfaces that the administrator has configured, because one of them may
+ * have been down when the others logged in.
+ */
 void login_update(const Target *t, const Session *s, const Offer *o)
 {
         if (!s->is_ours && !t->host->root[0])

@@ -178,7 +178,7 @@ static int discover_in_parts(const Target *t, const Portal *portal, const Chap *
         int r, fd;
 
         TRY(log_in(&p, t, portal, NULL, chap, err));
-        p.is_done = false; /* libiscsi loses track of the session, so there is no logout */
+        p.is_done = false; /* skip the logout: we use the socket directly, so libiscsi loses track of the session */
         fd = iscsi_get_fd(p.context);
         r = fcntl(fd, F_SETFL, 0) < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0
                     ? -errno

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Short connections by libiscsi. Unlike iscsiadm, it stores nothing on the node, and tells why a login was refused. */
+/*
+ * Discovers targets and tests logins over short libiscsi connections. Unlike iscsiadm, libiscsi stores nothing on the
+ * node, and reports why a login was refused.
+ */
 #include "iscsi/send-targets.h"
 
 int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR);

@@ -91,7 +91,7 @@ unsigned long session_get_timeout(const Target *t, const Session *s)
         return strtoul(get(t, s, "recovery_tmo", value), NULL, 10);
 }
 
-/* --- disks: SESSION/device/targetH:C:T/H:C:T:L/block/sdX */
+/* --- finding a session's disks in sysfs, at SESSION/device/targetH:C:T/H:C:T:L/block/sdX */
 
 static int on_block(void *userdata, int dir, const char *name, uint64_t inode)
 {
@@ -113,8 +113,8 @@ static bool read_identity(int device, VpdIdentity *ret)
 }
 
 /*
- * Returns true if volumes are named after their multipath maps, as Proxmox VE does. On other nodes, the property must
- * not rename the volumes, because leases go by the name.
+ * Returns true if volumes are named after their multipath maps, as Proxmox VE does. On nodes without Proxmox VE, the
+ * storage's setting must not rename the volumes, because leases identify a volume by its name.
  */
 static bool is_named_by_map(const Target *t)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Our copy engine says before each write how much data the image will have. Other programs don't, so they get a
- * temporary extension for the worst case.
+ * Extends thin LVs while a copy writes to them. Our copy engine announces before each write how much data the image
+ * will have. Other programs don't, so their LV is extended temporarily for the worst case.
  */
 #include "lvm/free-space.h"
 
@@ -18,12 +18,12 @@
 
 #define SEGMENTS 64 /* an extension adds at least 1/64 of the LV, which bounds the number of segments */
 /*
- * The steps by which a fleecing image is extended ahead of its data. At over a step a second, half of them last for the
- * 10 s until the next extension.
+ * How much free space a backup's fleecing image gets beyond its data, in units of l->thin_step. Half of this space
+ * lasts for the 10 s until the next extension, even if more than one unit is written each second.
  */
 #define FLEECING_STEPS 32
 
-/* --- the copy engine */
+/* --- extending an LV on demand while storaged's copy engine writes to it */
 
 typedef struct Target {
         Lvm *l;
@@ -42,7 +42,7 @@ static int make_room(void *self, uint64_t bytes, struct storaged_error *err)
         if (needed <= t->size)
                 return 0;
         TRY(lvm_lock(t->l, err));
-        /* The data may still fit where a whole step does not. */
+        /* If space is short, retry with less headroom, because the data itself may still fit. */
         while ((r = thin_need(t->l, t->name, needed + ahead, &why)) == -ENOSPC && ahead > 0)
                 ahead = ahead > t->l->state.extent ? ahead / 4 : 0;
         if (r == -EIO) /* the thin monitor may have extended the LV at the same moment */
@@ -83,7 +83,7 @@ int lvm_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn
         return free_space_write(self, vol->name, fn, userdata, err);
 }
 
-/* --- other programs */
+/* --- extending an LV in advance for other programs, and trimming it afterwards */
 
 const struct storaged_property free_space_trim_params[] = {
         { .name = "volume",
@@ -120,7 +120,10 @@ int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, js
 
         TRY(find_volume(l, args, &vol, &lv, err));
         TRY(thin_end(l, vol.name, &end, err));
-        /* The thin monitor traces the writes to the targets of QEMU's jobs. */
+        /*
+         * Also consider the end of the traced writes. The thin monitor traces writes to the targets of QEMU's block
+         * jobs.
+         */
         (void) dm_get_write_end(l->vg, vol.name, lv->bytes, &written);
         end = MAX(end, written);
         limit = wanted = thin_limit(l, lv);
@@ -169,7 +172,7 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
         uint64_t size;
         int r;
 
-        if (paused_at) { /* the guest is paused, so there is no time even for a report of LVM */
+        if (paused_at) { /* the guest is paused, so there is no time even to read LVM's metadata */
                 TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
                 return thin_shorten(l, vol.name, vol.name, strtoull(paused_at, NULL, 10), err);
         }

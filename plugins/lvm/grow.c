@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A guest may be waiting for an extension, so the usual case is one lvextend and no report, which would take as long
- * again. That is safe because sizes are absolute and lvextend never reduces. A failed extension is tried once more with
- * the current metadata.
+ * Extends thin disks. A guest may be waiting, so we usually run only lvextend, and skip LVM's metadata report, which
+ * would double the time. That is safe because sizes are absolute and lvextend never reduces an LV. A failed extension
+ * is tried once more with the current metadata.
  */
 #include "lvm/grow.h"
 
@@ -23,7 +23,7 @@
 
 #define SAMPLES 64
 #define SAMPLE_BYTES (256 << 10) /* large enough to include a whole qcow2 cluster */
-#define PLENTY 8                 /* no report is needed while this many times the extension is free */
+#define PLENTY 8                 /* skip rereading LVM's metadata while the free space is this many times the extension */
 
 const struct storaged_property grow_params[] = {
         { .name = "volume",
@@ -129,8 +129,9 @@ static uint64_t measure_limit(const Lvm *l, const char *name, uint64_t size)
 }
 
 /*
- * Writes back samples of the page cache behind `end`, because the trace would see cached writes too late. An image
- * grows without gaps, so a few samples are enough; writing back everything would take too long.
+ * Flushes a few sample ranges of the page cache beyond the offset `end`, because the kernel's write trace would see
+ * cached writes too late. An image grows without gaps, so a few samples are enough; flushing everything would take too
+ * long.
  */
 static void write_samples_back(const Lvm *l, const char *name, uint64_t end, uint64_t size)
 {
@@ -184,7 +185,7 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
         return 0;
 }
 
-/* --- extending */
+/* --- extending the LV of a thin disk */
 
 typedef struct Growth {
         Lvm *l;
@@ -205,7 +206,10 @@ static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
         int r;
 
         TRY(lvm_before(l, "thin.locked", err));
-        /* LVM's own refresh of the other node does not work, so the daemon does that. */
+        /*
+         * If the LV is also active on another node, the daemon refreshes it there, because LVM's own remote refresh
+         * does not work.
+         */
         r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y %s -L %" PRIu64 "b %s/%s",
                     g->is_shared && vg_is_shared(&l->state) ? "--lockopt shupdate,norefresh" : "", bytes, l->vg,
                     g->name);
@@ -353,7 +357,10 @@ static void record_new_size(Lvm *l, const char *name)
                 (void) layer_allow_size(l, name, image.bytes, &ignored);
 }
 
-/* Tries the fast way without a report first, and falls back to the current metadata. */
+/*
+ * Extends the volume. It first tries without rereading LVM's metadata, which is faster, and then with the current
+ * metadata.
+ */
 static int extend_volume(const Growth *g, struct storaged_error *err)
 {
         const uint64_t bytes = get_size_without_report(g);

@@ -18,7 +18,7 @@
 
 #define DEPTH_MAX 8
 
-/* --- how a device is attached */
+/* --- finding out whether a device is attached through a SAN */
 
 static bool is_on_san(const char *path, unsigned depth);
 
@@ -106,7 +106,7 @@ static bool is_device_on_san(const char *device)
         return is_on_san(path, 0);
 }
 
-/* --- the group */
+/* --- finding out whether other nodes can reach the volume group */
 
 static int is_root_device(void *root, const char *lv, const DmDevice *d)
 {

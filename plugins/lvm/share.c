@@ -11,8 +11,9 @@ uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least)
 }
 
 /*
- * The job's further disks and the guests need space, too. So a disk that does not fit well gets half of what it could
- * have, and again half when it has used half of that.
+ * Extends the LV to `limit` only if that leaves an eighth of the `spare` bytes, because the job's other disks and the
+ * guests need space, too. Otherwise the LV gets half of the available space, and again half of the rest when it has
+ * used half of its share.
  */
 uint64_t share_for_temp_extension(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare)
 {

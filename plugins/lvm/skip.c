@@ -129,7 +129,7 @@ int skip_list_host_volumes(Lvm *l, json_object *names, struct storaged_error *er
         return r;
 }
 
-/* Each disk has a command of its own, so that other nodes can grow their thin disks in between. */
+/* Runs a separate lvchange for each disk, so that other nodes can grow their thin disks between the commands. */
 int skip_change(Lvm *l, bool is_set, const char *except, json_object *names, struct storaged_error *err)
 {
         for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++) {

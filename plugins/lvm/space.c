@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Promised and allocated space are in LVM's metadata. Used space is counted in the images, which takes one read for 8
- * GiB. This worker also grows disks, so a call only measures for a moment, and the next one continues. Until its first
- * turn an image counts as fully used.
+ * Computes the space figures of thin volumes. The promised (maximum) and allocated sizes come from LVM's metadata. Used
+ * space is counted in the images, which takes one read per 8 GiB. The same worker also grows disks, so each call
+ * measures only briefly, and the next call continues. An image counts as fully used until it has been measured.
  */
 #include "lvm/space.h"
 
@@ -111,7 +111,7 @@ uint64_t space_used_now(const Lvm *l, const char *name)
         return lv && places_read_used(l, NULL, lv, &used) < 0 ? lv->bytes : used;
 }
 
-/* --- sums */
+/* --- adding up the space of layers, volumes and the whole group */
 
 /* The size that the LV may reach. Only the top layer of a thin disk grows. */
 static uint64_t promised_by(const VgLv *lv)
@@ -214,7 +214,7 @@ int space_may_promise(const Lvm *l, const char *name, uint64_t bytes, struct sto
                          l->storage, name, bytes >> 20, promised >> 20, limit >> 20, l->thin_overcommit);
 }
 
-/* --- listings */
+/* --- adding space figures to volume listings */
 
 typedef struct Listing {
         Lvm *l;

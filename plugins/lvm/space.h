@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Counts the promised, allocated and used space of thin volumes. l->state must be current. */
+/*
+ * Computes three figures for thin volumes: the size that they may grow to (promised), the size of their LVs
+ * (allocated), and the data in their images (used). l->state must be current.
+ */
 #include "lvm/lvm.h"
 
 void space_deinit(Lvm *l);

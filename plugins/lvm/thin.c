@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Sizes are absolute, so each change can be repeated after a crash, and LVM's metadata is the only record. */
+/*
+ * Creates, extends and reduces thin LVs. All sizes are absolute, so each change can be repeated after a crash, and no
+ * state is kept outside LVM's metadata.
+ */
 #include "lvm/thin.h"
 
 #include <errno.h>
@@ -132,7 +135,7 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
-/* --- under a running guest */
+/* --- reducing a layer while its guest is running */
 
 /* The lock is on the device's directory in sysfs, because an open device would count as being in use. */
 int thin_lock_size(const Lvm *l, const char *volume, bool waits, struct storaged_error *err)

@@ -11,8 +11,9 @@
         "%s\"}}"
 
 /*
- * Like unfinished_make() for an image of `bytes`, but the LV is thin, and has only `room` bytes or its limit.
- * A new disk gets 2 * l->thin_step, an overlay l->thin_step.
+ * Creates a thin LV for an image whose virtual size is `bytes`, and marks it as unfinished like unfinished_make(). The
+ * LV gets only `room` bytes, and no more than the full image needs. Callers pass 2 * l->thin_step for a new disk, and
+ * l->thin_step for an overlay.
  */
 int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, uint64_t room,
               STORAGED_ERR);
@@ -30,7 +31,8 @@ int thin_end(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
 /* Extends a thin LV to `bytes`, or to its limit, without touching the reserve. Does nothing to other LVs. */
 int thin_need(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 /*
- * Like thin_need(), for space that will be returned. May take the reserve, and makes do with `least` in a full group.
+ * Extends a thin LV to `bytes` for a caller that will give the space back. Unlike thin_need(), it may use the group's
+ * reserve. If the group is full, it settles for `least` bytes.
  */
 int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, STORAGED_ERR);
 /*

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* All disks of this node, local ones too, with Proxmox VE's names for what lsblk reports. */
+/* Lists all disks of this node, including local ones. The data comes from lsblk, and gets Proxmox VE's field names. */
 #include <errno.h>
 #include <unistd.h>
 

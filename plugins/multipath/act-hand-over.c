@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The action `config-hand-over` takes the place of `config-apply` where Proxmox VE manages multipath. It generates
- * nothing from multipath.cfg or the overrides, and leaves the list of WWIDs alone.
+ * Implements the action `config-hand-over`, which replaces `config-apply` where Proxmox VE manages multipath. It
+ * generates nothing from multipath.cfg or the overrides, and does not change the list of WWIDs.
  *
- * No LUN may change its settings because of the upgrade. So our old drop-ins get names that sort before Proxmox VE's,
- * and a setting leaves them only once something else provides it. Dropping an alias earlier would rename the map twice.
+ * Upgrading to such a version of Proxmox VE must not change any LUN's settings. So our old drop-ins get names that sort
+ * before Proxmox VE's, and a setting is removed from them only once another file provides it. Dropping an alias earlier
+ * would rename the map twice.
  *
- * A LUN with a section in multipath-storaged.cfg was allowed through storaged. It gets the two protections that an
- * entry of Proxmox VE can't express: skip_kpartx and recheck_wwid.
+ * A LUN with a section in multipath-storaged.cfg was allowed through storaged. It gets the two protections that Proxmox
+ * VE's configuration can't express: skip_kpartx and recheck_wwid.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -73,7 +74,9 @@ static const char *find_entry(const char *entries, const char *wwid)
         return NULL;
 }
 
-/* Whether to keep a no_path_retry that storaged had chosen itself, and that the LUN's entry does not have. */
+/*
+ * Returns whether to keep the no_path_retry that storaged once chose for a LUN whose entry in multipath.cfg sets none.
+ */
 static bool is_retry_still_needed(const Handover *h, const char *wwid)
 {
         json_object *lun = json_find_row(json_get(h->inventory, "luns"), "wwid", wwid);
@@ -101,11 +104,12 @@ static bool is_still_needed(const Handover *h, const Setting *s)
         if (s->is_from_cluster || (!str_eq(s->key, "alias") && !str_eq(s->key, "no_path_retry")))
                 return true;
         if (memmem(entry, strcspn(entry, "\n"), s->key, strlen(s->key)))
-                return !settings_find(&h->of_pve, s->wwid, s->key); /* until Proxmox VE has generated it */
+                /* keep our setting until Proxmox VE has generated its own */
+                return !settings_find(&h->of_pve, s->wwid, s->key);
         return str_eq(s->key, "no_path_retry") && is_retry_still_needed(h, s->wwid);
 }
 
-/* Whether storaged has allowed a LUN that still has its entry. */
+/* Returns whether any LUN that was allowed through storaged still has an entry in multipath.cfg. */
 static bool has_own_entry(const Apply *p)
 {
         const char *entries = storaged_config_get(p->act->args, "entries");
@@ -161,7 +165,7 @@ static int decide_settings(Handover *h)
         return p->previous ? 0 : -ENOMEM;
 }
 
-/* Our copy of the overrides stays until Proxmox VE has written its own. */
+/* Decides whether to keep our drop-in with the multipath overrides. It is kept until Proxmox VE has written its own. */
 static int decide_overrides(Apply *p)
 {
         const char *wanted = storaged_config_get(p->act->args, "overrides");

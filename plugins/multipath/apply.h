@@ -19,9 +19,10 @@ typedef struct Hand {
         char (*keys)[64], (*values)[128];
         size_t n, n_all;      /* the number of defaults, and of keywords in all sections */
         bool has_kpartx_else; /* skip_kpartx is set for arrays or LUNs */
-        bool has_own_wwids;   /* see names_own_wwids() */
+        bool has_own_wwids;   /* the configuration changes how WWIDs are determined, so recheck_wwid would drop paths */
         StrList texts;        /* the contents of the node's configuration files */
-        size_t n_of_node;     /* the defaults after these are from the cluster's overrides */
+        /* how many defaults are from the node's own files; the later ones are from the cluster's overrides */
+        size_t n_of_node;
 } Hand;
 
 typedef struct Apply {
@@ -56,5 +57,8 @@ bool apply_has_site_retry(const Apply *p, const char *wwid, json_object *lun);
 bool apply_has_site_kpartx(const Apply *p);
 /* Replaces the four drop-ins. If multipath rejects the result, the old ones are restored. */
 int apply_replace_files(Apply *p, bool *ret_changed);
-/* Makes multipathd read the drop-ins if they have changed, and reports both facts in the reply. */
+/*
+ * Makes multipathd reread the drop-ins if they have changed. The reply gets the flag "changed", and a "warning" if
+ * multipathd could not be reconfigured.
+ */
 void apply_reconfigure(Apply *p, bool is_changed);

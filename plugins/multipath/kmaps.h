@@ -9,8 +9,8 @@
 #include <stdint.h>
 
 typedef struct KernelMap {
-        char dm[32];    /* dm-0 */
-        uint64_t inode; /* of /sys/block/dm-0: if it changes, it is another device of the same name */
+        char dm[32];    /* the kernel's device name, such as "dm-0" */
+        uint64_t inode; /* the inode of /sys/block/dm-N; a new inode means a different device with the same name */
         bool is_seen;   /* found in the current refresh */
         char *wwid;     /* NULL: not a multipath map */
         char name[128]; /* name given by multipathd; only set with a WWID */

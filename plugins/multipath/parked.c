@@ -42,7 +42,7 @@ int act_park_path(Act *a, const char *dev)
         char path[PATH_MAX];
 
         locate_note(a, "", path);
-        (void) mkdir(path, 0700); /* if this fails, so does the note */
+        (void) mkdir(path, 0700); /* if this fails, creating the file below fails, too */
         locate_note(a, dev, path);
         if (mknod(path, S_IFREG | 0600, 0) < 0 && errno != EEXIST)
                 return error_set(a->err, -errno, "node %s: cannot write %s: %s", a->host->node, path, strerror(errno));

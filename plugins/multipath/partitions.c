@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An allowed LUN may be a guest's whole disk, and the node's LVM or md would activate what is in its partitions. So
- * they get no devices, unless the node may need them. A partition that has a device counts even if nothing holds it:
- * an idle volume group has no holders.
+ * Decides which multipath LUNs get devices for their partitions. A LUN may be a guest's whole disk, and the node's LVM
+ * or md would activate what is in its partitions. So partitions get no devices unless the node may need them. A
+ * partition that already has a device counts as needed even if nothing holds it, because an idle volume group has no
+ * holders.
  */
 #include "multipath/partitions.h"
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The kernel shows the open count of a map, but not that of a SCSI disk, so we search /proc. Readers don't count,
- * because multipathd keeps every path open and udev probes them at any time.
+ * Finds the processes that write to a disk. It searches /proc, because the kernel shows the open count of a multipath
+ * map, but not of a SCSI disk. Readers are ignored, because multipathd keeps every path open and udev probes the paths
+ * at any time.
  */
 #include "multipath/writers.h"
 

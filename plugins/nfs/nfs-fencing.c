@@ -225,7 +225,10 @@ static int try_as_root(Link *l, FileStore *fs, NfsMountFn mount, int *ret_mount,
         return try_on_mount(l, r, ret, err);
 }
 
-/* Also tries as QEMU's user, who may have more access than root under root_squash. */
+/*
+ * Tests whether this node can write to the export, first as root and then as QEMU's user, who may have more access
+ * under root_squash.
+ */
 int nfs_fencing_try(Link *l, FileStore *fs, NfsMountFn mount, const FencingCall *f, STORAGED_ERR)
 {
         AUTO(closep) int mounted = -EBADF;

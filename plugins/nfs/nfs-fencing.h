@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Fences nodes from an export, by a program that knows the server. */
+/*
+ * Fences nodes from an NFS export by running the export hook, a server-specific program that the administrator
+ * provides.
+ */
 #include "common/fencing.h"
 #include "common-file/filestore.h"
 #include "nfs/nfs-link.h"

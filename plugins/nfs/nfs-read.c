@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reads from a file of an export that is not mounted, without opening it on the server. An NFSv4 server remembers each
- * client that has opened a file. After a restart it makes all guests wait for that client, and libnfs never comes back.
+ * Reads from a file of an export that is not mounted, without opening the file on the server. An NFSv4 server remembers
+ * each client that has opened a file. After a restart, the server blocks all guests while it waits for that client to
+ * reclaim its state, which libnfs never does.
  */
 #include "nfs/nfs-link.h"
 
@@ -47,7 +48,7 @@ static void finish_read(const ReadRequest *q, int64_t result, void *data)
         q->done((int) result, q->link->nfs, data, q->userdata);
 }
 
-/* --- NFSv3, where opening is only a lookup, and closing sends nothing */
+/* --- reading with NFSv3, where opening a file is only a lookup, and closing it sends nothing */
 
 static void on_closed(int status, struct nfs_context *nfs, void *data, void *userdata)
 {
@@ -77,7 +78,7 @@ static void on_found(int status, struct nfs_context *nfs, void *data, void *requ
 
 /* --- NFSv4: one request looks the file up, and reads it with the anonymous stateid (RFC 7530, 9.1.4.3) */
 
-/* libnfs doesn't align its results, so they are copied. */
+/* Handles the reply to an NFSv4 read. The results are copied before use, because libnfs doesn't align them. */
 static void on_read4(struct rpc_context *rpc, int status, void *data, void *request)
 {
         COMPOUND4res all = { .status = NFS4ERR_IO };

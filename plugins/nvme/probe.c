@@ -111,7 +111,10 @@ static int visit(const Target *t, const Portal *p, const char *subsystem, Offers
         return r < 0 ? explain(&q, r, nqn, err) : !offers && (q.result & CONNECT_WANTS_AUTHENTICATION);
 }
 
-/* Falls back to the discovery port. Some arrays offer discovery on every port, others only on that port. */
+/*
+ * Runs discovery at the portal's own port, and falls back to the standard discovery port. Some arrays offer discovery
+ * on every port, others only on the standard one.
+ */
 int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR)
 {
         int r = visit(t, p, DISCOVERY_NQN, ret, err);

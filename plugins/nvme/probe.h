@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* This node's name for NVMe, and short connections under that name. */
+/* Reads this node's NVMe host name (NQN), and uses it for short discovery and test connections. */
 #include "nvme/tcp.h"
 
 #define HOST_NQN_FILE "/etc/nvme/hostnqn"

@@ -11,7 +11,7 @@
 #define WINDOW (64 * PART)       /* how much to map at once if Ceph is asked about each object */
 #define FSID_SIZE 37
 
-/* --- requests, from several threads */
+/* --- reading and writing the image; several threads may do so at once */
 
 static void begin_request(RbdDisk *d)
 {
@@ -134,7 +134,10 @@ int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR)
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
 }
 
-/* Records a changed extent as data, even if it is gone: after a rollback, a clone may show its template there again. */
+/*
+ * Marks a changed extent as data to copy, even if the extent no longer exists in the image. After a rollback, a clone
+ * may show its template's data there again.
+ */
 static int on_change(uint64_t offset, size_t n, int exists, void *userdata)
 {
         (void) exists;
@@ -155,7 +158,10 @@ int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR)
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
 }
 
-/* --- the target of a move. One thread at a time flushes it or asks for its holes, at growing offsets. */
+/*
+ * --- writing to the target image of a move. Only one thread at a time flushes the image or looks up its holes, and
+ * lookups come at increasing offsets.
+ */
 
 static int target_flush(void *self)
 {
@@ -242,7 +248,10 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
         return r;
 }
 
-/* --- Ceph's own copy. An origin has four lines: cluster, pool, namespace and image. */
+/*
+ * --- letting Ceph copy an image itself. The source is named by a text, the "origin", with four lines: cluster, pool,
+ * namespace and image.
+ */
 
 /*
  * Returns true if the image is mostly full and has no metadata. rbd_copy() asks for every object, and also copies
@@ -322,7 +331,10 @@ int rbd_disk_copy_origin(RbdDisk *d, struct storaged_stream *stream, STORAGED_ER
         r = rbd_copy_with_progress2(source, d->image, on_progress, &c);
         if (c.is_cancelled)
                 return error_set(err, -ECANCELED, "storage '%s': the copy was cancelled", stream->storage);
-        /* The user may lack access to the source's data pool or template. The stream then writes the same data. */
+        /*
+         * The Ceph user may lack access to the source's data pool or template. That is no error, because the caller
+         * then copies the same data through the stream.
+         */
         if (r == -EPERM || r == -EACCES)
                 return 0;
         if (r < 0)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* An open image as the host's copy engine reads and writes it, and copies that Ceph makes itself. */
+/* Lets storaged's copy engine read and write an open RBD image, or has Ceph copy the image itself. */
 #include "common/stream.h"
 #include "rbd/store.h"
 
@@ -26,8 +26,8 @@ int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR);
 /* Like rbd_disk_read_map(), but asks where the image may differ from an older snapshot. Other parts count as holes. */
 int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR);
 /*
- * Returns a stream's `origin` in `buf`, or NULL if Ceph's own copy does not suit the image. `d` must not be a snapshot,
- * and its map must have been read.
+ * Describes the image as the source of a copy within Ceph, for a stream's field `origin`. Returns the text in `buf`, or
+ * NULL if rbd_copy() is unsuitable for the image. `d` must not be a snapshot, and its map must have been read.
  */
 const char *rbd_disk_get_origin(RbdDisk *d, char buf[static ORIGIN_MAX]);
 /*

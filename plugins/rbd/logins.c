@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Tries the logins of the storage's other consumers, which may fail although that of storaged works. */
+/*
+ * Tests the Ceph logins of the storage's other clients, such as QEMU and the kernel. They may fail even though
+ * storaged's own login works.
+ */
 #include "base/try.h"
 #include "common-ceph/ceph-kernel.h"
 #include "common-ceph/ceph-login.h"

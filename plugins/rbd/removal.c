@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Frees volumes with rbd_remove(), so that the site's trash policy holds. With rbd_move_to_trash_on_remove, that call
- * only moves the image to the trash, with its name and its snapshots.
+ * Frees volumes with rbd_remove(), so that the Ceph cluster's trash policy applies. With rbd_move_to_trash_on_remove,
+ * that call only moves the image to the trash, with its name and its snapshots.
  *
  * Otherwise it deletes the objects one by one, which takes minutes for a large image, and the snapshots have to be
- * removed before. So the image is first renamed to storaged-freed~NODE~ID~NAME: after an interruption the volume is
- * either intact or gone, and the name shows which node has to finish. Starts wait for the storage's own worker, so that
- * worker deletes only small images. The action `purge`, which follows each `free` in another worker, deletes the rest.
+ * removed first. So the image is first renamed to storaged-freed~NODE~ID~NAME. After an interruption the volume is
+ * either intact or gone, and the name shows which node has to finish the removal.
+ *
+ * A guest that starts must wait for the storage's main worker, so that worker deletes only small images. The action
+ * `purge`, which follows each `free` in another worker, deletes the rest.
  */
 #include "rbd/removal.h"
 
@@ -23,7 +25,7 @@
 #define FREED "storaged-freed~"
 #define CODE_UNFINISHED "REMOVAL_UNFINISHED"
 
-/* --- deleting */
+/* --- deleting an image's data and snapshots */
 
 typedef struct Progress {
         RbdStore *store;
@@ -225,7 +227,7 @@ int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR)
         return removal_begin(s, vol->name, err);
 }
 
-/* --- interrupted removals */
+/* --- finding and finishing interrupted removals */
 
 /* Finishes an interrupted removal. Returns 0, REMOVAL_E_UNDONE, REMOVAL_E_LEFT or an error. */
 static int finish_removal(RbdStore *s, const Removal *removal, bool only_small, STORAGED_ERR)
@@ -357,7 +359,7 @@ int rbdstore_purge(RbdStore *s, const struct storaged_config *args, STORAGED_ERR
         return each_removal(s, false, clean_one, &to);
 }
 
-/* --- health and repair */
+/* --- reporting unfinished removals in the health check, and repairing them */
 
 static int report_one(RbdStore *s, const Removal *removal, const Report *to)
 {

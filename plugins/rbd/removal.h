@@ -18,7 +18,7 @@ enum {
         REMOVAL_E_LEFT,       /* the removal is left to another worker that has begun it, or to `purge` */
 };
 
-/* trash.c */
+/* --- trash.c: removing images through Ceph's trash */
 
 /* Records the image as removed by this node, and moves it to the trash. Returns 0 or -errno. */
 int trash_put(RbdStore *s, const Removal *removal);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What an administrator has set on one image with Ceph's tools. A copy has the settings of its own pool instead. */
+/*
+ * Finds the settings that an administrator has made on a single image with Ceph's tools. A copy of the image loses
+ * them, and gets the settings of its own pool.
+ */
 #include <errno.h>
 
 #include "base/alloc.h"

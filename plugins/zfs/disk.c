@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A volume is active here while it has a link, which leads to udev's link for its WWID. */
+/*
+ * Activates and deactivates the server's volumes on this node. An active volume has a symlink that points to udev's
+ * link for its WWID.
+ */
 #include "zfs/disk.h"
 
 #include "base/try.h"
@@ -65,7 +68,7 @@ int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
         return 0;
 }
 
-/* --- the ZfsAccess callbacks */
+/* --- the ZfsAccess callbacks, which export volumes as LUNs and attach them to this node */
 
 static int publish(Zfs *z, const char *name, bool is_filesystem, int was_active, STORAGED_ERR)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A volume of the server as a device of this node. `self` is a Server. */
+/* Makes a volume of the ZFS server available as a block device on this node. `self` points to a Server. */
 #include "zfs/server.h"
 
 extern const ZfsAccess disk_access;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Our sessions scan nothing by themselves. A node has paths only to the disks that it uses, so a disk that is freed
- * leaves none behind. LUN numbers are reused: a device is only handed out by its WWID.
+ * Adds and removes the paths to single LUNs. Our iSCSI sessions do not scan for LUNs automatically. A node has paths
+ * only to the disks that it uses, so a freed disk leaves no stale paths behind. LUN numbers are reused, so devices are
+ * always selected by WWID.
  */
 #include "zfs/paths.h"
 
@@ -97,7 +98,7 @@ ZfsWord paths_get_linked_wwid(const char *path)
         return zfs_word("%s", dash ? dash + 1 : "");
 }
 
-/* --- removing */
+/* --- removing a LUN's paths and multipath map from this node */
 
 static int remove_lun(const Target *t, const char *wwid, STORAGED_ERR)
 {
@@ -158,7 +159,7 @@ void paths_release(const Target *t, const char *wwid, const char *link)
                 (void) remove_patiently(t, wwid, NULL);
 }
 
-/* --- adding */
+/* --- adding a LUN's paths on this node */
 
 /* Scans a session for one LUN. Errors are ignored, so that a failed session doesn't keep the others from being used. */
 static void scan(const Session *s, unsigned lun)
@@ -239,7 +240,7 @@ int paths_add(const Target *t, unsigned lun, const char *wwid, const char *link_
         return r < 0 ? error_set(err, r, "can't create %s/%s: %s", t->link_dir, link_name, strerror(-r)) : 0;
 }
 
-/* --- in the background */
+/* --- keeping this node's paths in sync with the server's LUNs, in a background process */
 
 static bool has_path_or_map(const Disks *disks, const char *wwid)
 {

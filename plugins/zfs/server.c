@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Scripts are constants; names only reach them as quoted arguments. LUNs are changed with targetcli, named and saved
- * as Proxmox VE expects them. Its exit status says nothing about a script, so the kernel's table is read afterwards.
+ * Runs shell scripts on the ZFS server. The scripts are constant strings, and names are passed only as quoted
+ * arguments. LUNs are changed with targetcli, and are named and saved as Proxmox VE expects. The exit status of
+ * targetcli does not show whether its commands succeeded, so the kernel's LUN table is read afterwards.
  */
 #include "zfs/server.h"
 
@@ -15,7 +16,10 @@
         server_run(&(s)->zfs, ZFS_ARGS("sh", "-c", (script), "sh", __VA_ARGS__), ret, err)
 #define KNOWN_HOSTS_MAX 65536
 
-/* Prints a device that the saved configuration exports, but the kernel does not, and exits. Saving would drop it. */
+/*
+ * A script fragment that exits, and prints the device, if the saved target configuration exports a device that the
+ * kernel does not. Saving the configuration would drop that device.
+ */
 #define UNRESTORED "unrestored "
 #define CHECK_RESTORED                                                                          \
         "f=/etc/rtslib-fb-target/saveconfig.json; [ -e $f ] || f=/etc/target/saveconfig.json; " \
@@ -215,7 +219,8 @@ int server_remove_lun(Server *s, const Backstore *b, const char *full, STORAGED_
 }
 
 /*
- * A block backstore holds its device exclusively, so an exclusive open is only tried for a volume without a backstore.
+ * Checks that nothing else on the server uses the volume. An exclusive open serves as the test only if the volume has
+ * no backstore, because a block backstore itself holds the device exclusively.
  */
 int server_check_ours(Server *s, const Backstore *b, const char *full, STORAGED_ERR)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Storage type zfs: volumes of a ZFS server, each a LUN of its LIO target. Commands go over SSH (server.c), data over
- * the same sessions as for type iscsi (paths.c). `status` asks neither: a background process notes what the server
- * says.
+ * Storage type zfs: volumes of a ZFS server, each a LUN of its LIO target. Commands go over SSH (server.c), and data
+ * over iSCSI sessions as for the type iscsi (paths.c). The operation `status` does not contact the server; it uses the
+ * results that a background process has recorded.
  */
 #include <inttypes.h>
 
@@ -22,7 +22,7 @@
 
 static const Portal poll_key = { .text = "server" };
 
-/* --- lifecycle */
+/* --- starting and stopping the plugin for a storage */
 
 static int read_properties(Server *s, STORAGED_ERR)
 {
@@ -79,7 +79,7 @@ static int check_config(const struct storaged_host *host, const struct storaged_
         return r < 0 || storaged_config_get_bool(config, "disable") ? r : server_check_provider(self, err);
 }
 
-/* --- the storage */
+/* --- activating the storage and reporting its status */
 
 static int record_space(Server *s, struct storaged_status *ret, STORAGED_ERR)
 {
@@ -168,7 +168,7 @@ static int try_storage(void *self, const struct storaged_identify_spec *spec, st
         return identify(self, spec, ret_identity, err);
 }
 
-/* --- the plugin's description */
+/* --- the properties and operations that the plugin declares */
 
 #define FIXED (STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED)
 

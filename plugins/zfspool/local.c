@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* udev makes the links in /dev/zvol late, and an old one may lead to another volume. So we ask each device its name. */
+/*
+ * Finds the devices and mounts of local ZFS volumes. We ask each device for its volume name, because udev creates the
+ * links in /dev/zvol late, and an old link may lead to another volume.
+ */
 #include "zfspool/local.h"
 
 #include <fcntl.h>
@@ -30,7 +33,7 @@ static int read_file(Zfs *z, const char *path, char **ret, STORAGED_ERR)
         return error_set(err, -EIO, "can't read %s: %m", path);
 }
 
-/* --- disks */
+/* --- finding a volume's block device, and checking whether it is in use */
 
 /* Returns 1 if the device at `path` is the volume `full`, 0 if not, or a negative errno. */
 static int is_device_of(const char *path, const char *full)
@@ -100,7 +103,7 @@ static int wait_for_link(const char *path, const char *full, STORAGED_ERR)
         return 0;
 }
 
-/* --- file systems */
+/* --- finding and mounting ZFS file systems */
 
 const char *local_get_mountpoint(Local *l)
 {
@@ -154,7 +157,7 @@ static int unmount(Zfs *z, const Dataset *d, STORAGED_ERR)
         return refuse_used(d->full, err);
 }
 
-/* --- disks and file systems */
+/* --- the ZfsAccess callbacks, which handle both disks and file systems */
 
 static int attach(Zfs *z, const char *name, bool is_filesystem, char ret[static PATH_MAX], STORAGED_ERR)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * ZFS only sends snapshots, so the present state travels as a temporary snapshot, which both sides remove. A stream
- * must not choose where it is mounted or to whom it is shared, and never overwrites changes (no -F).
+ * Exports and imports ZFS streams. ZFS can send only snapshots, so a volume's current state is sent as a temporary
+ * snapshot, which both sides remove afterwards. A received stream must not set its own mount point or shares, and never
+ * overwrites changes (no -F).
  */
 #include "base/try.h"
 #include "zfspool/send.h"

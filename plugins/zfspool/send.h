@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The contract's operations for streams, with the format `zfs`. */
+/* The plugin operations that export and import volumes, with support for the stream format `zfs`. */
 #include "zfspool/local.h"
 
 int send_export(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots, int fd,

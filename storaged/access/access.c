@@ -215,7 +215,10 @@ json_object *access_privileges_to_json(Privileges set, Privileges ones)
         return TAKE(o);
 }
 
-/* The privileges that the caller has on `top` or anywhere below it; for "/", only on that. */
+/*
+ * Returns the privileges that the caller has on the path `top` or anywhere below it. If `top` is "/", the paths below
+ * it are not included.
+ */
 static Privileges collect_below(const UserConfig *u, const char *caller, const StrList *paths, const char *top)
 {
         Privileges sum = 0;
@@ -277,7 +280,7 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
         if (r < 0)
                 return error_set(err, r, "can't read user.cfg: %s",
                                  r == -EBADMSG ? "it contains NUL bytes; repair or restore it" : strerror(-r));
-        /* Load the file's previous change first, because this change might hide it. */
+        /* Reload user.cfg first, so that this node notices the file's previous change before our change can hide it. */
         (void) cluster_file_refresh(job_get_core(j), &users_file);
         TRY(users_format(u, &before));
         TRY(e->edit(j, u, e->data, err));

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Who may do what. A caller is a user ("ann@pve") or an API token ("ann@pve!ci"); NULL is a caller without rights. The
- * answers come from memory.
+ * Checks the permissions of callers, using only data in memory. A caller is a user ("ann@pve") or an API token
+ * ("ann@pve!ci"); NULL is a caller without rights.
  */
 #include "access/bindings.h"
 #include "access/users.h"
@@ -40,8 +40,8 @@ bool access_has_denials(Core *c, const char *caller);
  */
 const char *access_name_guest(const char *id);
 /*
- * Like access_name_guest(), for a guest whose name may carry the rights of another guest (bindings.h). `uuid` may be
- * NULL.
+ * Returns the name below /vms whose ACLs apply to the guest. Unlike access_name_guest(), it considers that the ACLs on
+ * a name may have been granted for a different guest of that name (bindings.h). `uuid` may be NULL.
  */
 const char *access_identify_guest(Core *c, const char *caller, const char *id, const char *uuid);
 /* The UUID by which rights identify the guest, or NULL if they identify it by its VMID. */

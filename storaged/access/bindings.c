@@ -10,7 +10,7 @@ static const char *make_path(const char *id, char ret[static ACL_PATH_MAX])
         return ret;
 }
 
-/* --- checking */
+/* --- choosing whether the ACLs on a guest's name or on its UUID apply */
 
 static Rights get_rights(const UserConfig *u, const char *caller, const char *id)
 {
@@ -52,11 +52,11 @@ const char *bindings_choose_id(const UserConfig *u, const char *caller, const ch
         bound_name = find_bound_name(u, uuid);
         if (bound_name)
                 return bound_name;
-        /* Another guest's rights on the name may restrict the caller, but they grant nothing. */
+        /* ACLs that were set for another guest of this name may restrict the caller, but must not grant anything. */
         return binding && (on_name.all & ~inherited.all) ? uuid : name;
 }
 
-/* --- changing */
+/* --- updating the bindings of guest names to UUIDs */
 
 static int set_binding(UserConfig *u, const char *name, const char *uuid)
 {
@@ -111,7 +111,10 @@ static int move_rights(UserConfig *u, const char *from, const char *to, bool kee
         return move_acls(u, from, to, keeps_denials);
 }
 
-/* The rights on a number also cover the volumes and backups with that number, so they never move with a rename. */
+/*
+ * Returns whether the id is a number. The ACLs on a number also cover the volumes and backups with that VMID, so they
+ * never move when a guest is renamed.
+ */
 static bool is_number(const char *id)
 {
         return !id[strspn(id, "0123456789")];

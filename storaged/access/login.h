@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Who is calling: passwords, second factors, tickets and API tokens. The parts are in access/login/. */
+/* Authenticates callers by passwords, second factors, tickets and API tokens. The code is in access/login/. */
 #include "core/config/cluster-file.h"
 #include "access/users.h"
 #include "core/job/background-task.h"
 
-#define LOGIN_ID_SIZE (USER_ID_MAX + 256) /* of a user or token */
+#define LOGIN_ID_SIZE (USER_ID_MAX + 256) /* the buffer size for the id of a user or token */
 #define LOGIN_SECRET_SIZE 37
 
 extern const ClusterFileType login_domains_file, login_shadow_file, login_token_file, login_tfa_file, login_keys_file,
@@ -19,7 +19,7 @@ void login_close(Core *c);
 /* Has storaged-login follow the symbolic links of an absolute path. *ret is a string. */
 int job_login_resolve_path(Job *j, const char *path, json_object **ret, struct storaged_error *err);
 
-/* --- each request */
+/* --- authenticating each API request */
 
 typedef struct LoginHeaders {
         const char *cookie, *authorization, *csrf; /* NULL if absent */
@@ -37,10 +37,13 @@ int login_authenticate(Core *c, const LoginHeaders *h, char ret[static LOGIN_ID_
 
 /* Called when user.cfg has changed. Ends the sessions of deleted and disabled users. */
 void login_on_users(Core *c, const void *before, const void *users);
-/* Stores what this node has noticed about users, for the other nodes. If that fails, it is repeated later. */
+/*
+ * Writes the session changes that this node has detected, such as for a deleted user, to the cluster's session file for
+ * the other nodes. A failed write is retried later.
+ */
 void job_login_store_sessions(Job *j);
 
-/* --- logging in */
+/* --- checking passwords and issuing tickets */
 
 typedef struct LoginAttempt {
         const char *username, *password, *address;
@@ -65,8 +68,8 @@ int job_login_new_token(Job *j, const char *tokenid, char ret[static LOGIN_SECRE
 int job_login_forget_token(Job *j, const char *tokenid, struct storaged_error *err);
 
 /*
- * Finds the user that a login with this name means, by the realm's rule on case. Returns NULL if there is none, or with
- * -EEXIST in `err` if there are several.
+ * Finds the user for a login name, ignoring case if the realm does. Returns NULL if no user matches. If several match,
+ * returns NULL and sets `err` to -EEXIST.
  */
 const User *login_find_user(Core *c, const UserConfig *u, const char *userid, struct storaged_error *err);
 /* Returns the realm's type, borrowed; or NULL if there is no such realm. */

@@ -57,7 +57,7 @@ bool user_id_is_valid(const char *id)
 
 bool user_id_is_safe(const char *id)
 {
-        /* base/textfile.h reads no-break spaces as blanks. */
+        /* Refuse no-break spaces, too, because the parser of user.cfg would read them back as plain spaces. */
         return user_id_is_valid(id) && id[0] != '@' && !strpbrk(id, ",;") && !strstr(id, "\u00a0");
 }
 

@@ -17,7 +17,7 @@ bool pool_id_is_valid(const char *id);
 /* Whether a guest's VMID or name can be a part of an ACL path, and a member of a pool. */
 bool guest_id_is_valid(const char *id);
 
-/* "ci" of "ann@pve!ci"; NULL if the id is not that of a token. Borrowed. */
+/* Returns the token's name within `id`, such as "ci" for "ann@pve!ci". Returns NULL if `id` is not a token id. */
 const char *token_id_get_name(const char *id);
 /* Copies the user of a token id. False if the id is invalid. */
 bool token_id_get_user(const char *id, char ret[USER_ID_MAX]);

@@ -142,8 +142,9 @@ static void add_grant(Rights *sum, const Grants *grants, const Place *place, boo
 }
 
 /*
- * Finds the rights on the nearest path at or above `place` that has any. `member` is the user whose groups count, or
- * NULL. `is_object` says that `place` is the path in question, not one above it.
+ * Returns the rights from the nearest path at or above `place` that has any. `own` has the caller's own grants.
+ * `member` is the user whose groups also count, or NULL. `is_object` is true if `place` is the path being checked, and
+ * false if it is an ancestor of that path.
  */
 static Rights walk_up(const Grants *own, const User *member, const Place *place, bool is_object)
 {

@@ -3,7 +3,7 @@
 /* Evaluates the ACLs of user.cfg. Pure. */
 #include "access/users.h"
 
-/* A path that an ACL or a pool names, or one above it. */
+/* A path that an ACL or a pool names, or an ancestor of such a path. */
 typedef struct Place {
         Record record;
         size_t rank; /* the position among all paths, when sorted */
@@ -29,7 +29,9 @@ int rights_index(UserConfig *u);
 Rights rights_get(const UserConfig *u, const char *caller, const char *path);
 /* Whether a NoAccess on any path applies to the caller. */
 bool rights_have_denial(const UserConfig *u, const char *caller);
-/* Why a user or token can't be used at that time: "is disabled"; NULL if it can. */
+/*
+ * Returns why the user or token can't be used at the time `now`, such as "is disabled". Returns NULL if it can be used.
+ */
 const char *rights_get_obstacle(const UserConfig *u, const char *caller, int64_t now);
-/* The top-level paths and all that user.cfg names, sorted. */
+/* Lists the top-level ACL paths and all paths that user.cfg names, sorted. */
 int rights_list_paths(const UserConfig *u, StrList *ret);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A line that is well-formed may still name what does not exist: a mistyped NoAccess takes no right away. */
+/*
+ * Finds the ineffective lines of user.cfg, including well-formed lines that name something that does not exist. For
+ * example, a NoAccess entry with a mistyped name denies nothing.
+ */
 #include "access/users-check.h"
 
 #include "access/names.h"

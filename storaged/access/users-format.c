@@ -101,7 +101,10 @@ static void lines_deinit(Records *lines)
         VEC_DEINIT(lines);
 }
 
-/* Puts the subject of ACL number `start` on the line for its roles, and marks these ACLs. */
+/*
+ * Adds the subject of the ACL at index `start` to the output line for its set of roles. Marks the ACLs that this covers
+ * in `is_done`.
+ */
 static int collect_subject(const Records *acls, size_t start, bool *is_done, Records *lines)
 {
         AUTO(strbuf_deinit) StrBuf roles = STRBUF_INIT;
@@ -143,7 +146,7 @@ static int add_acls(StrBuf *to, const Records *acls)
         for (size_t i = 0; i < acls->n; i++) {
                 const Acl *acl = acls->items[i];
 
-                /* root@pam has all privileges in any case. */
+                /* Skip the ACLs of root@pam, who always has all privileges. */
                 if (!is_done[i] && !str_eq(acl->subject, ROOT_USER) && collect_subject(acls, i, is_done, &lines) < 0)
                         return -ENOMEM;
         }

@@ -158,7 +158,7 @@ static int read_pool(UserConfig *u, const Line *line)
         pool = records_ensure(&u->pools, f[0], sizeof(*pool));
         if (!pool || read_members(&pool->guests, f[2]) < 0 || read_members(&pool->storages, f[3]) < 0)
                 return -ENOMEM;
-        /* The pools around a nested one exist even without a line. */
+        /* Create the parents of a nested pool, which exist even without a line of their own. */
         for (char *slash; (slash = strrchr(f[0], '/'));) {
                 *slash = '\0';
                 if (!records_ensure(&u->pools, f[0], sizeof(*pool)))

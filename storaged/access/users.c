@@ -9,7 +9,7 @@
 #include "access/rights.h"
 #include "base/alloc.h"
 
-/* Where the id is, or would have to be inserted. */
+/* Searches for the id and returns whether it exists. *ret_index gets its position, or the position to insert it at. */
 static bool records_locate(const Records *records, const char *id, size_t *ret_index)
 {
         size_t low = 0, high = records->n;
@@ -214,7 +214,10 @@ Acl *users_ensure_acl(UserConfig *u, const char *path, const char *subject, cons
         AUTO(freep) char *id = NULL;
         Acl *acl;
 
-        /* A blank sorts before all that the parts may contain, so ACLs are sorted by path, subject and role. */
+        /*
+         * Join the parts with spaces. A space sorts before every character that they may contain, so ACLs are sorted by
+         * path, subject and role.
+         */
         id = xasprintf("%s %s %s", path, subject, role);
         acl = records_ensure(&u->acls, id, sizeof(*acl));
         if (!acl)
@@ -304,7 +307,8 @@ const Token *users_next_token(const UserConfig *u, const User *user, size_t *pos
 
                 if (token->user == user)
                         return token;
-                if (!str_skip(token->record.id, prefix)) /* "a@pve!b@pve" is the name of another user */
+                /* skip the tokens of other users: "a@pve!b@pve" is itself a valid user name */
+                if (!str_skip(token->record.id, prefix))
                         break;
         }
         return NULL;

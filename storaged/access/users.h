@@ -8,7 +8,7 @@
 
 #define ROOT_USER "root@pam"
 #define USER_ID_MAX 257  /* bytes with the NUL: 64 characters of UTF-8 */
-#define ACLS_MAX 200000  /* a line counts as its subjects times its roles */
+#define ACLS_MAX 200000  /* each line counts as its number of subjects times its number of roles */
 #define ACL_PATH_MAX 512 /* bytes with the NUL */
 
 /* The first member of every object of user.cfg. An object's texts are owned, decoded, and NULL if empty. */
@@ -78,7 +78,11 @@ typedef struct UserConfig {
         Records users, tokens, groups, pools, roles, acls, bindings;
         StrList head, tail;    /* lines that were not understood: before the first known line, and after it */
         VEC(unsigned) ignored; /* the numbers of the lines that were not understood, except for comments */
-        StrList mistyped;      /* users and tokens on invalid lines; their tokens and ACLs are kept for the repair */
+        /*
+         * The users and tokens whose lines are invalid. Their tokens and ACLs are kept, so that nothing is lost when
+         * the line is corrected.
+         */
+        StrList mistyped;
         Records places;        /* filled by rights_index() */
 } UserConfig;
 
@@ -101,7 +105,7 @@ int users_parse(const char *text, size_t len, UserConfig **ret);
 /* Writes user.cfg in the same order as Proxmox VE does (users-format.c). */
 int users_format(const UserConfig *u, StrBuf *to);
 
-/* The user's tokens, in their order; NULL after the last. *position begins as 0. */
+/* Returns the user's next token, or NULL after the last. Set *position to 0 before the first call. */
 const Token *users_next_token(const UserConfig *u, const User *user, size_t *position);
 
 /* Whether an ACL or a pool names that guest; with NULL, any guest. */
@@ -114,7 +118,10 @@ Acl *users_ensure_acl(UserConfig *u, const char *path, const char *subject, cons
 /* Adds a name to a sorted list of members (Group.users, Pool.guests, Pool.storages), or removes it. */
 int members_set(StrList *members, const char *name, bool is_member);
 
-/* These also remove what refers to the object: ACLs, memberships, a user's tokens. It need not exist. */
+/*
+ * These functions remove an object and all that refers to it: ACLs, memberships, and a user's tokens. The object need
+ * not exist.
+ */
 void users_remove_user(UserConfig *u, const char *id);
 void users_remove_token(UserConfig *u, const char *id);
 void users_remove_group(UserConfig *u, const char *id);

@@ -64,7 +64,7 @@ void request_on_problems(void *userdata, const Reply *reply, const struct storag
                 request_on_reply(r, reply, err);
 }
 
-/* --- volumes */
+/* --- paging volume listings and adding details to their rows */
 
 static const char *details_of(const Request *r)
 {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Answers with details that cost time, and so are only given on request. */
+/*
+ * Adds optional details to API answers. They take time to collect, so they are added only if the client asks for them.
+ */
 #include "api/request.h"
 
 #define AFFECTS_PARAM \
@@ -8,7 +10,10 @@
 
 /* Like request_on_reply(), without the names of guests that the caller may not see. */
 void request_on_guests(void *userdata, const Reply *reply, const struct storaged_error *err);
-/* Like request_on_reply(), for a route with AFFECTS_PARAM. */
+/*
+ * Sends a list of problems as the answer, like request_on_reply(). Adds the affected guests if the request asks for
+ * them with AFFECTS_PARAM.
+ */
 void request_on_problems(void *userdata, const Reply *reply, const struct storaged_error *err);
 /* The handler of a storage's listing: with `details`, `start` and `limit`. */
 void details_list_volumes(Request *r);

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An object is left out if it is about something hidden: by its "storage", "volid", "volume", "vmid", "guest", "object"
- * or "id", or by any other name or path in it. A sentence that only mentions such a thing is replaced. A volume is
- * hidden with its storage, and with its guest unless the caller has Datastore.Allocate, which covers all volumes.
+ * Removes the storages and guests that the caller may not see from API answers.
+ *
+ * A JSON object is left out if it refers to something hidden, in its "storage", "volid", "volume", "vmid", "guest",
+ * "object" or "id", or in any other name or path. A sentence that only mentions something hidden is replaced. A volume
+ * is hidden if its storage is. It is also hidden if its guest is, unless the caller has Datastore.Allocate, which
+ * covers all volumes.
  */
 #include "api/hidden.h"
 
@@ -24,7 +27,7 @@
 
 typedef struct View {
         const Request *request;
-        bool sees_disks; /* within a volume that the caller may see, names of disks hide nothing */
+        bool sees_disks; /* set inside a volume that the caller may see; disk names are then not treated as hidden */
         /* The text says what a job is waiting for, so any word may be a storage's id, and any number a guest's. */
         bool is_step;
 } View;
@@ -46,7 +49,9 @@ const char *hidden_name_guest(Core *c, const char *user, const char *id, const c
 {
         const char *other = access_name_guest(MODULE_CALL(find_guest_alias, NULL, c, id));
 
-        /* NoAccess on the guest's other id counts, unless it is only inherited from /vms. */
+        /*
+         * HA may give the guest a second id. NoAccess on that id applies, too, unless it is only inherited from /vms.
+         */
         if (other && access_is_denied(c, user, "/vms", other) && !access_is_denied(c, user, "/vms", NULL))
                 return other;
         return access_identify_guest(c, user, id, uuid);
@@ -82,7 +87,7 @@ static bool is_hidden_volume(const Request *r, const char *storage, const char *
         return vmid > 0 && !sees_all_volumes(r, storage) && is_hidden_guest(r, guest);
 }
 
-/* --- texts */
+/* --- finding the names of hidden storages and guests in free text */
 
 /*
  * Whether the word names a hidden guest's disk, as in vm-100-disk-0, vzdump-qemu-100-…, or device-mapper's
@@ -113,7 +118,10 @@ typedef struct Words {
         bool is_quoted;
 } Words;
 
-/* The id of a storage may be a common word, such as "local" or "backup": it only counts where an id is expected. */
+/*
+ * Returns whether the words name a hidden storage. A storage id may be a common word, such as "local" or "backup", so
+ * it matches only where the context suggests an id.
+ */
 static bool names_hidden_storage(const Request *r, const Words *w)
 {
         static const char *const lock_prefixes[] = { "storage-", "storaged-volume-", "guests-", NULL };
@@ -139,8 +147,8 @@ static bool names_hidden_guest(const Request *r, const Words *w)
 }
 
 /*
- * Whether `text` begins with the name of a hidden HA resource. It follows the name of an alarm or "vm:", which may also
- * be a storage in a volume id.
+ * Returns whether `text` begins with the name of a hidden HA resource. `text` is what follows an alarm's name or the
+ * prefix "vm:". That prefix may also begin a volume id, if a storage is called "vm".
  */
 static bool names_hidden_resource(const Request *r, const char *text)
 {
@@ -162,8 +170,8 @@ static bool is_shown_storage(const Request *r, const char *id)
 }
 
 /*
- * The length of the part of `path` that is a visible storage's directory. That part hides nothing, whatever words it
- * has.
+ * Returns the length of the prefix of `path` that is a visible storage's directory. Words in that prefix never cause
+ * the path to be hidden.
  */
 static size_t measure_shown_dir(const Request *r, const char *path)
 {
@@ -230,7 +238,7 @@ static bool names_hidden(View v, const char *text)
         return false;
 }
 
-/* --- trees */
+/* --- removing hidden items from parsed JSON values */
 
 static bool prune(View v, const char *key, json_object *o);
 
@@ -306,7 +314,10 @@ static bool prune_object(View v, json_object *o)
         bool is_kept = false;
         Upid upid;
 
-        /* A definition is about its storage alone, whatever its server, export or pool is called. */
+        /*
+         * A storage's definition is hidden only if that storage is. The names of its server, export or pool don't
+         * matter.
+         */
         if (json_get(o, "digest") && json_get(o, "type") &&
             is_shown_storage(v.request, json_get_string(o, "storage"))) {
                 if (prune(v, "base", json_get(o, "base")))
@@ -322,7 +333,10 @@ static bool prune_object(View v, json_object *o)
                 is_kept = id_belongs_to(upid.user, v.request->user);
                 if (!is_kept && str_skip(upid.type, "qm") && is_hidden_guest(v.request, json_get_string(o, "id")))
                         return true;
-                /* After a restart, a task no longer knows its storage. */
+                /*
+                 * Hide a task without an "object" if any storage is hidden, because after a restart a task's storage is
+                 * unknown.
+                 */
                 if (!is_kept && !json_get(o, "object") && has_hidden_storage(v.request))
                         return true;
                 v.sees_disks |= json_get(o, "object") && !prune(v, "object", json_get(o, "object"));
@@ -364,7 +378,7 @@ static bool prune(View v, const char *key, json_object *o)
                names_hidden(v, text);
 }
 
-/* --- JSON text */
+/* --- filtering serialized JSON, and parsing large values in parts */
 
 static int filter(View v, Slice name, Slice json, StrBuf *to);
 
@@ -445,13 +459,15 @@ static int filter(View v, Slice name, Slice json, StrBuf *to)
         return 0;
 }
 
-/* --- for requests */
+/* --- the entry points that filter a request's answer */
 
 static View view_of(const Request *r)
 {
         bool is_below_storage = r->route && strstr(r->route->path, "/{storage}");
 
-        /* The route's permission has admitted the caller to that volume. */
+        /*
+         * If the request names a volume, the route's permission check has already allowed the caller to see its name.
+         */
         return (View) { .request = r,
                         .sees_disks = is_below_storage &&
                                       (request_get(r, "volume") || sees_all_volumes(r, request_get(r, "storage"))) };

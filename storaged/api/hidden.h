@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * NoAccess on a storage or guest hides it in every answer, also in those that a privilege on a node or on / opens. All
- * answers pass through here, so a new route needs no code for that.
+ * Hides a storage or guest on which the caller has NoAccess from every API answer, even on routes that only need a
+ * privilege on a node or on /. All answers pass through this filter, so a new route needs no code of its own for it.
  */
 #include "api/request.h"
 #include "wire/protocol/http.h"
@@ -11,7 +11,9 @@
 
 enum { HIDDEN_E_ALL = 1 };
 
-/* False if nothing can be hidden from the caller on this route. Then the rest need not be called. */
+/*
+ * Returns false if nothing can be hidden from the caller on this route. The filter functions below can then be skipped.
+ */
 bool hidden_applies(const Request *r);
 /* Appends the JSON text without what is hidden. If all of it is hidden, appends nothing and returns HIDDEN_E_ALL. */
 int hidden_filter(const Request *r, Slice json, StrBuf *to);

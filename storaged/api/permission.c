@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Enforces the permission of a route. The node that answers decides; one that forwards a request only refuses early
- * what the path already rules out.
+ * Enforces the permission of a route. The node that handles the request makes the full check. A node that forwards the
+ * request checks only what can be decided from the URL path.
  */
 #include "api/permission.h"
 
@@ -58,8 +58,8 @@ static int check_path(const Request *r, struct storaged_error *err)
 }
 
 /*
- * Refuses a request that names a storage with NoAccess, or its volume group, even if a privilege on another path opens
- * the route.
+ * Refuses a request that names a storage on which the caller has NoAccess, or that storage's volume group. This applies
+ * even if a privilege on another path allows the route.
  */
 static int check_named_storage(const Request *r, struct storaged_error *err)
 {

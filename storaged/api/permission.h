@@ -9,7 +9,7 @@
 typedef struct Request Request;
 
 typedef enum PermissionKind {
-        PERMISSION_UNSET, /* storaged does not start with such a row */
+        PERMISSION_UNSET, /* storaged refuses to start if a route has no permission set */
         PERMISSION_PUBLIC,
         PERMISSION_USER,
         PERMISSION_FILTERED,
@@ -39,14 +39,17 @@ typedef struct Permission {
 #define PERMIT_IF(check_, text_) { .kind = PERMISSION_USER, .check = (check_), .text = (text_) }
 /* root@pam, but none of its tokens. */
 #define PERMIT_ROOT { .kind = PERMISSION_ROOT }
-/* Steps that nodes ask of each other. They act as root@pam. */
+/* For internal requests from other cluster nodes, which act as root@pam. */
 #define PERMIT_NODES { .kind = PERMISSION_NODES }
 
-/* Checks what the path alone decides. Runs before the body is read, and before the request is forwarded. */
+/*
+ * Checks the part of the permission that depends only on the URL path. Runs before the body is read, and before the
+ * request is forwarded.
+ */
 int permission_check_path(const Request *r, struct storaged_error *err);
 /* Checks the whole permission. Runs once the parameters have been validated. */
 int permission_check(const Request *r, struct storaged_error *err);
 /* -EINVAL if the permission is missing or does not fit the route's path. */
 int permission_verify(const Permission *p, const char *route_path);
-/* Adds "permission", a text, and "access", the same as data. */
+/* Describes the permission in the object `to`: as text in "permission", and as structured data in "access". */
 int permission_to_json(const Permission *p, bool allows_tokens, json_object *to);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Workers use a storage's directory as root, so a storage in /etc would hand out the node. Paths are compared as text,
- * because they must be refused for all nodes, and looking at one may hang. A helper process then follows the
- * symbolic links that this node has.
+ * Restricts the directories that a storage may use. Workers access them as root, so a storage in /etc would give its
+ * users control of the node. Paths are compared as text, because they must be refused for all nodes, and accessing one
+ * may hang. A helper process then resolves the symbolic links on this node.
  */
 #include "api/storage-permission.h"
 
@@ -56,7 +56,10 @@ static bool is_system_directory(const Paths *own, const char *path)
 
 static const char *const path_keys[] = { "path", "mountpoint", NULL };
 
-/* The absolute path that the request sets, or else, if wanted, that the storage has. Borrowed; or NULL. */
+/*
+ * Returns the absolute path that the request sets for the property `key`. If it sets none and `wants_stored` is true,
+ * returns the storage's current path. The result is borrowed, or NULL.
+ */
 static const char *get_path(const Request *r, const char *key, bool wants_stored)
 {
         const char *id = request_get(r, "storage"), *path = request_get(r, key);
@@ -151,7 +154,9 @@ json_object *storage_to_listed_row(const Request *r, const StorageConfig *s)
 
         if (!all || s->type || access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", s->id))
                 return TAKE(all);
-        /* Any other property of an unknown type may be a password. */
+        /*
+         * For an unknown storage type, show only the common properties, because any other property may be a password.
+         */
         row = json_object_new_object();
         for (size_t i = 0; i < sizeof(common) / sizeof(common[0]); i++)
                 if (json_get(all, common[i]) && json_add(row, common[i], json_object_get(json_get(all, common[i]))) < 0)
@@ -187,7 +192,7 @@ void request_on_storage_removed(void *userdata, const Reply *reply, const struct
         char path[ACL_PATH_MAX];
 
         (void) snprintf(path, sizeof(path), "/storage/%s", id);
-        /* 'local' still exists after its removal. */
+        /* Keep the ACLs of 'local', because that storage still exists after its definition is removed. */
         if (!u || !records_find(&u->places, path) || str_eq(id, "local"))
                 request_on_reply(r, reply, err);
         else

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What access control means for the definitions of storages. */
+/* Checks permissions for defining storages, filters their definitions, and removes a deleted storage's ACLs. */
 #include "api/request.h"
 
 int storage_permit_paths(const Request *r, struct storaged_error *err);

@@ -122,8 +122,8 @@ static bool shows_problem(const Request *r, json_object *row)
 }
 
 /*
- * Whether a user who is no auditor sees the problem. The listed problems affect everybody, who would learn of them from
- * refusals anyway.
+ * Returns whether a user without audit rights sees the problem. The problems listed here affect all users, who would
+ * learn of them from failed requests anyway.
  */
 static bool shows_common_problem(const Request *r, json_object *row)
 {

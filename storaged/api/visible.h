@@ -28,7 +28,7 @@ void volume_classify(const Core *c, const char *storage, const char *volname, ui
 typedef bool (*shows_fn)(const Request *r, json_object *row);
 /* Removes the rows for which `shows` is false. */
 void rows_keep(const Request *r, json_object *rows, shows_fn shows);
-/* Answers with the rows of the reply that pass. */
+/* Answers the request with those rows of the reply for which `shows` returns true. */
 void request_reply_filtered(Request *r, const Reply *reply, shows_fn shows);
 
 /* Like request_on_reply(), without the volumes that the caller may not see. */

@@ -10,8 +10,8 @@
 #include "base/try.h"
 
 /*
- * Requires privileges on the storage and on the volume's guest. A refusal names the least that would be enough. A
- * volume with the VMID 0 needs Datastore.Allocate.
+ * Requires privileges on the storage and on the volume's guest. The error names the weakest privileges that would
+ * suffice. A volume with the VMID 0 needs Datastore.Allocate.
  */
 static int require_owner(const Request *r, Privileges on_storage, uint32_t vmid, Privileges on_guest,
                          struct storaged_error *err)

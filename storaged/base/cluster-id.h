@@ -18,7 +18,10 @@ typedef struct ClusterId {
         bool is_confirmed;             /* all members have stored the identity */
 } ClusterId;
 
-/* The removal of a node. A tree that has the random token is newer than the removal, so the node id can be reused. */
+/*
+ * Records the removal of a node. A clusterfs tree that contains the removal's random token is known to be newer than
+ * the removal, so the node id can be reused.
+ */
 typedef struct Removal {
         uint32_t nodeid, token;
 } Removal;

@@ -20,8 +20,9 @@ typedef struct LockBreak {
 #define LOCK_BREAK_IOCTL _IOW(0xcf, 3, LockBreak)
 
 /*
- * A request to remove a lock of this node that the caller knows to have no holder. Fails with EBUSY for any other lock.
- * ENOENT, which any directory answers, also shows that this node's tree is current.
+ * A request to remove a lock that belongs to this node, and that the caller knows no process holds. Fails with EBUSY
+ * for any other lock. The request may be made on any directory; even the result ENOENT proves that this node's copy of
+ * the file tree is current.
  */
 typedef struct LockReclaim {
         uint32_t must_be_inherited; /* the lock must not have been taken or renewed since clusterfs started */

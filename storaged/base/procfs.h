@@ -25,7 +25,7 @@ int procfs_each_file(open_file_fn *fn, void *userdata);
 
 /* Returns whether the file is open for writing. This costs a system call, so check the path first. */
 bool open_file_is_written(const OpenFile *f);
-/* Asks the kernel for the file's inode number, so check the path first. Returns 0 if the number is unknown. */
+/* Returns the file's inode number, or 0 if it is unknown. This costs a system call, so filter by path first. */
 uint64_t open_file_get_inode(const OpenFile *f);
 /* Returns the bytes in a line of /proc/meminfo, such as "Hugetlb:", or 0 if there is no such line. */
 uint64_t procfs_get_memory(const char *key);

@@ -13,7 +13,7 @@ typedef struct StrMapEntry {
 
 typedef struct StrMap {
         StrMapEntry **buckets;
-        StrMapEntry *first; /* the only bucket while there are no others */
+        StrMapEntry *first; /* serves as the only bucket until the bucket array is allocated */
         size_t n, n_buckets;
 } StrMap;
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * setpriv(1) changes the user. qemu-img can't work on an inherited descriptor, and opening it again checks the file's
- * permissions again, though not those of its directories. So that user's group may read the file while it runs.
+ * Runs a program as an unprivileged user, with setpriv(1). qemu-img can't work on an inherited descriptor and has to
+ * reopen the file, which checks the file's permissions again, though not those of its directories. So the unprivileged
+ * user's group gets read access to the file while the program runs.
  */
 #include "base/untrusted.h"
 

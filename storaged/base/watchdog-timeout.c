@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Some drivers panic before the timeout: hpwdt by default 9 s before it. A healthy node may leave its watchdog unfed
- * for nearly the whole timeout, as when another node fails.
+ * Sets a watchdog's timeout, and makes sure that it does not act earlier. Some drivers panic before the timeout; hpwdt
+ * by default does so 9 s early. That could reset a healthy node, which may leave its watchdog unfed for nearly the
+ * whole timeout, for example when another node fails.
  */
 #include "base/watchdog-timeout.h"
 

@@ -43,9 +43,9 @@ typedef struct Sender {
         void (*work)(struct Sender *s); /* returns when the connection fails */
 } Sender;
 
-/* --- in the thread */
+/* --- sending messages through Corosync, in a thread that may block */
 
-/* libqb's table of handles has no lock, so two threads that connect at once can get the same entry. */
+/* Serializes connecting to Corosync. libqb's table of handles has no lock, so two threads could get the same entry. */
 static pthread_mutex_t handles_lock = PTHREAD_MUTEX_INITIALIZER;
 
 static bool open_cpg(Sender *s, cpg_callbacks_t *callbacks)
@@ -239,7 +239,7 @@ static void *sender_run(void *userdata)
         return NULL;
 }
 
-/* --- on the event loop */
+/* --- starting the thread and receiving its results, on the event loop */
 
 /* Starts the thread. On success, the thread owns the descriptor. */
 static int sender_start(int *fd, void (*work)(Sender *s), uint64_t interval_usec)

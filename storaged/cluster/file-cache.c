@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The cache has a subscription of its own, so that a thread can take the reports without the event loop. The mutex is
- * never held during a call on the file system.
+ * The cache has its own subscription to clusterfs's change notifications, so that any thread can process them without
+ * the event loop. The mutex is never held during a call on the file system.
  */
 #include "cluster/file-cache.h"
 
@@ -23,7 +23,9 @@
 #define VERSION_MAX (1u << 20)
 #define SEEN_SUFFIX "/."
 
-/* A file, its FsSeen, or the names in a directory, each with a NUL at its end. */
+/*
+ * A cache entry. It holds a file's content, a file's status (FsSeen), or a directory's names, each terminated by a NUL.
+ */
 typedef struct Entry {
         StrMapEntry by_key;
         LIST_ENTRY(Entry) others;
@@ -45,7 +47,7 @@ static struct {
 
 static _Thread_local enum { SCAN_NONE, SCAN_DIRECT, SCAN_CACHED } this_scan;
 
-/* --- under the mutex */
+/* --- dropping entries when clusterfs reports changes; the caller holds the mutex */
 
 static void drop(Entry *e)
 {
@@ -120,7 +122,7 @@ static void subscribe(void)
                 unsubscribe();
 }
 
-/* --- scans */
+/* --- opening the cache, and beginning and ending the scans during which a thread uses it */
 
 int file_cache_open(const char *cluster, const char *socket)
 {
@@ -160,7 +162,10 @@ FileScan file_scan_begin_unchecked(void)
         return (FileScan) { true };
 }
 
-/* Begins a scan by reading one file, because a clusterfs that hangs would look like one without changes. */
+/*
+ * Begins a scan, and reads one file to check that clusterfs answers. A hung clusterfs sends no notifications, so the
+ * cache would wrongly seem current.
+ */
 FileScan file_scan_begin(void)
 {
         AUTO(freep) char *probe = NULL, *text = NULL;
@@ -192,7 +197,7 @@ void file_scan_end(FileScan *scan)
                 this_scan = SCAN_NONE;
 }
 
-/* --- reading */
+/* --- reading files and directories through the cache */
 
 typedef struct Lookup {
         char *key; /* NULL if the cache is not used */
@@ -239,7 +244,10 @@ static int cache_get(const char *path, const char *suffix, Lookup *l, char **ret
         return r;
 }
 
-/* Caches the result of a read, unless another thread has meanwhile taken a report that may concern this file. */
+/*
+ * Caches the result of a read, unless another thread has meanwhile processed a change notification that may concern
+ * this file.
+ */
 static void cache_put(Lookup *l, int result, const char *data, size_t len)
 {
         Entry *e;

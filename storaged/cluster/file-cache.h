@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The files of clusterfs in memory, for work that reads many of them again and again. clusterfs reports each change
- * before anybody can see it, and a scan first takes all reports, so it gets what reading the files would give. Other
- * file systems report nothing, and are read. All threads may call these functions.
+ * Caches the files of clusterfs in memory, for work that reads many of them repeatedly. clusterfs sends a notification
+ * before a change becomes visible. Each series of reads (a scan) first processes all pending notifications, so it gets
+ * the same data as reading the files would give. Other file systems send no notifications, and are always read
+ * directly. All threads may call these functions.
  */
 #include <stdbool.h>
 #include <stddef.h>

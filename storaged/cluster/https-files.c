@@ -82,7 +82,7 @@ static bool is_valid_for(gnutls_x509_crt_t cert, time_t seconds)
                gnutls_x509_crt_get_expiration_time(cert) > now + seconds;
 }
 
-/* --- the administrator's certificate */
+/* --- validating and storing a certificate that the administrator provides */
 
 static int check_chain(const char *pem, struct storaged_error *err)
 {
@@ -128,7 +128,7 @@ int https_files_set_custom(const char *dir, const char *chain, const char *key, 
         return write_text(dir, HTTPS_CUSTOM, f.pem, err);
 }
 
-/* --- the node's own certificate */
+/* --- creating and renewing the certificate that the node generates itself */
 
 /* Writes the certificate and its key, which may be NULL, to one PEM file. */
 static int write_pair(const char *dir, const char *name, const X509Pair *p, struct storaged_error *err)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Tests a port without completing the handshake, because DLM would mistake a connection for its peer's, and a relay for
- * its migration's. A filter on the socket drops the answer to our SYN, and the kernel's count of drops shows that an
- * answer came.
+ * Tests a TCP port without completing the handshake. DLM would mistake a full connection for one from its peer, and a
+ * migration relay would mistake it for the migration's. A filter on the socket drops the answer to our SYN, and the
+ * kernel's count of dropped packets shows that an answer came.
  */
 #include "cluster/knock.h"
 
@@ -22,8 +22,9 @@
 #define PAUSE_MS 5   /* the polling interval, as a dropped packet causes no event */
 
 /*
- * Makes the socket drop incoming packets. Recent kernels allow a filter for TCP only with CAP_NET_ADMIN, which the unit
- * lacks. Demanding the highest TTL has the same effect, unless the nodes are set to send that TTL.
+ * Makes the socket drop incoming packets. Recent kernels allow a filter for TCP only with CAP_NET_ADMIN, which
+ * storaged's systemd unit lacks. Requiring the highest TTL has the same effect, unless the nodes are configured to send
+ * that TTL.
  */
 static bool drop_answers(int fd, bool is_ipv6)
 {

@@ -61,7 +61,7 @@ Trust *trust_free(Trust *t)
         return NULL;
 }
 
-/* --- the other end's certificate */
+/* --- reading the certificate that the TLS peer presents */
 
 static int get_cert(gnutls_session_t session, gnutls_x509_crt_t *ret)
 {
@@ -106,7 +106,7 @@ int trust_get_name(gnutls_session_t session, char *ret, size_t size)
         return r;
 }
 
-/* --- the cluster's files */
+/* --- comparing the peer's key with the nodes' certificates in the cluster file system */
 
 /* Reads the key id of a certificate file. The id is zeroed if the certificate can't be parsed. */
 static int read_id(const char *path, unsigned char ret[static X509_ID_SIZE])

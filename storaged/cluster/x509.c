@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * X.509 with GnuTLS. Each request checks that its sender is a member, so the times in a certificate protect nothing,
- * and with a wrong clock at boot they could cut a node off. Nodes of this release ignore them (cluster/trust.c); those
- * of the previous release do not. So certificates are valid from long ago until far in the future, even if they are
- * made while the clock is wrong.
+ * Creates and reads X.509 certificates with GnuTLS. Each request checks that its sender is a member, so a certificate's
+ * validity period adds no protection, and with a wrong clock at boot it could cut a node off. Nodes of this release
+ * ignore the period (cluster/trust.c), but nodes of the previous release check it. So certificates are valid from long
+ * ago until far in the future, even if they are made while the clock is wrong.
  */
 #include "base/try.h"
 #include "cluster/x509.h"
@@ -147,7 +147,10 @@ static int cert_begin(X509Pair *p, const char *name)
         return gnutls_x509_crt_set_subject_key_id(p->cert, id, sizeof(id));
 }
 
-/* All authorities have the same name, because a client selects its certificate by the names that the server accepts. */
+/*
+ * Creates a certificate authority. Every authority gets the same name, because a TLS client selects its certificate by
+ * the authority names that the server accepts.
+ */
 int x509_make_ca(X509Pair *ret)
 {
         x509_pair_deinit(ret);

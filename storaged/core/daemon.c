@@ -64,7 +64,7 @@
 #define DESCRIBE_ALL_TIMEOUT_MS 2000 /* after this time, each plugin is described in a process of its own */
 #define MEMBERS_FILE_MAX (1u << 20)
 
-/* --- plugins */
+/* --- loading the descriptions of the plugins */
 
 /* Appends one description for each of the `n` plugins. */
 static int describe(const char *worker_path, char *const *paths, size_t n, StrList *ret, struct storaged_error *err)
@@ -152,7 +152,7 @@ static int load_plugins(Core *c, const DaemonOptions *o, struct storaged_error *
         return 0;
 }
 
-/* --- storage.cfg */
+/* --- reading storage.cfg and watching it for changes */
 
 static void on_read(void *userdata, const struct storaged_error *err)
 {
@@ -220,8 +220,8 @@ static int watch_cluster_directory(Core *c)
         AUTO(freep) char *socket = xasprintf("%s" WATCH_SOCKET, c->paths.root);
 
         /*
-         * inotify watches the directory, because each new storage.cfg is a new file. While the file system does not
-         * answer, cluster/watch.c is enough.
+         * Watch the directory with inotify, because each write replaces storage.cfg with a new file. Skip this while
+         * the file system does not answer; the watch in cluster/watch.c is enough then.
          */
         if (!c->is_late)
                 TRY(sd_event_add_inotify(c->event, &c->config_watch, c->paths.cluster,
@@ -231,8 +231,9 @@ static int watch_cluster_directory(Core *c)
 }
 
 /*
- * Without quorum a cluster file system is read-only, so nothing has changed there, and errors should not wait for it.
- * The next request after that sees the changes.
+ * Returns whether the cluster file system is read-only for lack of quorum. Nothing can change there meanwhile, so
+ * requests skip the check for changes and fail without waiting for it. The first request after quorum returns sees any
+ * changes.
  */
 static bool is_read_only(const Core *c)
 {
@@ -277,7 +278,7 @@ bool daemon_has_joined(const Core *c)
         return json_parse(text, len, &members) >= 0 && json_get_int(json_get(members, "cluster"), "quorate", 0) == 1;
 }
 
-/* --- start and end */
+/* --- initializing and shutting down the daemon */
 
 static int init_node(Core *c, const char *node)
 {
@@ -324,7 +325,10 @@ static int make_directories(Core *c, struct storaged_error *err)
 
                 bool is_refused = r == -EACCES || r == -EROFS || r == -EPERM;
 
-                /* A cluster file system without quorum refuses. The first write there creates the directory later. */
+                /*
+                 * A cluster file system without quorum refuses mkdir. Ignore that, as the first write creates the
+                 * directory later.
+                 */
                 if (is_refused && guard_covers(rows[i].path))
                         continue;
                 if (r < 0)
@@ -411,7 +415,7 @@ static int check_change(Job *j, const StorageConfig *next, struct storaged_error
 static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
         TRY(MODULES_CHECK(check_definition, j, d, err));
-        if (!d->storage) /* the leases of a removed storage must still be found afterwards */
+        if (!d->storage) /* before a removal, record the storage's aliases, so that its leases can still be found */
                 TRY(job_storage_aliases_update(j, d->id, err));
         if (d->storage && !d->is_forced) {
                 if (d->is_new)
@@ -480,7 +484,7 @@ static int take_root(Core *c, struct storaged_error *err)
         c->root_lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (c->root_lock < 0)
                 return error_set(err, -errno, "can't open %s: %m", path);
-        /* flock(2) would not do: a worker would hold that lock, too, from fork to exec. */
+        /* Use fcntl(2), not flock(2): a worker would share a flock between fork and exec. */
         if (fcntl(c->root_lock, F_SETLK, &lock) < 0)
                 return error_set(err, -errno, "another storaged uses this root directory: %s is locked", path);
         fs_set_temporary_tag(c->node);
@@ -601,7 +605,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         return 0;
 }
 
-/* Runs one stage of the daemon's end in each module, before the modules that it needs. */
+/* Calls the shutdown function `stage` of each module. A module is called before the modules that it depends on. */
 #define END_MODULES(stage, c)                                   \
         do {                                                    \
                 for (size_t i = modules_count(); i-- > 0;)      \

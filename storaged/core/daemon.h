@@ -3,7 +3,11 @@
 /* Starts and stops the daemon's modules. */
 #include "core/core.h"
 
-#define GONE_AFTER_S 150u /* for the reason see docs/decisions/0012-leases-and-tickets.md */
+/*
+ * The default time in seconds after which a node that has left the cluster is presumed dead. See
+ * docs/decisions/0012-leases-and-tickets.md.
+ */
+#define GONE_AFTER_S 150u
 
 typedef struct DaemonOptions {
         const char *root;        /* the directory below which all files lie; NULL for the real system */
@@ -16,7 +20,7 @@ typedef struct DaemonOptions {
         unsigned max_abandoned;  /* maximum number of workers that hang in the kernel */
         unsigned lock_life_s;    /* lifetime of cluster locks in a plain directory; 0: default */
         unsigned stall_wait_s;   /* how long starts and changes wait for an unresponsive storage */
-        unsigned node_grace_s;   /* added to the time in which another node must show a sign of life */
+        unsigned node_grace_s;   /* extra seconds that another node gets to show that it is alive */
         unsigned gone_after_s;   /* after this time out of the cluster a node is presumed dead; 0: default */
         bool is_passive; /* A passive core only reads, beside a running daemon. It has no storages, tasks or locks. */
 } DaemonOptions;
@@ -31,7 +35,7 @@ DEFINE_CLEANUP(Core *, daemon_free)
 void daemon_freshen(Core *c);
 /* Like daemon_freshen(), but only for storage.cfg. */
 void daemon_freshen_storages(Core *c);
-/* How many things are not known yet while the daemon starts: states of storages, the members of the cluster. */
+/* Counts the facts that the starting daemon is still waiting for: the states of storages, and the cluster's members. */
 unsigned daemon_count_unknown(const Core *c);
 /* True if Corosync and the cluster file system both have quorum, or if there is no cluster. */
 bool daemon_has_joined(const Core *c);

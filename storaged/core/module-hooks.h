@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The points at which a module takes part in the work of code that must not include it: the core, the API, or a module
- * further down. A module sets the hooks that it needs in its descriptor. core/module.h has the macros that call them.
+ * Hooks by which lower layers call into a module whose headers they must not include. The callers are the core, the
+ * API, and lower-level modules. A module sets the hooks that it needs in its descriptor. core/module.h has the macros
+ * that call them.
  */
 #include "core/core.h"
 
@@ -11,7 +12,7 @@ struct UserConfig;
 struct VolumeCall;
 
 typedef struct ModuleHooks {
-        /* --- the daemon */
+        /* --- hooks for the daemon's request handling and shutdown */
 
         /* Rereads the module's shared files if they have changed. Runs before each request, so it must be cheap. */
         void (*refresh_files)(Core *c);
@@ -30,21 +31,27 @@ typedef struct ModuleHooks {
         int (*check_storage_change)(Job *j, const StorageConfig *next, struct storaged_error *err);
         /* Prepares for the write of storage.cfg, and may still refuse it. */
         int (*before_definition)(Job *j, Defining *d, struct storaged_error *err);
-        /* Completes or undoes those preparations. Runs in any case. */
+        /*
+         * Completes what before_definition has prepared if storage.cfg was written, and otherwise undoes it. Always
+         * runs.
+         */
         void (*after_definition)(Job *j, Defining *d, bool is_written);
 
-        /* --- storages and volumes */
+        /* --- hooks for operations on storages and volumes */
 
         /* Reacts to a storage whose status offers to repair the findings with these codes. */
         void (*repair_offered)(Core *c, const StorageConfig *s, const char *codes);
-        /* Takes over a change of a volume, asks whether a guest uses the volume, and resumes or ends the change. */
+        /*
+         * Checks whether a guest uses a volume that is about to be changed. The hook must then resume or end the change
+         * itself.
+         */
         void (*check_in_use)(VolumeJob *j);
-        /* May refuse the use of a volume, after this node has entered the volume's lease. */
+        /* May refuse a volume's activation. It runs after this node has become a holder of the volume's lease. */
         int (*check_activation)(Job *j, const char *storage, struct storaged_error *err);
         /* Returns -EBUSY if a node that has been absent for long may still write to the storage. Blocks. */
         int (*check_node_is_reset)(const Paths *p, const char *node, const char *storage, struct storaged_error *err);
 
-        /* --- the core's routes */
+        /* --- hooks by which modules extend the core's API routes */
 
         /* Runs a request's operation on a volume in place of volume_call(). */
         void (*call_volume)(struct Request *r, const struct VolumeCall *call, reply_fn fn);
@@ -58,7 +65,7 @@ typedef struct ModuleHooks {
         /* Replies with the volumes and guests that the removal of a storage would affect. */
         void (*preview_removal)(Core *c, const char *storage, reply_fn fn, void *userdata);
 
-        /* --- permissions */
+        /* --- hooks that supply facts about guests to permission checks */
 
         /* Sets Request.disk_rights if the owners of disks matter to the request. Then calls `fn` with the request. */
         void (*find_disk_owners)(struct Request *r, reply_fn fn);
@@ -68,7 +75,7 @@ typedef struct ModuleHooks {
         int (*bind_rights)(Job *j, struct UserConfig *u, const char *caller, const char *name,
                            struct storaged_error *err);
 
-        /* --- called by other modules */
+        /* --- hooks that modules call in other modules */
 
         /* May refuse a new fencing mode. */
         int (*check_fencing_mode)(Job *j, const char *mode, struct storaged_error *err);

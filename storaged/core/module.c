@@ -43,7 +43,7 @@ static const Module *find_module(const Module *const *modules, const char *name)
         return *modules;
 }
 
-/* Gives a module's struct its place in Core.module_states, unless it has one. */
+/* Assigns a module's state struct an offset in Core.module_states, unless it already has one. */
 static void place_state(ModuleState *state)
 {
         if (state->end > 0)
@@ -69,7 +69,10 @@ static void add_entries(const Module *module)
                 place_state(module->state);
 }
 
-/* Registers a module after the modules that it needs. tools/check-layers has ruled out a circle of needs. */
+/*
+ * Registers a module after the modules that it depends on. tools/check-layers ensures that there are no dependency
+ * cycles.
+ */
 static void add_module(const Module *const *candidates, const char *name)
 {
         const Module *module = find_module(candidates, name);

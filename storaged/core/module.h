@@ -9,7 +9,7 @@
 #include "core/core.h"
 #include "core/module-hooks.h"
 
-/* Write the lists of a descriptor. Each list ends with NULL. */
+/* These macros build the NULL-terminated lists in a module's descriptor. */
 #define MODULE_NEEDS(...) ((const char *const[]) { __VA_ARGS__, NULL })
 #define MODULE_ROUTES(...) ((const struct Route *const[]) { __VA_ARGS__, NULL })
 #define MODULE_BACKGROUND_TASKS(...) ((const struct BackgroundTask *const[]) { __VA_ARGS__, NULL })
@@ -36,14 +36,18 @@ typedef struct Module {
         ModuleHooks hooks;
 
         /* The stages of the daemon's start. In each stage, a module runs after the modules that it needs. */
-        void (*init)(Core *c);  /* there are workers, but no configuration; a passive core has only this stage */
-        int (*open)(Core *c);   /* there are storages, locks and tasks; returns 0 or -ENOMEM */
-        void (*start)(Core *c); /* other nodes can be called */
+        /*
+         * Runs when workers are available, before the configuration is read. A passive (read-only) core runs only this
+         * stage.
+         */
+        void (*init)(Core *c);
+        int (*open)(Core *c);   /* runs once storages, locks and tasks exist; returns 0 or -ENOMEM */
+        void (*start)(Core *c); /* runs once other nodes can be called */
 
         /* The stages of the daemon's end, in the opposite order of modules. They also follow a start that has failed.
          */
-        void (*stop)(Core *c);   /* all jobs have ended */
-        void (*close)(Core *c);  /* all calls to other nodes have ended */
+        void (*stop)(Core *c);   /* runs after all jobs have ended */
+        void (*close)(Core *c);  /* runs after all calls to other nodes have ended */
         void (*deinit)(Core *c); /* the storages and tasks are gone, so nothing calls back any more */
 } Module;
 
@@ -82,7 +86,7 @@ void *module_get_state(const Core *c, ModuleState *state);
                 hook_;                                              \
         })
 
-/* Calls such a hook and yields its result. Yields `fallback` if no module has the hook. */
+/* Calls a hook that only one module provides, and yields its result. Yields `fallback` if no module has the hook. */
 #define MODULE_CALL(name, fallback, ...)                         \
         ({                                                       \
                 __auto_type function_ = MODULE_HOOK(name);       \

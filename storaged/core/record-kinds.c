@@ -31,7 +31,8 @@ static int work_of_ticket(json_object *record, Work w, WorkList *list)
 
         if (WORK_TEXT(record, "volume") && volid_canonical(WORK_TEXT(record, "volume"), &volume) == -ENOMEM)
                 return -ENOMEM;
-        w.object = volume ?: w.object; /* a linked clone has two files */
+        /* use the canonical id, because a linked clone has a file under each of its two ids */
+        w.object = volume ?: w.object;
         w.node = WORK_TEXT(record, "source");
         w.step = WORK_TEXT(record, "state");
         w.since = json_get_int(record, "created", w.since);
@@ -51,7 +52,10 @@ static int work_of_removal(json_object *record, Work w, WorkList *list)
         return work_list_add(list, &w);
 }
 
-/* The journal says more, and comes first. The marks remain if its node is gone. */
+/*
+ * Lists an unfinished move from a volume's move state ("mark"). The move's journal has more detail and takes
+ * precedence, but the marks remain available if the node with the journal is gone.
+ */
 static int work_of_mark(json_object *record, Work w, WorkList *list)
 {
         AUTO(freep) char *resume = NULL;
@@ -103,7 +107,10 @@ static int work_of_separation(json_object *record, Work w, WorkList *list)
         w.state = str_eq(state, "waiting") ? WORK_WAITING : WORK_STOPPED;
         if (str_eq(state, "running"))
                 w.state = WORK_RUNNING;
-        /* Which phase comes next depends on the age of the proof. */
+        /*
+         * For a waiting separation, suggest `status`, because the next phase depends on how old the last storage access
+         * test is.
+         */
         (void) snprintf(resume, sizeof(resume), "pvesm separate %.16s {name}",
                         w.state == WORK_WAITING || !w.step ? "status" : w.step);
         w.resume = resume;
@@ -138,17 +145,20 @@ static int work_of_leaving(json_object *record, Work w, WorkList *list)
         return work_list_add(list, &w);
 }
 
-/* The members that a kind in the cluster directory shares with its counterpart on the node. */
+/* The RecordKind fields that leases have in common, whether they are stored in the cluster directory or on the node. */
 #define LEASE                                                      \
         .flags = RECORD_NEWLINE | RECORD_NESTED | RECORD_ANY_NAME, \
         .remedy = "make sure that no node uses the volume, then remove it"
 
-/* The members that a kind in the cluster directory shares with its counterpart on the node. */
+/*
+ * The RecordKind fields that move states have in common, whether they are stored in the cluster directory or on the
+ * node.
+ */
 #define MARK                                                                                                   \
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME, .required = KEYS("volume", "state", "from", "node", "id"), \
         .damage = "the mark {path} is damaged", .remedy = "remove it if its volume is the live copy"
 
-/* The members that a kind in the cluster directory shares with its counterpart on the node. */
+/* The RecordKind fields that a separation's journals in the cluster directory and on the node have in common. */
 #define SEPARATION                                                        \
         .version = 1, .required = KEYS("node", "storage"),                \
         .damage = "the journal {path} is damaged, or of a newer release", \
@@ -322,7 +332,7 @@ const RecordKind separation_record_kind = {
         ABOUT("0.2.0", "The journal of a separation. Written before each step."),
         FATE(DROPPED, REPLACED),
         .flags = RECORD_HAS_MESSAGES,
-        .patience_s = 60, /* it changes the votes itself */
+        .patience_s = 60, /* a separation changes the votes, which briefly blocks writes */
         SEPARATION,
         WORK("separation", work_of_separation, 120),
 };

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Keys alone restrict nobody. A LUN is reserved only while a node is fenced, and only after all nodes that stay have
- * registered. Any host can register at any time, so the fence depends on one rule: on a reserved LUN that lacks its
- * key, a node registers only if the cluster has just admitted it.
+ * Fences nodes with persistent reservations. Registered keys alone do not restrict access. A LUN is reserved only while
+ * a node is fenced, and only after all remaining nodes have registered their keys. Any host can register at any time,
+ * so the fence depends on one rule: on a reserved LUN that lacks its key, a node registers only if the cluster has just
+ * admitted it.
  */
 #include "lvm/fencing/fencing.h"
 
@@ -18,7 +19,8 @@
 #define PROGRAM_MS 20000
 
 typedef struct Walk {
-        const FencingCall *call; /* NULL when the key is registered at the start of the group's locks */
+        /* the fencing request; NULL when the key is registered while the group's lockspace starts */
+        const FencingCall *call;
         const Vg *vg;
         uint64_t key;
         const char *device;
@@ -64,7 +66,7 @@ static int run(const struct storaged_host *host, const char *const *argv, STORAG
         return r;
 }
 
-/* --- this node's key */
+/* --- registering this node's reservation key */
 
 /*
  * Tells multipathd this node's key. Unlike us, multipathd can register a new path before the path is used. It does so
@@ -156,7 +158,7 @@ void lvm_fencing_forget(const struct storaged_host *host, const char *device)
                 host->log(host->handle, STORAGED_LOG_WARNING, "can't remove the reservation keys from %s", device);
 }
 
-/* --- another node's key */
+/* --- removing a fenced node's reservation key */
 
 /*
  * Returns a key on the LUN that belongs to none of the nodes that stay, or 0. Any such key may be the fenced node's,
@@ -234,7 +236,7 @@ static int try_write(Walk *w, Reservation *lun, STORAGED_ERR)
         return fail(w, r, "try a write on", err);
 }
 
-/* --- the actions */
+/* --- the fencing actions that the daemon calls */
 
 static int act_check(Lvm *l, Walk *w, STORAGED_ERR)
 {
@@ -304,7 +306,10 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
 
         if (str_eq(f->action, "fence-lockspaces"))
                 return dlm_check_lockspaces(fencing_get(f, "groups"), err);
-        /* A command that waits in DLM for this very fence may hold the group's local lock. */
+        /*
+         * Skip LVM's locks. Another command may hold the group's local lock while it waits in DLM for this fence to
+         * finish.
+         */
         l->cmd.skips_locks = true;
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         l->cmd.skips_locks = false;

@@ -70,7 +70,11 @@ static int nvme_read(int fd, Reservation *r)
                 r->keys[r->n_keys] = le64toh(report.registrants[r->n_keys].key);
         r->type = scsi_types[report.type];
         r->is_lasting = report.is_lasting;
-        r->can_last = true; /* a controller without persistence refuses that bit, and is asked again without it */
+        /*
+         * Assume that reservations can survive a power loss. If the controller refuses that option, the command is
+         * repeated without it.
+         */
+        r->can_last = true;
         return 0;
 }
 

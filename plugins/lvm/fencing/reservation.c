@@ -17,7 +17,7 @@
 #include "base/try.h"
 #include "lvm/fencing/reservation-protocol.h"
 
-/* --- paths */
+/* --- finding the paths of a LUN */
 
 static const char *read_line(const char *dir, const char *name, char ret[static 128])
 {
@@ -68,7 +68,7 @@ static int find_paths(Reservation *r, const char *link)
         return is_map || n == 1 ? e : -ENOTBLK;
 }
 
-/* --- commands */
+/* --- sending reservation commands over the paths */
 
 static int open_path(const char *disk)
 {
@@ -101,7 +101,7 @@ static int change_once(const Reservation *r, Change c)
         return e;
 }
 
-/* --- state */
+/* --- reading the LUN's keys and reservation */
 
 int reservation_read(Reservation *r)
 {
@@ -151,7 +151,7 @@ bool reservation_is_lvm_key(uint64_t key)
         return key >> 40 == 0x100000;
 }
 
-/* --- changes */
+/* --- changing the LUN's keys and reservation */
 
 /*
  * Fails with -EBADE if this node has been fenced since it read the keys. Otherwise a reservation conflict only means
@@ -222,7 +222,10 @@ int reservation_reserve(const Reservation *r, uint64_t key)
         return change_once(r, (Change) { RESERVE, key });
 }
 
-/* Linux's NVMe target ignores a release unless it comes from the host that made the reservation. */
+/*
+ * Releases the reservation. Linux's NVMe target ignores a release unless it comes from the host that made the
+ * reservation. In that case, we clear the reservation with all keys, and register `key` again.
+ */
 int reservation_release(Reservation *r, uint64_t key)
 {
         TRY(change_once(r, (Change) { RELEASE, key }));

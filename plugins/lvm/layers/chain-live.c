@@ -28,7 +28,7 @@
 #define MERGED_TAG "storaged-merged/"   /* + the UUID of the overlay */
 #define RENAMED_TAG "storaged-renamed/" /* + the snapshot's old name */
 
-/* --- tags */
+/* --- finding and changing the LV tags that mark an unfinished step */
 
 typedef struct Tagged {
         const char *prefix;
@@ -58,7 +58,7 @@ static int change_tag(Lvm *l, const char *option, const Tagged *t, struct storag
         return layer_change(l, t->lv, err, "--%s %s%s", option, t->prefix, t->value);
 }
 
-/* --- finishing what is half done */
+/* --- finishing an interrupted merge or rename */
 
 /*
  * Turns a snapshot into the volume: drops its creation time, records its size, which QEMU may have changed, and renames
@@ -88,7 +88,8 @@ static int finish_merge(Lvm *l, STORAGED_VOL, Tagged *t, struct storaged_error *
 {
         const VgLv *top = vg_find(&l->state, vol->name);
 
-        if (top && strcmp(top->uuid, t->value) != 0) /* only the tag is left */
+        /* the overlay has been replaced already, so only the tag remains to be removed */
+        if (top && strcmp(top->uuid, t->value) != 0)
                 return drop_tag(l, t, err);
         if (top) {
                 TRY(lvm_refuse_open(l, vol->name, err));
@@ -231,7 +232,7 @@ static int scan_chain(Lvm *l, STORAGED_VOL, LiveChain *c, Links **ret, struct st
         return r;
 }
 
-/* --- the kernel's read-only flag */
+/* --- setting and clearing the kernel's read-only flag on the layers' devices */
 
 typedef struct Protection {
         Lvm *l;
@@ -298,7 +299,7 @@ void chain_unprotect(Lvm *l, STORAGED_VOL, bool for_merge)
         (void) lvm_each_snapshot(l, vol, unprotect_snapshot, &(Protection) { l, .for_merge = for_merge });
 }
 
-/* --- the steps */
+/* --- running the steps that change a running guest's snapshot chain */
 
 static int drop_top(Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)
 {
@@ -463,7 +464,10 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
         return lvm_activate(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, err); /* QEMU opens the new layer next */
 }
 
-/* The guest is paused meanwhile, so this runs no command of LVM. */
+/*
+ * Empties the top layer once the guest writes to the newest snapshot instead. The guest is paused meanwhile, so no LVM
+ * command is run.
+ */
 int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };

@@ -52,7 +52,7 @@ bool layer_is_thin(const Lvm *l, const char *name)
         return layer_has_tag(l, name, THIN_TAG);
 }
 
-/* --- metadata */
+/* --- changing a layer's LVM metadata */
 
 static int after_change(Lvm *l, int r, struct storaged_error *err)
 {
@@ -105,7 +105,7 @@ void layer_trim(Lvm *l, const char *name, uint64_t spare)
                 l->host->log(l->host->handle, STORAGED_LOG_WARNING, "%s", why.text);
 }
 
-/* --- the image */
+/* --- creating and changing the qcow2 image on a layer */
 
 uint64_t layer_get_table_bytes(const Lvm *l, const char *name)
 {
@@ -136,7 +136,7 @@ static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storage
         bool is_ready = commands >= 0 && device >= 0;
         int r;
 
-        /* One flush at the end saves three for each table. */
+        /* Flush only once at the end, instead of three times for each table. */
         (void) snprintf(image, sizeof(image),
                         "json:{\"driver\":\"qcow2\",\"backing\":null,\"l2-cache-entry-size\":%" PRIu64
                         ",\"file\":{\"driver\":\"host_device\",\"cache\":{\"direct\":true,\"no-flush\":true},"
@@ -250,7 +250,7 @@ int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *
         return r;
 }
 
-/* --- the image's bitmaps */
+/* --- managing the dirty bitmaps of a layer's image */
 
 #define IMAGE_NAME_MAX (2 * LVM_NAME_MAX + sizeof(THIN_IMAGE_ALONE))
 

@@ -9,7 +9,8 @@
 #include "lvm/thin.h"
 
 #define LAYER_OPTIONS "cluster_size=128k,extended_l2=on"
-#define DELETING_TAG "storaged-deleting" /* a snapshot that its child is committed into: it has lost its content */
+/* Marks a snapshot that is being deleted by committing its child into it. Its original content is lost. */
+#define DELETING_TAG "storaged-deleting"
 #define LOOSE_TAG "storaged-loose"       /* a snapshot that QEMU had open, so it could not be trimmed yet */
 
 /* Whether there is a tag that begins with `prefix`; `ret` gets its rest, or "". `lv` may be NULL. */
@@ -26,7 +27,7 @@ int layer_change(Lvm *l, const char *name, STORAGED_ERR, const char *fmt, ...) _
 int layer_rename(Lvm *l, const char *from, const char *to, STORAGED_ERR);
 /* Lets the LV's image have that virtual size. A thin LV gets a new limit; any other LV is extended. */
 int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
-/* thin_trim() for an operation that has succeeded anyway, so a failure is only logged. */
+/* Calls thin_trim() and only logs a failure. Use it after an operation that has already succeeded. */
 void layer_trim(Lvm *l, const char *name, uint64_t spare);
 
 /*

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Deletes a snapshot. Its data is pulled up into each image that is based on it, which changes the content of none.
- * If the last of these is thin and smaller, it is committed down instead, and the snapshot's LV replaces it. That
- * spoils only the snapshot. So after an interruption at any point, the deletion is simply repeated.
+ * Deletes a snapshot. Its data is copied ("pulled") into each image that is based on it, which leaves the visible
+ * content of those images unchanged. If the last of these images is thin and smaller than the snapshot, it is committed
+ * into the snapshot instead, and the snapshot's LV replaces it. A commit destroys only the snapshot's content. So after
+ * an interruption at any point, the deletion is simply repeated.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -136,7 +137,10 @@ static int extend_and_copy(const Merge *m, CopyFn copy, const char *child, const
         const char *source = target == child ? m->snapshot->lv : child;
         uint64_t more = measure_need(m->l, source, target, space_used_now(m->l, source)), end = 0;
 
-        /* Without a step to spare, the guest would pause at its first writes. A full group must not stop the merge. */
+        /*
+         * Try to add l->thin_step of headroom, without which the guest would pause at its first writes. Ignore a
+         * failure, because a full group must not stop the merge.
+         */
         if (is_top(m, child) && layer_is_thin(m->l, target) && thin_end(m->l, target, &end, NULL) == 0)
                 (void) thin_need(m->l, target, end + more + m->l->thin_step, NULL);
         for (;; more = MAX(2 * more, m->l->thin_step)) {
@@ -272,7 +276,7 @@ int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct stora
         return delete_snapshot(self, vol, snap, false, err);
 }
 
-/* --- for a running QEMU */
+/* --- preparing a merge that a running QEMU performs */
 
 /*
  * Extends and tags the layer that a running QEMU will merge into. Adds spare space, because the guest may write
@@ -292,7 +296,10 @@ static int prepare_chain(const Merge *m, const char *child, bool commits, struct
         }
         if (above && above->is_deleting)
                 return links_need_content(l, m->vol, above, err);
-        /* The tables of the guest's layer may be in QEMU's cache. */
+        /*
+         * For the top layer, use the LV's whole size as the bound, because its current tables may be only in QEMU's
+         * cache.
+         */
         most = above ? space_used_now(l, child) : vg_find(&l->state, child)->bytes;
         need = measure_need(l, child, lv, most);
         TRY(allow_size_of(m, child, err));

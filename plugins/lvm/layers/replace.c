@@ -130,7 +130,8 @@ int replace_reconcile(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_erro
                                  "volume %s:%s: a change of its layers was interrupted; activate it on a single node "
                                  "to finish it",
                                  l->storage, vol->name);
-        if (!may_write || (l->cmd.lacks_device && !has_gap)) /* leftovers can wait for a missing LUN; a guest can't */
+        /* While a LUN is missing, postpone mere cleanup, but still do a repair that the guest needs. */
+        if (!may_write || (l->cmd.lacks_device && !has_gap))
                 return 0;
         name_old(vol, old);
         replace_name_copy(vol, copy);

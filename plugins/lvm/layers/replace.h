@@ -3,7 +3,10 @@
 /* Replaces a thin layer by another LV with the same content. Nobody may have either open. */
 #include "lvm/layers/layer.h"
 
-/* The name for a new LV that is to replace a layer of the volume. replace_reconcile() removes it if it never does. */
+/*
+ * Builds the name for a new LV that will replace a layer of the volume. If the replacement never happens,
+ * replace_reconcile() removes that LV.
+ */
 void replace_name_copy(STORAGED_VOL, char ret[static LVM_NAME_MAX]);
 /* Gives the LV `replacement` the name and the creation time of the layer `name`, and removes that layer. */
 int replace_layer(Lvm *l, STORAGED_VOL, const char *name, const char *replacement, STORAGED_ERR);

@@ -71,7 +71,10 @@ int template_let_go(Lvm *l, const char *base, struct storaged_error *err)
         return r < 0 || !base[0] || find_clone(l, base, true) ? r : lvm_deactivate(l, base, err);
 }
 
-/* Makes a template's LV read-only. If `pvesm template` was interrupted before this step, the first clone takes it. */
+/*
+ * Makes a template's LV read-only. If `pvesm template` was interrupted before this step, the step is done when the
+ * first clone is created.
+ */
 static int seal(Lvm *l, const char *base, struct storaged_error *err)
 {
         if (layer_has_tag(l, base, SEALED_TAG))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A daemon that does not run, or whose tool is not installed, has nothing to report. */
+/* Queries dlm_controld and sanlock. If a daemon is not running or its tool is not installed, the result is empty. */
 #include "lvm/locks/lock-daemons.h"
 
 #include <stdlib.h>

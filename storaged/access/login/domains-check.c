@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What has no effect in domains.cfg. The keys are those of Proxmox VE, which shares the file. A line that only
- * resembles a protection is not guessed at: its realm takes no passwords until it is corrected.
+ * Finds the lines of domains.cfg that have no effect. The valid keys are those of Proxmox VE, which shares the file. If
+ * a line looks like a mistyped security setting, we don't guess its meaning: its realm accepts no passwords until the
+ * line is corrected.
  */
 #include "access/login/domains.h"
 
@@ -101,7 +102,7 @@ static int check_pair(const Check *c, const Section *s, const SectionPair *p)
         const char *remedy = check_value(p->key, p->value);
         char shown[WORD_SIZE];
 
-        /* What follows a colon or an equals sign may be a secret. */
+        /* Quote an unknown key only up to a colon or an equals sign, because the rest may be a secret. */
         if (!has_word(types[find_type(s->type)].keys, p->key))
                 return ignored_add(c->ignored, p->line,
                                    "a realm of type '%s' has no key '%s'; write 'key value'. This line is ignored",
@@ -150,7 +151,7 @@ static bool is_similar(const char *a, const char *b)
                (a[0] == b[1] && a[1] == b[0] && str_eq(a + 2, b + 2));
 }
 
-/* Whether the line resembles one of the realm's protections, and the realm does not have that value. */
+/* Returns whether the line looks like a mistyped security setting whose value is not in effect for the realm. */
 static bool lacks_protection(json_object *realm, const char *line)
 {
         int type = find_type(json_get_string(realm, "type"));
@@ -169,7 +170,10 @@ static bool lacks_protection(json_object *realm, const char *line)
         return false;
 }
 
-/* Finds the realms with a mistyped protection. A line belongs to the last realm above it, also after an empty line. */
+/*
+ * Finds the realms with a mistyped security setting. A line belongs to the last realm above it, even after an empty
+ * line.
+ */
 static int find_unprotected(const Check *c)
 {
         const Section *s = c->file.sections, *end = s ? s + c->file.n_sections : NULL;

@@ -144,7 +144,7 @@ bool domain_get_flag(json_object *realm, const char *key, bool dflt)
 
         if (!text)
                 return dflt;
-        /* A key without a value is set. So is a mistyped one: "verify ture" must not turn a check off. */
+        /* A key without a value counts as true. So does an invalid value: "verify ture" must not turn a check off. */
         return parse_bool(text, &value) < 0 || value;
 }
 

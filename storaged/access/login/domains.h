@@ -14,8 +14,8 @@ int domains_decode(const char *bytes, size_t len, char **ret);
  */
 int domains_parse(const char *text, json_object **ret);
 /*
- * domains-check.c: finds the lines that have no effect. `realms` is the result of domains_parse(). *ret_unprotected is
- * {REALM: the number of such a line that seems meant to protect it}.
+ * Finds the lines that have no effect (domains-check.c). `realms` is the result of domains_parse(). *ret_unprotected
+ * maps each realm with a mistyped security setting to the number of that line.
  */
 int domains_check(const char *text, json_object *realms, IgnoredLines *ignored, json_object **ret_unprotected);
 /* Applies {KEY: a string, or null to remove it} to a realm; adds its section if necessary. */

@@ -43,7 +43,10 @@ static char *name_in_realm(const char *id, char separator, const char *realm)
                                                                                          : NULL;
 }
 
-/* "ops-eu-office" is a group of the realm "eu-office", if there is one, and not of "office". */
+/*
+ * Returns whether the group belongs to another realm than the one being synced. For example, "ops-eu-office" belongs to
+ * the realm "eu-office", if that exists, and not to "office".
+ */
 static bool is_foreign_group(const Job *j, const Sync *s, const char *id)
 {
         for (const char *p = strchr(id, '-'); p && !str_eq(p + 1, s->realm); p = strchr(p + 1, '-'))

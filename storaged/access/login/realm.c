@@ -104,7 +104,7 @@ json_object *realm_make_args(const Core *c, const char *name, json_object *realm
                            J_STRING("root", c->paths.root), J_STRING("priv", c->paths.priv));
 }
 
-/* --- changes */
+/* --- adding, changing and removing realms */
 
 #define ATTRIBUTE "[A-Za-z0-9][A-Za-z0-9.-]*"
 #define LIST_OF(item, separator) "^(" item ")(" separator "(" item "))*$"
@@ -247,7 +247,10 @@ static int check_target(const char *bytes, size_t len, const RealmChange *change
         return 0;
 }
 
-/* Whoever may change a realm may not read its stored password, and so must not have it sent elsewhere. */
+/*
+ * Refuses a change that would send the realm's stored password to another server, or over another kind of connection. A
+ * user who may change a realm is not allowed to learn that password.
+ */
 static int check_password_stays(const char *old_text, json_object *realm, const RealmChange *change,
                                 struct storaged_error *err)
 {

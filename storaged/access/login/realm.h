@@ -10,7 +10,8 @@
 json_object *realm_get_all(Core *c, struct storaged_error *err);
 json_object *realm_find(Core *c, const char *name, struct storaged_error *err);
 /*
- * Fails if the realm would work without a protection that was mistyped. Call it before a password is checked or sent.
+ * Fails if one of the realm's security settings is mistyped and therefore not in effect. Call it before a password is
+ * checked or sent.
  */
 int realm_check_protected(Core *c, const char *name, struct storaged_error *err);
 /* The digest of domains.cfg. Valid once a realm was found in that file. */

@@ -103,7 +103,7 @@ int secret_lines_remove_tokens(const char *text, const char *userid, StrBuf *ret
         for (const char *line = text; *line; line = next_line(line)) {
                 const char *token = skip_name(line, userid, '!');
 
-                /* "a@pve!b@pve" is the name of another user. */
+                /* Text with another '@' is not a token of this user: "a@pve!b@pve" is the name of a different user. */
                 if (!token || token[strcspn(token, " \n@")] == '@')
                         copy_line(line, ret);
         }

@@ -17,7 +17,7 @@ static void end_sessions(Sessions *s, int64_t now)
 
 bool sessions_see_user(Sessions *s, bool is_open, int64_t now)
 {
-        /* A time in the future was written with a wrong clock, and no ticket could be issued until then. */
+        /* Detect a `since` in the future. It was written with a wrong clock, and would block new tickets until then. */
         bool is_ahead = s->since > now + SIGNED_SKEW_S;
 
         if (s->is_open == is_open && !is_ahead)

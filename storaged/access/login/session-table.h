@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Since when the tickets of each user are valid, and the file that says so. Pure; fuzzed. */
+/*
+ * Parses and writes the session file, which records for each user the time from which tickets are valid. Pure; fuzzed.
+ */
 #include "access/users.h"
 
 #define SESSION_DIGEST_SIZE 17

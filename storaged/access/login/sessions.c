@@ -69,7 +69,7 @@ static const Sessions *find(const Core *c, const Records *table, const char *use
         return u && is_current(u, table) ? &u->sessions : records_find(table, user);
 }
 
-/* --- storing */
+/* --- writing this node's pending changes to the session file */
 
 static int merge(Records *unstored, Records *table)
 {
@@ -157,7 +157,7 @@ static int store_all(Job *j, void *data, struct storaged_error *err)
 static const BackgroundTask sessions_background_task = { "store", "sessions", .run = store_all,
                                                          .retry_first_usec = RETRY_USEC, .retry_max_usec = RETRY_USEC };
 
-/* --- noticing changes of users */
+/* --- detecting the changes of users that end their sessions */
 
 static int note(Core *c, const Records *table, const char *user, const Sessions *s)
 {

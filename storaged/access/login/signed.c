@@ -40,7 +40,7 @@ void keyring_parse(KeyRing *ring, const char *text)
 
 bool keyring_is_due(const KeyRing *ring, int64_t now)
 {
-        /* A key from the future was made with a wrong clock. */
+        /* Also replace a key that is dated far in the future, because it was made with a wrong clock. */
         return !ring->current.secret[0] || imaxabs(now - ring->current.created) >= SIGNED_KEY_LIFE_S;
 }
 

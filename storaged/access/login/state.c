@@ -134,7 +134,8 @@ void login_close(Core *c)
 int job_login_resolve_path(Job *j, const char *path, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
-        const VerifierCall call = { "path-resolve", args, "file system" }; /* a queue that no realm shares */
+        /* "file system" names a separate queue, which no realm uses */
+        const VerifierCall call = { "path-resolve", args, "file system" };
 
         JSON_SET(args, J_STRING("path", path));
         return job_verify(j, job_get_core(j)->login->verifiers, &call, ret, err);
@@ -145,7 +146,10 @@ void login_log_failure(int code, const char *address, const char *user, const ch
         bool is_rejected = code == -EKEYREJECTED || code == -EKEYEXPIRED || code == -ENOKEY || code == -EALREADY;
         char name[128], why[512];
 
-        /* An unauthenticated caller chooses the name, so it must not look like more fields, or like another line. */
+        /*
+         * Sanitize the user name for the log. An unauthenticated caller chooses it, and must not be able to forge
+         * further fields or lines.
+         */
         (void) str_show(user, strlen(user), name, sizeof(name));
         for (char *p = name; (p = strpbrk(p, " =")); p++)
                 *p = '?';

@@ -33,7 +33,7 @@ int job_check_password(Job *j, const char *userid, const char *password, const c
 /* Finds the password hash of a user of the realm pve in shadow.cfg. Its length is 0 if there is none. */
 Slice login_find_hash(const SecretIndex *shadow, const char *userid);
 
-/* --- sessions.c */
+/* --- sessions.c: checking whether a user's tickets have been revoked */
 /* Gets the time from which the user's tickets are valid. */
 int login_get_valid_since(Core *c, const char *user, int64_t *ret, struct storaged_error *err);
 /* -EKEYREJECTED if the session of a ticket or challenge with that time has ended. */

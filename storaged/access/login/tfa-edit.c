@@ -58,7 +58,10 @@ int job_tfa_edit(Job *j, const char *userid, uint64_t wait_usec, tfa_edit_fn edi
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
-/* Proxmox VE shows that a user has a second factor if the field `keys` is "x". Real keys in it are kept. */
+/*
+ * Sets the user's field `keys` to "x" while the user has a second factor, because Proxmox VE displays that flag. A
+ * field that contains real keys is left unchanged.
+ */
 static int mark_user(Job *j, UserConfig *u, void *userid, struct storaged_error *err)
 {
         User *user = records_find(&u->users, userid);

@@ -108,7 +108,7 @@ int64_t totp_check(const Totp *totp, const char *code, int64_t now)
 {
         int64_t current = now / totp->period, found = -1;
 
-        /* oath_totp_validate() does not compare in constant time. */
+        /* Compare the codes ourselves, because oath_totp_validate() does not compare in constant time. */
         for (int64_t count = current - 1; count <= current + 1; count++) {
                 char expected[DIGITS_MAX + 1];
 

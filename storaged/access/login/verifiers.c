@@ -63,7 +63,7 @@ Verifiers *verifiers_free(Verifiers *v)
         return NULL;
 }
 
-/* --- the queue */
+/* --- queueing the calls, ordered by their callers' recent failed attempts */
 
 static size_t counter_of(const void *data, size_t len)
 {
@@ -85,7 +85,7 @@ static void count_attempt(Verifiers *v, Turn *t)
                 v->by_user[i] = halvings < 32 ? v->by_user[i] >> halvings : 0;
         }
         v->halved_usec += halvings * HALF_LIFE_USEC;
-        /* An IPv6 host can choose any address of its /64. */
+        /* Count IPv6 attempts per /64, because a host can choose any address within its /64. */
         if (inet_pton(AF_INET6, address, &ip) == 1 && !IN6_IS_ADDR_V4MAPPED(&ip))
                 t->by_address = &v->by_address[counter_of(&ip, 8)];
         else
@@ -102,8 +102,8 @@ static uint64_t rank(const Turn *t)
 }
 
 /*
- * How many processes may be busy for this call to start. Guessed passwords occupy one processor at most, and leave a
- * process free for everybody else.
+ * Returns the limit on busy processes below which this call may start. Callers that are suspected of guessing passwords
+ * get at most one processor, and leave a process free for everybody else.
  */
 static unsigned running_max(const Turn *t)
 {
@@ -154,7 +154,7 @@ static enum job_stop stop_waiting(void *data, bool is_end)
         return JOB_STOP_OVER;
 }
 
-/* --- one call */
+/* --- running one call in a storaged-login process */
 
 static int run(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret, struct storaged_error *err)
 {

@@ -9,7 +9,7 @@ typedef struct VerifierCall {
         const char *op; /* one of the operations in access/verifier/ops.h */
         json_object *args;
         const char *realm;
-        const char *address, *user; /* who asks, for the order of the queue; may be NULL */
+        const char *address, *user; /* the client's address and user, which set the call's priority; may be NULL */
         bool is_hash;               /* the operation needs nothing but the CPU */
         unsigned timeout_s;         /* 0 means the timeout of a login */
 } VerifierCall;

@@ -116,7 +116,10 @@ static int add_members(const Listing *l, LDAPMessage *entry, const char *attribu
         return 0;
 }
 
-/* The name of an attribute of the entry that has only a part of its values; free it with ldap_memfree(). Or NULL. */
+/*
+ * Checks whether the server has sent only a range of the attribute's values. If so, returns the attribute's name with
+ * the range, to be freed with ldap_memfree(). Otherwise returns NULL.
+ */
 static char *find_range(LDAP *ldap, LDAPMessage *entry, const char *attribute)
 {
         BerElement *position = NULL;
@@ -152,7 +155,10 @@ static int read_range(const char *name, uint64_t *next)
         return 1;
 }
 
-/* Active Directory sends 1500 members at a time: "member;range=0-1499", and the last ones as "member;range=1500-*". */
+/*
+ * Adds all members of a group, and fetches further ranges as needed. Active Directory sends 1500 members at a time:
+ * "member;range=0-1499", and the last ones as "member;range=1500-*".
+ */
 static int add_all_members(const Listing *l, LDAPMessage *entry, const char *attribute, json_object *members)
 {
         LDAP *ldap = l->directory.ldap;
@@ -194,8 +200,8 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
         if (!name)
                 return 0;
         /*
-         * Of two groups with one name, the members of each would get the ACLs of the other. A sync skips invalid names
-         * anyway.
+         * Refuse two groups with the same name, because the members of each would get the ACLs of the other. Duplicates
+         * of an invalid name don't matter, as a sync skips such groups.
          */
         if (json_get(l->groups, name) && group_id_is_valid(name))
                 return error_set(err, -EEXIST,

@@ -10,7 +10,7 @@
 #include "base/fs.h"
 
 #define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
-#define FAILOVER_S 3 /* clients wait 5 s for a login */
+#define FAILOVER_S 3 /* when to try the second server; clients wait only 5 s for a login */
 #define TIMEOUT_S 10
 
 void directory_deinit(Directory *d)
@@ -47,7 +47,7 @@ static int set_up_tls(const Directory *d)
         } options[] = {
                 { LDAP_OPT_X_TLS_REQUIRE_CERT, &require },
                 { LDAP_OPT_X_TLS_PROTOCOL_MIN, &minimum },
-                { LDAP_OPT_X_TLS_CIPHER_SUITE, is_gnutls ? priorities : NULL }, /* GnuTLS ignores the minimum */
+                { LDAP_OPT_X_TLS_CIPHER_SUITE, is_gnutls ? priorities : NULL }, /* GnuTLS ignores PROTOCOL_MIN */
                 { is_folder ? LDAP_OPT_X_TLS_CACERTDIR : LDAP_OPT_X_TLS_CACERTFILE, is_verified ? authorities : NULL },
                 { LDAP_OPT_X_TLS_CERTFILE, json_get_string(d->config, "cert") },
                 { LDAP_OPT_X_TLS_KEYFILE, json_get_string(d->config, "certkey") },
@@ -64,7 +64,7 @@ static int bind_as(const Directory *d, const char *name, const char *password)
 {
         struct berval secret = { strlen(password), (char *) password };
 
-        /* Servers may accept a name without a password as an anonymous bind (RFC 4513, 5.1.2). */
+        /* Refuse an empty password, because servers may accept it as an anonymous bind (RFC 4513, 5.1.2). */
         if (name && !password[0])
                 return LDAP_INVALID_CREDENTIALS;
         return ldap_sasl_bind_s(d->ldap, name, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
@@ -127,7 +127,10 @@ static int connect_to(Directory *d, const char *server, int timeout_s, struct st
                                       : directory_fail(d, status, "start TLS, or its certificate is not trusted", err);
 }
 
-/* Tries the second server if the first one does not answer, but not if it refuses the password. */
+/*
+ * Connects and binds as `name`. Tries the second server if the first one does not answer, but not if it refuses the
+ * password.
+ */
 static int open_as(Directory *d, const char *name, const char *password, struct storaged_error *err)
 {
         const char *servers[] = { json_get_string(d->config, "server1"), json_get_string(d->config, "server2"), NULL };
@@ -143,7 +146,10 @@ static int open_as(Directory *d, const char *name, const char *password, struct 
                 r = connect_to(d, *server, server[1] ? FAILOVER_S : TIMEOUT_S, err);
                 if (r < 0)
                         continue;
-                /* An anonymous bind would drop the identity of a client certificate. */
+                /*
+                 * Skip the bind if there is a client certificate and no name. An anonymous bind would drop the
+                 * certificate's identity.
+                 */
                 if (name || !json_get(d->config, "cert"))
                         status = bind_as(d, name, password);
                 if (status == LDAP_SUCCESS)

@@ -13,7 +13,10 @@ static int converse(int n, const struct pam_message **messages, struct pam_respo
 {
         struct pam_response *responses;
 
-        /* The answer to a visible prompt may be logged, so it must not be the password. */
+        /*
+         * Refuse prompts that echo their input. The answer to such a prompt may be logged, so it must not be the
+         * password.
+         */
         for (int i = 0; i < n; i++)
                 if (messages[i]->msg_style == PAM_PROMPT_ECHO_ON)
                         return PAM_CONV_ERR;
@@ -27,7 +30,7 @@ static int converse(int n, const struct pam_message **messages, struct pam_respo
         return PAM_SUCCESS;
 }
 
-/* The daemon delays refusals itself, without occupying a process. */
+/* Disables PAM's delay after a failed login. The daemon delays refusals itself, without occupying a process. */
 static void skip_delay(int status, unsigned usec, void *args)
 {
         (void) status, (void) usec, (void) args;
@@ -91,8 +94,8 @@ int op_pam_check(json_object *args, json_object **ret, struct storaged_error *er
         if (access(pve_rules, F_OK) < 0)
                 return transact(args, SERVICE, authenticate, err);
         /*
-         * Our port must not be a way around Proxmox VE's PAM rules. The password is checked only once, because it may
-         * be a one-time code.
+         * Authenticate with Proxmox VE's PAM service, so that logging in at storaged can't bypass its rules. The
+         * password is checked only once, because it may be a one-time code.
          */
         TRY(transact(args, PVE_SERVICE, authenticate, err));
         return transact(args, SERVICE, check_account, err);

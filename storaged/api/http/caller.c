@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * On the Unix socket the kernel identifies the caller. A node of the cluster names the user whom it has authenticated.
- * On the HTTPS port only credentials count: the header that nodes use means nothing there.
+ * Identifies the caller of a request. On the Unix socket, the kernel reports the user. Another cluster node sends a
+ * header with the user whom it has authenticated. On the HTTPS port that header is ignored, and only credentials count.
  */
 #include "api/http/caller.h"
 
@@ -57,7 +57,10 @@ static bool needs_csrf(const Request *r)
 
         if (str_eq(r->method, "GET") || str_eq(r->method, "HEAD"))
                 return false;
-        /* Clients of Proxmox VE send no token with uploads. A browser reveals if another site has made it send one. */
+        /*
+         * Uploads need no CSRF token, because Proxmox VE's clients send none. Instead, check the header by which a
+         * browser reports a cross-site request.
+         */
         site = request_header(r, "Sec-Fetch-Site");
         return !r->route || !(r->route->flags & ROUTE_UPLOAD) || (site && !str_eq(site, "same-origin"));
 }

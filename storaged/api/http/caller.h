@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Who sends a request, and whether it may come this way. */
+/* Identifies the sender of a request, and checks that the request is allowed on the socket or port where it arrived. */
 #include "api/request.h"
 
 /*

@@ -15,11 +15,11 @@
 #include "base/clock.h"
 #include "wire/network.h"
 
-#define PIECE_USEC (30 * USEC_PER_SEC)  /* for the headers, and for each piece of a body */
-#define IDLE_USEC (60 * USEC_PER_SEC)   /* until the next request line is complete */
-#define LINGER_USEC (10 * USEC_PER_SEC) /* for the rest of a refused body */
+#define PIECE_USEC (30 * USEC_PER_SEC)  /* the timeout for receiving the headers, and each piece of a body */
+#define IDLE_USEC (60 * USEC_PER_SEC)   /* the timeout for receiving the next complete request line */
+#define LINGER_USEC (10 * USEC_PER_SEC) /* how long the rest of a refused request's body may take to arrive */
 #define GRACE_USEC (100 * USEC_PER_MSEC)
-#define CHECK_USEC USEC_PER_SEC /* shorter than every deadline */
+#define CHECK_USEC USEC_PER_SEC /* how often deadlines are checked; shorter than every timeout */
 #define PLAIN_HEAD_MAX 4096u
 
 /* The answer to a request that was cut off. The library can't send it, as the request is not complete. */
@@ -59,7 +59,7 @@ static void on_peer(void *userdata)
         l->set->wake(l->set->userdata);
 }
 
-/* --- below TLS */
+/* --- handling the raw socket I/O beneath the TLS layer */
 
 /* Redirects a client that has used http:// instead of https://. Returns false if the client speaks TLS. */
 static bool connection_redirect(Connection *l)
@@ -83,8 +83,8 @@ static const Throttle *connection_get_throttle(const Connection *l)
 }
 
 /*
- * Throttles TLS handshakes, each of which costs the event loop a millisecond. A handshake counts until somebody logs in
- * on its connection.
+ * Throttles TLS handshakes, each of which costs the event loop a millisecond. A handshake counts against its address's
+ * limit until somebody logs in on its connection.
  */
 static bool connection_may_shake_hands(const Connection *l)
 {
@@ -159,7 +159,7 @@ static void park_starved(ConnectionSet *set)
         }
 }
 
-/* --- anonymous connections */
+/* --- limiting the connections that have not authenticated yet */
 
 static void connection_set_address(Connection *l, const struct sockaddr *address)
 {
@@ -202,7 +202,10 @@ void connection_note_caller(Connection *l)
                 if (connection_get_throttle(l))
                         throttle_forgive(connection_get_throttle(l), throttle_key(&l->origin, sizeof(l->origin)));
         }
-        /* Tell the client in time, so that it does not send a request while the connection is being closed. */
+        /*
+         * Make this the last request once an anonymous connection has used half of its lifetime. The client then learns
+         * of the close in time, and does not send a request during it.
+         */
         if (!l->is_known && l->set->limits && l->begun_usec - l->opened_usec > l->set->limits->anonymous_usec / 2)
                 x->is_last = true;
 }
@@ -242,7 +245,7 @@ void connection_free(Connection *l)
         free(l);
 }
 
-/* --- peers that have stopped sending */
+/* --- closing the connections of peers that have stopped sending */
 
 /* Whether the connection is still receiving a request, which is true until the answer begins. */
 static bool connection_is_reading(const Connection *l)
@@ -258,7 +261,10 @@ static void connection_dismiss(Connection *l)
         int n = snprintf(text, sizeof(text), "%s%zu\r\n\r\n%s", head, sizeof(body) - 1, body);
 
         l->is_dismissed = true;
-        /* Between requests this is no error; only the library may write to a TLS connection. */
+        /*
+         * Send the error text only during a request, and only without TLS, as only libmicrohttpd may write to a TLS
+         * connection.
+         */
         peer_dismiss(l->peer, text, l->exchange && !l->set->limits ? (size_t) n : 0);
         (void) MHD_set_connection_option(l->connection, MHD_CONNECTION_OPTION_TIMEOUT, 1u);
 }
@@ -293,7 +299,7 @@ static void dismiss_ended(ConnectionSet *set)
         }
 }
 
-/* --- deadlines */
+/* --- closing connections that have timed out */
 
 static uint64_t connection_get_deadline(const Connection *l)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Guests depend on the daemon, so it starts even if the default port is taken. Proxmox VE is recognised by its program,
- * not by the busy port: at boot, storaged may be the first to start.
+ * Opens the HTTPS port. The daemon starts even if the default port is taken, because guests depend on it. Proxmox VE is
+ * detected by its installed program and not by the port being busy, because at boot storaged may start first.
  */
 #include "api/http/https-port.h"
 

@@ -18,5 +18,8 @@ typedef struct HttpsPortOptions {
 int https_port_parse(HttpsPortOptions *o, const char *text);
 /* Reads o->trusted_proxies. */
 int https_port_get_proxies(const HttpsPortOptions *o, StrList *ret, struct storaged_error *err);
-/* Leaves `l` closed if the port is off, or if the default port can't be used. Writes "ADDRESS PORT" to <run>/https. */
+/*
+ * Opens the HTTPS listener, and writes "ADDRESS PORT" to <run>/https. Leaves `l` closed if the port is disabled, or if
+ * the default port can't be used.
+ */
 int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o, struct storaged_error *err);

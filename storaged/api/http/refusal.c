@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each client shows another part of an error: the reason phrase, `errors` or `message`. So all of them name the cause.
- * This works on the finished answer, which may have come from another node.
+ * Rewrites error responses so that the reason phrase, `errors` and `message` all name the cause, because different
+ * clients show different parts. It operates on the finished answer, which may have come from another node.
  */
 #include "api/http/refusal.h"
 

@@ -221,7 +221,10 @@ enum MHD_Result response_queue(Exchange *x)
                 return MHD_NO;
         if (x->is_closing)
                 return queue_closing(x);
-        /* libmicrohttpd sends the last chunk even for HEAD, which the client would take for the next answer. */
+        /*
+         * Close the connection after a chunked answer to HEAD. libmicrohttpd sends the last chunk even then, and the
+         * client would take it for the next answer.
+         */
         x->is_last |= r->stream.read && length == 0 && str_eq(r->method, "HEAD");
         if (r->stream.read)
                 return queue(x, r->status,

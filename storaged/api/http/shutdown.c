@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Two phases. While the work that was under way at the start continues, everyone is served as usual: guests start, and
- * tasks can be followed and stopped. Then local callers are left to the next daemon, or a busy node would never become
- * idle, and the work that has begun meanwhile is waited for. The last quarter of the timeout is reserved for that.
- * Other nodes are served to the end, because this node's work may depend on their requests.
+ * Shuts the daemon down in two phases. The first waits for the work that was running when the shutdown began. Meanwhile
+ * all requests are served as usual: guests start, and tasks can be followed and stopped.
+ *
+ * The second phase waits for the work that began during the first; the last quarter of the timeout is reserved for it.
+ * New local callers now have to wait for the next daemon, because a busy node would otherwise never become idle. Other
+ * nodes are served until the end, because this node's work may depend on their requests.
  */
 #include "api/http/shutdown.h"
 
@@ -16,7 +18,8 @@
 #include "core/nodes/stream.h"
 #include "wire/json.h"
 
-#define RECHECK_USEC (250 * USEC_PER_MSEC) /* a silent connection stops counting without an event */
+/* The polling interval. No event signals when a silent connection stops counting as work in progress. */
+#define RECHECK_USEC (250 * USEC_PER_MSEC)
 
 static unsigned count_requests(const Core *core, const ApiServer *server, uint64_t begun_usec)
 {

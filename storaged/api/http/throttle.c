@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A token bucket for each key. A key that needs the slot of another one displaces it: nobody pays for others. */
+/*
+ * Keeps a token bucket for each key in a fixed table. If two keys map to the same slot, the new key evicts the old one,
+ * so no key is throttled for another key's events.
+ */
 #include "api/http/throttle.h"
 
 #include <stdlib.h>

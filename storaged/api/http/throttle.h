@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Limits how often something happens for each of many keys, in constant memory. Zeroed slots are ready. */
+/*
+ * Limits the rate of events for each of many keys, in constant memory. The slots only need to be initialized to zero.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -9,7 +11,7 @@
 
 typedef struct ThrottleSlot {
         uint64_t key;
-        uint64_t paid_usec; /* when all that was counted is forgotten */
+        uint64_t paid_usec; /* the time at which all counted events will have expired */
 } ThrottleSlot;
 
 typedef struct Throttle {

@@ -105,7 +105,7 @@ int request_require_user(const Request *r, Privileges any, struct storaged_error
 
         if (!access_may_manage_user(r->core, r->user, any, user))
                 return access_require(r->core, r->user, any, "/access/groups", NULL, err);
-        /* Changing root@pam needs more, because a token of root@pam can have all privileges. */
+        /* Changing root@pam also needs Permissions.Modify on /, because a token of root@pam can have all privileges. */
         if (str_eq(user, ROOT_USER) && !str_eq(r->route->method, "GET"))
                 return access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY, "/", NULL, err);
         return 0;

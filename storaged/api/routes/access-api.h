@@ -38,7 +38,10 @@ void jsonw_add_joined(StrBuf *b, const char *key, const StrList *words);
 /* Adds a member whose value is an array of the words. */
 void jsonw_add_words(StrBuf *b, const char *key, const StrList *words);
 
-/* Needs one of `any` on a group of the user `userid`, or on all groups. Changing root@pam needs more. */
+/*
+ * Requires one of the privileges `any` on a group of the user in the parameter `userid`, or on all groups. Changing
+ * root@pam also needs Permissions.Modify on /.
+ */
 int request_require_user(const Request *r, Privileges any, struct storaged_error *err);
 /* token-api.c: adds the tokens of a user, as an array or as an object by name. */
 void tokens_write(StrBuf *b, const UserConfig *u, const User *user, bool as_array);

@@ -62,14 +62,17 @@ static void list_acls(Request *r)
         request_reply_written(r, &b);
 }
 
-/* --- changing */
+/* --- adding and removing ACLs */
 
 static bool is_removal(const Request *r)
 {
         return params_get_bool(&r->params, "delete", false);
 }
 
-/* Without Permissions.Modify, callers can only pass on what they have. */
+/*
+ * Checks that the caller may change the ACL. Without Permissions.Modify, callers can grant only privileges that they
+ * have.
+ */
 static int permit_change(const Request *r, struct storaged_error *err)
 {
         bool propagates = params_get_bool(&r->params, "propagate", true) && !is_removal(r);
@@ -99,7 +102,10 @@ static int permit_change(const Request *r, struct storaged_error *err)
         return 0;
 }
 
-/* ACLs may name users, groups and roles that are gone, and it must be possible to remove those. */
+/*
+ * Returns whether the request is a removal, and an existing ACL names `subject` or `role`. It must be possible to
+ * remove an ACL even if its user, group or role is gone.
+ */
 static bool is_leftover(const UsersChange *c, const char *subject, const char *role)
 {
         for (size_t i = 0; is_removal(c->request) && i < c->users->acls.n; i++) {
@@ -179,7 +185,7 @@ static void change_acl(Request *r)
         request_change_users(r, change);
 }
 
-/* --- effective privileges */
+/* --- reporting the effective privileges of a user or token */
 
 static const char *get_subject(const Request *r)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Chains of snapshots under a running guest: what its manager calls between its commands to QEMU. */
+/*
+ * The routes that change the snapshot chain of a running guest. The program that manages the guest calls them between
+ * its commands to QEMU.
+ */
 #include "api/route.h"
 #include "api/routes/volume-api.h"
 #include "api/volume-permission.h"

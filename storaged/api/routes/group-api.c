@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* /access/groups. Members are set on the user. */
+/* The routes below /access/groups. A group's members are changed through the routes for users. */
 #include "access/names.h"
 #include "api/routes/access-api.h"
 #include "wire/json.h"

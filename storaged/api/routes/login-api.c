@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/try.h"
 
-#define REFUSAL_USEC (3 * USEC_PER_SEC) /* clients wait 5 s */
+#define REFUSAL_USEC (3 * USEC_PER_SEC) /* how long a refused login is delayed; clients time out after 5 s */
 
 static int on_pause_over(sd_event_source *timer, uint64_t usec, void *request)
 {
@@ -26,7 +26,10 @@ static void drop_request(void *request)
         (void) request_unref(request);
 }
 
-/* All refusals from the network take equally long, whatever their reason. Meanwhile they occupy no job or process. */
+/*
+ * Sends the result of a login. A refusal over HTTPS is delayed, so that all refusals take equally long whatever their
+ * reason. The delay occupies no job or process.
+ */
 static void on_done(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Request *r = userdata;

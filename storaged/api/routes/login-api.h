@@ -6,11 +6,14 @@
 
 #define LOGIN_CONFIRMATION(name_) { .name = (name_), .description = "The caller's own password; root@pam needs none." }
 
-/* Answers the request by a job, which gets it as `data`. */
+/* Starts a job that answers the request. The job's function gets the request as `data`. */
 void login_api_run(Request *r, const char *name,
                    int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err));
-/* Before the credentials of {userid} are changed: that user must exist, and `param` must be the caller's password. */
+/*
+ * Confirms a change to the credentials of {userid}: checks that the user exists, and that the request parameter `param`
+ * has the caller's password.
+ */
 int login_api_confirm(Job *j, const Request *r, const char *param, struct storaged_error *err);
-/* A permission: User.Modify for {userid}, who is not root@pam. */
+/* Checks that the caller has User.Modify for the user {userid}, and that this user is not root@pam. */
 int login_api_check_manager(const Request *r, struct storaged_error *err);
 int login_api_check_user(const Request *r, struct storaged_error *err);

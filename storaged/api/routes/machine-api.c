@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node as a machine: its load and its disks. */
+/* The routes that report a node's system load and list its disks. */
 
 #include "api/request.h"
 #include "base/try.h"

@@ -15,7 +15,7 @@
 
 enum { POOL_ADD, POOL_MODIFY, POOL_DELETE, POOL_LIST, POOL_GET };
 
-/* --- reading */
+/* --- listing pools and their members */
 
 static void write_ids(StrBuf *b, const Request *r, const char *key, const char *path, const StrList *ids)
 {
@@ -59,7 +59,10 @@ typedef struct Members {
         const char *type; /* only members of this type; NULL means all */
 } Members;
 
-/* Only a guest with a configuration in the cluster directory has a type and a node. */
+/*
+ * Writes the pool's guests to the answer. A guest's type and node are known only if it has a configuration in the
+ * cluster directory.
+ */
 static int write_guests(Core *c, void *data, struct storaged_error *err)
 {
         const Members *m = data;
@@ -166,7 +169,7 @@ static void get_pools(Request *r)
                 list_pools(r);
 }
 
-/* --- changing */
+/* --- creating, changing and deleting pools */
 
 static int add(UsersChange *c, struct storaged_error *err)
 {
@@ -227,7 +230,10 @@ typedef struct MemberKind {
         int (*prepare)(const UsersChange *c, const char *id, struct storaged_error *err);
 } MemberKind;
 
-/* The pool's ACLs apply to its members, so this needs the right to share each of them. */
+/*
+ * Adds or removes members of a pool. The caller needs the right to grant access to each of them, because the pool's
+ * ACLs apply to its members.
+ */
 static int set_members(const UsersChange *c, const MemberKind *kind, StrList *members, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;

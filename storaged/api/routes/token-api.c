@@ -134,7 +134,7 @@ static int add(UsersChange *c, struct storaged_error *err)
                 return err->code;
         if (records_find(&c->users->tokens, id))
                 return error_set_param(err, -EEXIST, "tokenid", "token '%s' already exists", id);
-        /* Any user may add tokens, and all share one file of limited size. */
+        /* Limit the number of tokens, because any user may add them and they all share one file of limited size. */
         if (count_tokens(c->users, user) >= TOKENS_MAX && str_eq(c->request->user, user->record.id) &&
             !str_eq(user->record.id, ROOT_USER))
                 return error_set_param(err, -EINVAL, "tokenid",
@@ -184,7 +184,10 @@ static void change_token(Request *r)
         request_change_users(r, changes[r->route->op]);
 }
 
-/* A token with restrictions must not get rid of them, neither for itself nor with another token of its user. */
+/*
+ * Keeps the calling token `own` from escaping its privilege separation or expiry date, either by changing itself or
+ * through another token of its user.
+ */
 static int check_restrictions(const Request *r, const Token *own, struct storaged_error *err)
 {
         bool is_new = r->route->op == TOKEN_ADD, is_regenerated = params_get_bool(&r->params, "regenerate", false);

@@ -51,7 +51,7 @@ static int make_args(const Request *r, const char *filename, json_object **ret, 
         return 0;
 }
 
-/* --- resumable uploads */
+/* --- receiving uploads that can be resumed after an interruption */
 
 static void on_offset(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
@@ -121,7 +121,7 @@ static void remove_upload(Request *r)
                            json_add_string(args, "key", request_get(r, "id")) < 0 ? NULL : TAKE(args));
 }
 
-/* --- download-url */
+/* --- the route download-url, which downloads a file from a URL to a storage */
 
 /* Checks the URL, and adds what storaged-fetch needs to reach it. */
 static int prepare_fetch(Job *j, const Request *r, json_object *args, struct storaged_error *err)
@@ -185,7 +185,9 @@ static void query_url(Request *r)
                   request_on_reply, r);
 }
 
-/* Whoever may download can make the node send requests into its networks. */
+/*
+ * Checks that the caller may use the node's network. A download lets the caller send requests into the node's networks.
+ */
 static int may_use_network(const Request *r, struct storaged_error *err)
 {
         if (access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL) &&
@@ -195,7 +197,7 @@ static int may_use_network(const Request *r, struct storaged_error *err)
                               r->to_node ? r->to_node : r->core->node, err);
 }
 
-/* --- import-metadata */
+/* --- the route import-metadata, which describes an appliance that can be imported */
 
 static void describe_appliance(Request *r)
 {
@@ -211,7 +213,7 @@ static void describe_appliance(Request *r)
                                    !program || json_add_string(args, "program", program) < 0 ? NULL : TAKE(args));
 }
 
-/* --- tables */
+/* --- the tables of parameters and routes */
 
 static const char *const compressions[] = { "gz", "zst", "bz2", "lzo", NULL };
 

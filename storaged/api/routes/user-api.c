@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* /access/users. The rights over a user are those over one of its groups. */
+/* The routes below /access/users. To manage a user, the caller needs privileges on one of that user's groups. */
 #include "access/login.h"
 #include "access/names.h"
 #include "api/routes/access-api.h"
@@ -9,7 +9,7 @@
 
 #define SEE_USER (PRIV_USER_MODIFY | PRIV_SYS_AUDIT)
 
-/* --- reading */
+/* --- listing and showing users */
 
 static void write_properties(StrBuf *b, const Request *r, const User *user)
 {
@@ -19,7 +19,9 @@ static void write_properties(StrBuf *b, const Request *r, const User *user)
         jsonw_add_string(b, "lastname", user->lastname);
         jsonw_add_string(b, "email", user->email);
         jsonw_add_string(b, "comment", user->record.comment);
-        /* Only root@pam sees `keys` unless it is a mere flag: before tfa.cfg, the secrets of second factors were there.
+        /*
+         * Show `keys` only to root@pam, unless it just has the marker "x". Before tfa.cfg existed, this field held the
+         * secrets of second factors.
          */
         const bool is_flag = user->keys && (str_eq(user->keys, "x") || str_skip(user->keys, "x!"));
         if (user->keys && (is_flag || str_eq(r->user, ROOT_USER)))
@@ -95,7 +97,7 @@ static void get_user(Request *r)
         request_reply_written(r, &b);
 }
 
-/* --- changing */
+/* --- adding, changing and deleting users */
 
 /*
  * Sets the user's groups. Leaving a group needs the same privilege as joining, because it can restore rights that the
@@ -223,8 +225,9 @@ static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
 }
 
 /*
- * A user whose line was removed with an editor leaves its secrets behind. They can't be removed under the lock of
- * user.cfg, so the job's own lock keeps two requests for the same name apart.
+ * Adds a user. First removes any secrets of an earlier user of that name, which remain if its line was deleted with an
+ * editor. They can't be removed under the lock of user.cfg, so the job's own lock serializes requests for the same
+ * name.
  */
 static int run_add(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
@@ -298,7 +301,7 @@ static void delete_user(Request *r)
                 job_begin(r->core, &spec, request_on_reply, r);
 }
 
-/* --- permissions */
+/* --- checking who may use the routes for users */
 
 static int require_realm(const Request *r, struct storaged_error *err)
 {
@@ -316,7 +319,10 @@ static int permit_add(const Request *r, struct storaged_error *err)
         TRY(require_realm(r, err));
         if (request_get(r, "role"))
                 TRY(access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY, "/", NULL, err));
-        /* A pam account exists on the node already, and may be one that can become root. */
+        /*
+         * Refuse to set a pam user's password here. The account already exists on the node, and may be able to become
+         * root.
+         */
         if (request_get(r, "password") && str_eq(user_id_get_realm(request_get(r, "userid")), "pam"))
                 return error_set_param(
                         err, -EACCES, "password",

@@ -32,7 +32,7 @@ typedef struct ClusterFile {
         int error;         /* the result of the last read */
         bool is_checked;   /* the file was checked for changes since the last request began */
         bool is_reading;   /* a read runs in the background */
-        bool is_overtaken; /* the result of that read may be out of date */
+        bool is_overtaken; /* the result of the background read may already be out of date */
 } ClusterFile;
 
 struct ClusterFiles {
@@ -82,7 +82,7 @@ static ClusterFile *find_file(const Core *c, const ClusterFileType *type)
         return &c->files->files[i];
 }
 
-/* --- reading */
+/* --- reading and parsing a file when it has changed */
 
 static void read_in_background(ClusterFile *f);
 
@@ -126,7 +126,7 @@ static int content_read(Core *c, void *data, struct storaged_error *err)
         Content *x = data;
 
         (void) c;
-        x->r = fs_look(x->path, &x->seen); /* first, so that a change while it is read is noticed later */
+        x->r = fs_look(x->path, &x->seen); /* stat before reading, so that a change during the read is noticed later */
         if (x->r >= 0)
                 x->r = fs_read_file(x->path, FILE_SIZE_MAX, &x->text, &x->len);
         if (x->r == -ENOENT)
@@ -168,7 +168,7 @@ static void check_file(ClusterFile *f)
         AUTO(content_freep) Content *x = NULL;
         FsSeen now;
 
-        /* Without quorum a cluster file system does not change. */
+        /* Skip the check without quorum, because the cluster file system can't change then. */
         if (f->value && guard_covers(f->path) && !membership_is_quorate(f->core->members))
                 return;
         if (file_cache_glance(f->path, &now) < 0 || (f->value && memcmp(&now, &f->seen, sizeof(now)) == 0))
@@ -270,7 +270,7 @@ void cluster_files_close(Core *c)
         free(TAKE(c->files));
 }
 
-/* --- changing */
+/* --- locking, editing and writing a file from a job */
 
 static Content *content_new_for(const Core *c, const ClusterFileType *type)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The text of storage.cfg: whether it may be written to, and its edits (wire/config/section-edit.h). */
+/* Edits the text of storage.cfg (see wire/config/section-edit.h), and checks whether the file is safe to overwrite. */
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/config-parts.h"
@@ -14,7 +14,7 @@
 
 #define REPLACEMENT "\xef\xbf\xbd"
 
-/* --- reading the text */
+/* --- checking whether the text is an intact storage.cfg */
 
 static bool is_blank(char c)
 {
@@ -83,13 +83,16 @@ static int finish(const SectionEdit *e, char **ret)
 
 int config_text_take(Config *c, const Schema *schema, SectionEdit *e)
 {
-        /* With CR LF, Proxmox VE's tools would read all sections as lines of the first one, and lose them. */
+        /*
+         * Normalize the line endings. With CR LF, Proxmox VE's tools would read all sections as lines of the first one,
+         * and lose them.
+         */
 
         TRY(finish(e, &c->text));
         return find_foreign(c, schema, &e->text, &e->file);
 }
 
-/* --- lines of a section */
+/* --- formatting a storage's properties as the lines of its section */
 
 /* Ranks a property in Proxmox VE's order of lines: `disable`, then required properties, then the others. */
 static int find_rank(const Type *type, const char *key)
@@ -130,7 +133,7 @@ static void write_pairs(const StorageConfig *s, StrBuf *b)
                 }
 }
 
-/* --- edits */
+/* --- adding, changing and removing sections */
 
 static int begin(SectionEdit *e, const Config *c)
 {

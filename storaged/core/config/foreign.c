@@ -23,7 +23,10 @@ bool storage_is_foreign(const Schema *schema, const StorageConfig *s)
 
 bool storage_is_added_type(const StorageConfig *s)
 {
-        /* Without our package, Proxmox VE 8 or another plugin may serve a type of one of these names. */
+        /*
+         * If storaged's plugin for one of these types is not installed, Proxmox VE 8 or a third-party plugin may
+         * provide the type.
+         */
         bool may_be_theirs = str_eq(s->type_name, "nvme") || str_eq(s->type_name, "glusterfs");
 
         return str_eq(s->type_name, "multipath") || (may_be_theirs && s->type && s->type->has_plugin);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The options are needed so rarely that the file is read each time. */
+/* Reads and changes the options in datacenter.cfg. They are needed so rarely that the file is not cached. */
 #include "core/config/options.h"
 
 #include <errno.h>

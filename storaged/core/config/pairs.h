@@ -5,7 +5,10 @@
 
 #include "base/vec.h"
 
-/* With borrowed strings use VEC_PUSH() and VEC_DEINIT() instead of the functions. */
+/*
+ * A list of key-value pairs. The functions below copy and free the strings; for borrowed strings, use VEC_PUSH() and
+ * VEC_DEINIT() instead.
+ */
 typedef VEC(struct storaged_pair) Pairs;
 
 /* Appends copies of the key and of the value, which may be NULL. Returns 0 or -ENOMEM. */

@@ -65,7 +65,10 @@ bool pve_ceph_get_login(const StorageConfig *s, PveCephLogin *ret)
         return true;
 }
 
-/* On a cluster without authentication, Proxmox VE's commands work only if the storage has no keyring. */
+/*
+ * Returns whether the Ceph cluster uses authentication. If it does not, Proxmox VE's commands work only if the storage
+ * has no keyring.
+ */
 static bool uses_authentication(const Paths *p)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
@@ -104,7 +107,10 @@ static int read_keyrings(const Paths *p, const PveCephLogin *login, Keyrings *k,
         return 0;
 }
 
-/* The administrator's keyring belongs to Proxmox VE, and is never written. */
+/*
+ * Returns whether the Ceph user's keyring has to be written. The administrator's keyring belongs to Proxmox VE, and is
+ * never written.
+ */
 static bool needs_user_keyring(const Keyrings *k, const PveCephLogin *login, enum pve_ceph_action action)
 {
         if (str_eq(login->user, "admin") || !has_user(k->of_storage, login->user))

@@ -6,7 +6,7 @@
 #include "core/config/config.h"
 #include "wire/volname.h"
 
-/* A copy of what matters in the storage's definition, so that a job may keep it. */
+/* The Ceph login settings of a storage, copied from its definition so that a job can keep them across a wait. */
 typedef struct PveCephLogin {
         char storage[STORAGE_ID_MAX];
         char user[129];

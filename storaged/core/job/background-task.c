@@ -16,7 +16,8 @@
 
 #define REFUSED_USEC USEC_PER_SEC
 #define PACE_FACTOR 5
-#define PACE_CREDIT_USEC (2 * USEC_PER_SEC) /* a short burst is not delayed at all */
+/* the allowance that lets a rate-limited task run a short burst without delay */
+#define PACE_CREDIT_USEC (2 * USEC_PER_SEC)
 #define PACE_DELAY_MAX_USEC USEC_PER_SEC
 
 typedef struct BackgroundTaskState {
@@ -28,7 +29,7 @@ typedef struct BackgroundTaskState {
         sd_event_source *timer;
         uint64_t pause_usec;
         uint64_t begun_usec;
-        uint64_t paid_usec; /* when a paced task will have rested enough for all its runs */
+        uint64_t paid_usec; /* for a rate-limited task: when the idle time that its past runs require has passed */
         char *logged;       /* the reason in the last warning */
         bool is_running;
         bool is_refused;    /* the job has not begun, because the node is at its limit of jobs */
@@ -60,7 +61,7 @@ static void state_free(BackgroundTaskState *s)
 {
         LIST_REMOVE(s, entry);
         (void) sd_event_source_disable_unref(s->timer);
-        /* A job that hangs when storaged ends has left its data to a thread. */
+        /* Don't free the data of a job that still hangs at shutdown, because a thread may still use it. */
         if (s->id && s->background_task->free_data && !s->is_running)
                 s->background_task->free_data(s->data);
         free(s->logged);
@@ -91,7 +92,7 @@ static const char *state_get_id(const BackgroundTaskState *s)
         return s->background_task->id ?: s->core->node;
 }
 
-/* --- one run */
+/* --- running a background task once, and handling its result */
 
 static int on_due(sd_event_source *timer, uint64_t usec, void *userdata);
 
@@ -151,7 +152,7 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
                 charge(s);
         if (!s->is_refused)
                 s->pause_usec = is_done ? 0 : MAX(d->retry_first_usec, MIN(2 * s->pause_usec, d->retry_max_usec));
-        if (s->is_refused) /* the event that woke the task won't come again */
+        if (s->is_refused) /* retry with a timer, because the event that woke the task won't come again */
                 run_after(s, REFUSED_USEC);
         else if (s->is_wanted)
                 run_after(s, 0);
@@ -186,7 +187,7 @@ static int on_due(sd_event_source *timer, uint64_t usec, void *userdata)
         return 0;
 }
 
-/* --- scheduling */
+/* --- scheduling and cancelling the runs of a background task */
 
 void background_task_schedule(Core *c, const BackgroundTask *d, uint64_t usec)
 {
@@ -269,7 +270,7 @@ bool background_task_has(const Core *c, const BackgroundTask *d, const char *id)
         return state_find(c, d, id);
 }
 
-/* --- for the daemon */
+/* --- delivering the daemon's events to the background tasks */
 
 static bool matches(const char *pattern, const char *path)
 {

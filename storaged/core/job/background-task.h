@@ -45,7 +45,10 @@ typedef struct BackgroundEvent {
 
 #define WATCHED_FILES(...) ((const char *const[]) { __VA_ARGS__, NULL })
 
-/* Nothing has failed, but work is left: run again after the next pause. No other module's answer has this value. */
+/*
+ * The result with which a background task asks to run again after the next pause, because work is left. It is not a
+ * failure. The value differs from the result codes of all other modules.
+ */
 enum { BACKGROUND_E_AGAIN = 1000 };
 
 typedef struct BackgroundTask {
@@ -80,7 +83,7 @@ typedef struct BackgroundTask {
         bool is_paced;
         /* The task gets each event before the others, because it restores operation locks that they must respect. */
         bool is_first;
-        bool is_vital; /* as in JobSpec */
+        bool is_vital; /* the node counts as dead if this task is late; see job_is_vital() */
 } BackgroundTask;
 
 /* Runs the background task after `usec`, unless it is due earlier. */

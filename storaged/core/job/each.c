@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Splits the job in halves until there are enough concurrent lanes. Each lane takes the next item that is left. */
+/*
+ * Processes items concurrently. The job is split in two recursively until there are enough concurrent parts, and each
+ * part repeatedly takes the next unprocessed item.
+ */
 #include "base/try.h"
 #include "core/job/each.h"
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A process has one owner at a time: the call that uses it, the caller that holds it, or the Helper as its spare. */
+/*
+ * Each helper process has one owner at a time: the running call, a caller that keeps it between calls, or the Helper,
+ * which keeps one idle process.
+ */
 #include "core/job/helper.h"
 
 #include "base/fs.h"

@@ -25,7 +25,7 @@ typedef struct HelperCall {
         /* Optional: receives the process for the caller's next call, unless the process fails. The caller frees it. */
         Worker **hold;
         bool needs_new_process; /* the call gets a new process, which ends afterwards */
-        bool is_essential;      /* as in WorkerSpec */
+        bool is_essential;      /* the process starts even if too many others hang in the kernel */
         bool is_stoppable;      /* a stopped task kills the process; otherwise it waits for the answer */
 } HelperCall;
 

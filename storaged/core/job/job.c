@@ -58,7 +58,7 @@ bool job_is_vital(const Job *j)
         return job_whole(j)->spec.is_vital;
 }
 
-/* Why a job has to end, the more urgent the higher. */
+/* The reasons for cancelling a job, in order of increasing urgency. */
 enum cancel { CANCEL_NO, CANCEL_TASK, CANCEL_STORAGED };
 
 static enum cancel job_is_cancelled(const Job *j)
@@ -70,7 +70,7 @@ static enum cancel job_is_cancelled(const Job *j)
         return j->is_stopped && !j->is_undoing ? CANCEL_TASK : CANCEL_NO;
 }
 
-/* --- a wait */
+/* --- suspending a job until a callback delivers its answer */
 
 void job_set_step(Job *j, const char *step)
 {
@@ -179,7 +179,9 @@ enum job_stop job_stop_at_end(void *data, bool is_end)
         return is_end ? JOB_STOP_LEAVE : JOB_STOP_FOLLOW;
 }
 
-/* Waits until there is an answer, or the job is cancelled and `stop` does not want to wait for it. */
+/*
+ * Waits for the call's answer. If the job is cancelled meanwhile, the callback `stop` decides whether to keep waiting.
+ */
 static enum job_stop call_wait(const JobCall *call, job_stop_fn stop, void *stop_data)
 {
         enum cancel known = CANCEL_NO;
@@ -220,7 +222,7 @@ int job_call_wait(JobCall *call, job_stop_fn stop, void *stop_data, json_object 
         return r;
 }
 
-/* --- two at a time */
+/* --- running two parts of a job concurrently, for job_both() */
 
 struct Two {
         Job parts[2];
@@ -297,7 +299,7 @@ int job_both(Job *j, job_part a, job_part b, void *data, struct storaged_error *
         return err->code;
 }
 
-/* --- from start to end */
+/* --- starting a job, running it, and cleaning up after it */
 
 StrBuf *job_get_text(Job *j)
 {
@@ -457,7 +459,7 @@ json_object *jobs_to_json(const Core *c)
         return rows;
 }
 
-/* --- without waiting */
+/* --- accessors and other functions that never suspend the job */
 
 Core *job_get_core(const Job *j)
 {

@@ -59,7 +59,7 @@ void jobs_end(Core *c);
 /* Lists the running jobs as [{"name", "step", "seconds" in that step}]. Returns a new reference. */
 json_object *jobs_to_json(const Core *c);
 
-/* --- these do not wait */
+/* --- functions that never suspend the job */
 
 /*
  * Opens a task that `user` owns, and replies with its UPID. Until then, a failure of the job is its reply. The task
@@ -89,10 +89,13 @@ void job_reach(const Job *j, const char *step);
 void job_set_step(Job *j, const char *step);
 /* -ECANCELED if the job has to end. */
 int job_check_stop(const Job *j, struct storaged_error *err);
-/* From now on stopping the task has no effect: the job undoes its work, or finishes what must not stay half done. */
+/*
+ * Makes the job ignore requests to stop its task from now on. Call it before undoing work, or before finishing work
+ * that must not stay half done.
+ */
 void job_undo(Job *j);
 
-/* --- these wait */
+/* --- functions that may suspend the job while the event loop runs */
 
 int job_sleep(Job *j, uint64_t usec, struct storaged_error *err);
 /*
@@ -141,7 +144,8 @@ enum job_stop {
 /* Called when the job has to end while it waits. is_end: storaged ends, and its event loop no longer runs. */
 typedef enum job_stop (*job_stop_fn)(void *data, bool is_end);
 /*
- * For a change that must not be left half done: a stopped task waits for its result; only the end of storaged does not.
+ * A job_stop_fn for a change that must not be left half done. The job keeps waiting for the result if its task is
+ * stopped, and gives up only when storaged shuts down.
  */
 enum job_stop job_stop_at_end(void *data, bool is_end);
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Shorthands for the record-kinds.c of the core and of each module. Unless its definition says otherwise, a kind is in
- * the cluster directory, is JSON, and is never restored. A new kind needs a decision page. `make records-docs` then
- * adds the kind to docs/internals/records.md. */
+/*
+ * Macros for defining kinds of records (state files) in the record-kinds.c of the core and of each module. By default,
+ * a record is stored in the cluster directory as JSON, and is never restored from a backup. A new kind needs a page in
+ * docs/decisions. `make records-docs` then adds the kind to docs/internals/records.md.
+ */
 #include "core/job/work.h"
 
 #define OURS "priv/storaged/"

@@ -19,7 +19,7 @@
 #define PATIENCE_S 2
 #define PAUSE_USEC (200 * USEC_PER_MSEC)
 
-/* --- names */
+/* --- building the file names and paths of records */
 
 static bool is_plain_character(char c, bool is_first)
 {
@@ -98,7 +98,7 @@ const RecordKind *record_find_kind(enum record_place place, const char *path)
         return NULL;
 }
 
-/* --- errors */
+/* --- building the error messages for records */
 
 void record_expand(StrBuf *b, const char *text, const char *name, const char *path)
 {
@@ -143,7 +143,7 @@ static int report(int r, const char *action, const char *path, const char *name,
         return error_set(err, r, "can't %s %s: %s", action, path, fs_strerror(r));
 }
 
-/* --- reading */
+/* --- reading and validating a record */
 
 static bool is_valid(const RecordKind *k, const char *name, json_object *o)
 {
@@ -234,7 +234,7 @@ int record_exists(const Paths *p, const RecordKind *kind, const char *name)
         return fs_exists(path);
 }
 
-/* --- writing */
+/* --- writing and removing a record */
 
 static int write_file(const char *path, const char *text, const Fence *fence)
 {
@@ -244,7 +244,7 @@ static int write_file(const char *path, const char *text, const Fence *fence)
 
         if (r != -ENOENT)
                 return r;
-        dir = xstrndup(path, (size_t) (strrchr(path, '/') - path)); /* this is the directory's first record */
+        dir = xstrndup(path, (size_t) (strrchr(path, '/') - path)); /* the directory does not exist yet */
         TRY(fs_mkdir_p(dir, 0700));
         return fs_write_fenced(path, text, len, 0600, fence);
 }
@@ -303,7 +303,7 @@ int record_remove(const Paths *p, const RecordKind *kind, const char *name, cons
         return report(r == -ENOENT || r == -ENOTDIR ? 0 : r, "remove", path, name, err);
 }
 
-/* --- listing */
+/* --- listing the records of one kind */
 
 /* Appends the name of the record that a file holds. Appends nothing if the file is no record of this kind. */
 static int add_name(const RecordKind *k, const char *file, StrList *ret)
@@ -438,7 +438,7 @@ int record_list(const Paths *p, const RecordKind *kind, RecordList *ret, struct 
         return add_records(p, kind, &names, ret, err);
 }
 
-/* --- from a job */
+/* --- accessing records from a job, through the I/O thread */
 
 typedef struct RecordAccess {
         const RecordKind *kind;

@@ -24,7 +24,7 @@ enum record_place {
 
 /* What a restore does with a file of the cluster directory. */
 enum record_restore {
-        RESTORE_NEVER,        /* an old record would start or block something, or let somebody in again */
+        RESTORE_NEVER,        /* never restored: an old record could start or block an operation, or restore revoked access */
         RESTORE_MISSING,      /* the record comes back only if there is none, because an older version is wrong */
         RESTORE_WITH_STORAGE, /* like RESTORE_MISSING, but only together with the storage that it is named after */
         RESTORE_NAMED,        /* the record comes back only if the user names it */
@@ -43,7 +43,7 @@ enum {
 
 /* What happens to the records of a kind when a node is separated. There is no default. */
 enum record_leave {
-        LEAVE_KEPT = 1,     /* each side keeps what it has */
+        LEAVE_KEPT = 1,     /* the separated node and the remaining cluster each keep their copy */
         LEAVE_DROPPED,      /* the node deletes the records and their directory */
         LEAVE_WITH_NODE,    /* like LEAVE_DROPPED, and the cluster deletes the records that name the node */
         LEAVE_WITH_STORAGE, /* only the side that has the record's storage keeps the record */
@@ -60,7 +60,7 @@ enum record_join {
 
 struct Work;
 struct WorkList;
-/* Adds the work that a record stands for; see work.h. */
+/* Adds the unfinished operation that a record describes to the list; see work.h. */
 typedef int record_describe_fn(json_object *record, struct Work work, struct WorkList *list);
 
 /* Describes one kind of record. In its texts, {name} and {path} stand for a record's name and path. */
@@ -69,7 +69,8 @@ typedef struct RecordKind {
         const char *path;     /* below the place; '*' stands for the name */
         const char *since;    /* the first release that wrote such records */
         const char *about;    /* what a record says and when it is written, for the manual */
-        const char *decision; /* the number of the page that gives the reason for a kind after 0.4.0 */
+        /* for kinds added after 0.4.0: the number of the page in docs/decisions that explains why */
+        const char *decision;
         unsigned flags;
         enum record_leave leave;
         enum record_join join;
@@ -104,7 +105,7 @@ void record_list_deinit(RecordList *list);
 /* Tells whether the entry is only a temporary file that an interrupted write has left; see RECORD_ANY_NAME. */
 bool record_is_temporary(const RecordEntry *entry);
 
-/* --- from a job */
+/* --- reading and writing records from a job */
 
 /* Reads a record. *ret is a new reference, or NULL if there is no such record. */
 int job_record_read(Job *j, const RecordKind *kind, const char *name, json_object **ret, struct storaged_error *err);
@@ -151,7 +152,7 @@ int record_exists(const Paths *p, const RecordKind *kind, const char *name);
 int record_load_file(const RecordKind *kind, const char *path, json_object **ret);
 int record_store_file(const RecordKind *kind, const char *path, json_object *record, const Fence *fence);
 
-/* --- these don't touch the disk */
+/* --- helpers for record names, paths and parsing, which do no I/O */
 
 /* Builds a record's path, which the caller frees. Returns -EINVAL if no record can have the name. */
 int record_path(const Paths *p, const RecordKind *kind, const char *name, char **ret);
@@ -161,7 +162,10 @@ int record_directory(const Paths *p, const RecordKind *kind, char **ret);
 int record_name(const char *text, char **ret);
 /* Parses and checks a record's text, or returns -EBADMSG. `name`, if given, must match the record's own name. */
 int record_parse(const RecordKind *kind, const char *name, const char *text, size_t len, json_object **ret);
-/* Returns -EBADMSG with the kind's message, for a caller that has found more damage than the table can. */
+/*
+ * Returns -EBADMSG with the kind's message for a damaged record. Use it if the caller's own validation finds damage
+ * that the checks in RecordKind miss.
+ */
 int record_damaged(const Paths *p, const RecordKind *kind, const char *name, struct storaged_error *err);
 /* Appends one of a kind's texts, with {name} and {path} filled in. */
 void record_expand(StrBuf *b, const char *text, const char *name, const char *path);

@@ -18,7 +18,8 @@
 typedef struct Step {
         const char *name;  /* names the step in journals and fault points; NULL ends the table */
         const char *title; /* optional: describes the step for people */
-        job_part run;      /* if NULL, the step is saved and the run ends, to wait for someone else */
+        /* does the step; if NULL, the step is only journaled and the run ends, for someone else to continue */
+        job_part run;
         job_part undo;     /* NULL: there is nothing to undo */
         bool is_final;     /* the point of no return: once this step has begun, no step is undone */
         unsigned flags;    /* `flags` and `detail` are for the procedure's own functions */
@@ -33,7 +34,8 @@ typedef struct Procedure {
         /* The names of the fault points, with `*` for the name of the step: "separate.*.before" */
         const char *fault_before, *fault_after, *fault_undo;
         /*
-         * Tells whether to leave the step out: it is done or not for this command, or, in an undo, it has never begun.
+         * Returns whether to skip the current step. When running, that is a step that is already done or does not apply
+         * to this command. When undoing, it is a step that never began.
          */
         bool (*is_skipped)(const StepRun *run);
         /* Notes in the journal that the step begins. If this fails, the step has failed, and `ended` is not called. */
@@ -46,7 +48,7 @@ typedef struct Procedure {
 
 struct StepRun {
         const Procedure *procedure;
-        void *data;       /* what the steps get */
+        void *data;       /* passed to each step's `run` and `undo` */
         const Step *step; /* where to begin; then the current step; after a failure, the one that has failed */
         bool is_undoing;
 };

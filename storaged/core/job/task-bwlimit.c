@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A task shows its bandwidth limit, and passes a request for another one on to its work. */
+/* Reports a task's bandwidth limit, and forwards requests to change the limit to the code that does the task's work. */
 #include <errno.h>
 #include <inttypes.h>
 

@@ -5,7 +5,7 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-/* Tasks whose id is their object. */
+/* The task types whose id names the object that they work on, each with the type of that object. */
 static const struct {
         const char *task, *object;
 } objects[] = {

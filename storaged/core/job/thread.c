@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The thread works on the job's stack, so the job always joins it, also when storaged ends. */
+/* The thread uses data on the job's stack, so the job always joins the thread, even when storaged shuts down. */
 #include "core/job/thread.h"
 
 #include <errno.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reads only members that every release has stored, so the list also shows what older nodes are doing. */
+/*
+ * Builds the list of unfinished work from records. It reads only JSON members that every release writes, so the list
+ * also shows what nodes with older releases are doing.
+ */
 #include "core/job/work.h"
 
 #include "base/shell.h"
@@ -27,7 +30,7 @@ static const JsonField fields[] = {
         { 0 },
 };
 
-/* --- the list */
+/* --- building the list of unfinished work */
 
 void work_list_deinit(WorkList *list)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Unfinished work, as its records describe it. A kind that stands for work has `work` and `describe` in its row
- * (record-kinds.c). modules/health/doctor/work-list.c puts the rows of all nodes together.
+ * Lists unfinished operations, based on the records that they have stored. A kind of record that represents such an
+ * operation sets `work` and `describe` in its definition (record-kinds.c). modules/health/doctor/work-list.c combines
+ * the lists of all nodes.
  */
 #include "core/job/record.h"
 
@@ -43,7 +44,9 @@ json_object *work_list_to_json(const WorkList *list);
 int work_list_load(WorkList *list, const Paths *p, enum record_place place, const char *here,
                    struct storaged_error *err);
 
-/* --- for the `describe` function of a kind. Its `work` has defaults: the kind, the record's name, and the file's time.
+/*
+ * --- helpers for RecordKind.describe. That callback's argument `work` is prefilled with the kind, the record's name,
+ * and the file's time.
  */
 
 /* Borrows a string of the record for a member of Work. work_list_add() copies it. */

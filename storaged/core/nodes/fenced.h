@@ -20,7 +20,7 @@ int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);
 bool fenced_has(json_object *nodes, const char *node);
 /* Returns the borrowed row that describes the node's fence on one storage, or NULL. */
 json_object *fenced_get_row(json_object *nodes, const char *node, const char *storage);
-/* Whether the node is fenced, and this storage has proved it. */
+/* Returns whether the node is fenced, and the fence has been verified on this storage. */
 bool fenced_is_proven(json_object *nodes, const char *node, const char *storage);
 /* Tells whether the node has rebooted since it was fenced. `boot` is its current boot id, or "" if unknown. */
 bool fenced_has_rebooted(json_object *nodes, const char *node, const char *boot);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Asks all online nodes at once, each question only once at a time. Every query is answered exactly once, after
- * GRACE_USEC at the latest. A node that has missed that limit is still asked, but nobody waits for it until it has
- * answered again; its last answer stands in.
+ * Sends a request to all online nodes in parallel, with at most one identical request in flight for each node. Every
+ * query is answered exactly once, after GRACE_USEC at the latest. A node that has missed that limit is still asked, but
+ * queries use its last answer instead of waiting, until it has answered again.
  */
 #include "core/nodes/gather.h"
 

@@ -113,7 +113,7 @@ static int call_once(Job *j, const GuardRequest *q, int passed, json_object **re
         r = sd_event_add_io(c->event, &x.io, fd, EPOLLIN, on_answer, &x);
         if (r >= 0)
                 r = sd_event_add_time_relative(c->event, &x.timer, CLOCK_MONOTONIC, ANSWER_USEC, 0, on_silence, &x);
-        if (r >= 0) /* if storaged itself has stalled, a waiting answer must win over the timer */
+        if (r >= 0) /* lower the timer's priority, so that a pending answer wins if storaged itself has stalled */
                 r = sd_event_source_set_priority(x.timer, SD_EVENT_PRIORITY_NORMAL + 1);
         if (r < 0)
                 job_call_fail(x.call, r, "can't wait for storaged-guard: %s", strerror(-r));

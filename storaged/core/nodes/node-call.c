@@ -30,7 +30,8 @@ static int make_path(const NodeCall *call, StrBuf *path)
 
         for (size_t i = 0; i < ELEMENTSOF(call->path); i++)
                 if (call->path[i]) {
-                        assert(i == 0 || call->path[i - 1]); /* a gap would name another object */
+                        /* a missing segment would make the path name another object */
+                        assert(i == 0 || call->path[i - 1]);
                         strbuf_addc(path, '/');
                         everywhere_encode(path, call->path[i]);
                 }
@@ -72,7 +73,7 @@ int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storag
         return 0;
 }
 
-/* --- tasks */
+/* --- starting, following and stopping a task on a node */
 
 int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storaged_error *err)
 {
@@ -200,7 +201,7 @@ static void copy_log(Job *j, const NodeTask *task)
 static int watch(Job *j, const NodeTask *task, const TaskFollow *how, TaskStatus *status, struct storaged_error *err)
 {
         const TaskShare *share = how->share;
-        uint64_t most = 0; /* a share never shrinks */
+        uint64_t most = 0; /* the highest progress so far; the reported progress never goes back */
 
         while (status->state == TASK_RUNNING) {
                 TRY(next_status(j, task, how->wait_s ?: WAIT_S, status, err));

@@ -21,7 +21,10 @@ bool release_is_too_old(const char *version)
         return version && strverscmp(version, RELEASE_PREVIOUS) < 0;
 }
 
-/* Releases before 0.4.0 rewrite their record without this flag when they start. */
+/*
+ * Recognizes a supported release by the flag "volume-locks" in the node's record. Releases before 0.4.0 rewrite their
+ * record without this flag when they start.
+ */
 bool release_is_announced(const Core *c, const char *node)
 {
         return json_get_bool(json_get(c->node_records, node), "volume-locks", false);
@@ -104,7 +107,10 @@ int job_release_check(Job *j, const char *node, struct storaged_error *err)
         return release_check(job_get_core(j), node, err);
 }
 
-/* A node that was too old is asked until it answers otherwise, whatever its record says by now. */
+/*
+ * Returns whether to ask the member for its version. A node whose release was too old is asked until it reports a newer
+ * one, regardless of its record.
+ */
 static bool needs_asking(const Core *c, const Member *m)
 {
         return m->is_online && !m->is_local && (!release_is_announced(c, m->name) || json_get(old_versions, m->name));
@@ -135,12 +141,15 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
         return BACKGROUND_E_AGAIN;
 }
 
-/* This task polls, because no event tells when storaged starts or stops on a node that is not announced. */
+/*
+ * Polls the versions of nodes whose records show no supported release. No event tells when storaged starts or stops on
+ * such a node.
+ */
 const BackgroundTask releases_background_task = {
         .name = "ask",
         .id = "releases",
         .wake_on = WAKE_ON_MEMBERS,
-        .delay_usec = USEC_PER_SEC, /* a node that has just come announces itself meanwhile */
+        .delay_usec = USEC_PER_SEC, /* gives a node that has just joined time to record its release */
         .run = ask_members,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 5 * USEC_PER_SEC,

@@ -18,12 +18,19 @@
 bool release_is_too_old(const char *version);
 
 bool release_is_announced(const Core *c, const char *node);
-/* Whether no storaged is known to have run on the node: it has no record, and has not answered as a node that is too
- * old. */
+/*
+ * Returns whether there is no sign that storaged ever ran on the node: it has no record, and has not reported an
+ * outdated version either.
+ */
 bool release_is_absent(const Core *c, const char *node);
-/* Whether all other members are announced, including those that are offline. */
+/*
+ * Returns whether the records of all other members, including offline ones, show the previous release or a newer one.
+ */
 bool releases_are_announced(const Core *c);
-/* A member that has last run a release before this one, or none yet; else NULL. */
+/*
+ * Returns a member that last ran an older release than this one, or has never run storaged. Returns NULL if there is
+ * none.
+ */
 const char *releases_find_older(const Core *c);
 
 /* Returns -EOPNOTSUPP, with advice on the upgrade, if the node was too old when last asked. `err` may be NULL. */

@@ -52,7 +52,10 @@ static int read_removed_nodes(const Paths *p, RemovedNodes *ret)
         AUTO(removed_deinit) RemovedNodes leaving = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
-        /* The leaving nodes are read first, because a line may be moving from their records to the final one. */
+        /*
+         * Read the records of leaving nodes first. An entry may be moving from there to the list of removed nodes, and
+         * would otherwise be missed.
+         */
         TRY(record_list_names(p, &leaving_record_kind, &names, NULL));
         VEC_EACH (name, &names)
                 TRY(add_file(&leaving, fs_read_file, p, &leaving_record_kind, *name));

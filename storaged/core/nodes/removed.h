@@ -23,7 +23,10 @@ typedef struct RemovedNode {
 typedef VEC(RemovedNode) RemovedNodes; /* the oldest first */
 
 void removed_deinit(RemovedNodes *list);
-/* Reads the removed nodes, and blocks. A removal may only have begun, so check that an id is no member's. */
+/*
+ * Reads the list of removed nodes; this may block. It includes removals that have only begun, so the caller must check
+ * whether an id still belongs to a member.
+ */
 int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err);
 /* Returns the most recently removed node of that name, or NULL. */
 const RemovedNode *removed_find(const RemovedNodes *list, const char *name);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A record is {"boot", "guests": […], "followed"?: volumes}. It counts only if its node has written it since it was
- * booted or upgraded. */
+/*
+ * Reads the records in which nodes publish their running guests. A record is {"boot", "guests": […], "followed"?:
+ * volumes}. It is valid only if its node has written it since the node's last boot or upgrade.
+ */
 #include "core/nodes/running.h"
 
 #include "base/alloc.h"
@@ -50,7 +52,10 @@ json_object *job_running_stand_in(Job *j, const char *node, int error)
         AUTO_JSON *record = NULL;
         Core *c = job_get_core(j);
 
-        /* After any other error, the node's storaged runs, and may be unable to see its guests. */
+        /*
+         * Use the record only if the node did not answer. Any other error means that its storaged runs, but may be
+         * unable to see its guests.
+         */
         if (error != -ETIMEDOUT && error != -EHOSTDOWN)
                 return NULL;
         if (job_record_read(j, &running_record_kind, node, &record, &ignored) < 0 || !is_current(c, node, record))

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What a node has last published: the volumes that its running guests use without a lease
- * (modules/guest/publish-running.c). While the node is a member and its storaged is silent, that record answers for it.
+ * Each node publishes a record of the volumes that its running guests use without a lease
+ * (modules/guest/publish-running.c). If the node is still a cluster member but its storaged does not answer, these
+ * functions use that record instead.
  */
 #include "core/job/background-task.h"
 
-/* Whether the node has let a question time out, and has not answered since. Asking it would only cost time. */
+/*
+ * Returns whether a request to the node has timed out, and the node has not answered since. Asking again would only
+ * waste time.
+ */
 bool running_is_late(const Core *c, const char *node);
 /*
  * Returns the published guests of a node that has failed to answer with `error`, as a new reference in the JSON form of
@@ -21,5 +25,7 @@ bool running_has_name(json_object *guests, const char *volume, bool with_others)
 /* Appends the other online nodes that have published a guest on this volume. Unreadable records are left out. */
 int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct storaged_error *err);
 
-/* Keeps the records in memory on clusterfs, so that a start does not read one for each node. */
+/*
+ * Keeps the nodes' records cached when they are on clusterfs, so that starting a guest does not read one file per node.
+ */
 extern const BackgroundTask running_records_background_task;

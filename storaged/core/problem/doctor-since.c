@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the API adds to the doctor's rows: the codes of their sentences, and since when each problem exists. */
+/*
+ * Adds two things to the doctor's findings for the API: the codes of their messages, and the time when each problem
+ * began.
+ */
 #include <time.h>
 
 #include "core/problem/doctor.h"

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The list of what is wrong, as this node sees it. A storage's status and health, the doctor, the alarms and the API
- * all show this list.
+ * The list of current problems, as this node sees them. A storage's status and health, the doctor, the alarms and the
+ * API all show this list. To add a problem, write a check and list it in your module's descriptor.
  *
- * To add a problem, write a check and give it a row in your module's descriptor. A check has three answers:
- * problem_add(), problem_undecided(), or silence, which means that all is well. It must not be silent about what it
- * could not examine, because that ends the alarm. Describe the code in docs/codes.md, and the alarm in
- * docs/api.md.
+ * A check calls problem_add() if it finds a problem, problem_undecided() if it can't tell, and neither if all is well.
+ * It must report what it could not examine, because otherwise an existing alarm is cleared. Describe the problem's code
+ * in docs/codes.md, and its alarm in docs/api.md.
  */
 #include "base/str.h"
 #include "base/vec.h"
@@ -76,7 +75,7 @@ int problems_find(Problems *list, const ProblemCheck *checks, struct storaged_er
 
 /* Adds a copy of the problem to the list, with the formatted text as its summary. */
 void problem_add(Problems *list, const Problem *p, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
-/* A text that lives as long as the list, for a remedy or the like. */
+/* Formats a string, such as a remedy, that is freed together with the list. */
 const char *problem_text(Problems *list, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Reports that an alarm must be neither raised nor ended. A NULL `object` means all alarms of that name. */
 void problem_undecided(Problems *list, const char *alarm, const char *object);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The worker asks for the lock, the daemon holds it, and releases it when the call ends at the latest. */
+/*
+ * Takes a storage's lock on behalf of a worker. The worker requests the lock during a call; the daemon holds it, and
+ * releases it at the latest when the call ends.
+ */
 #include "core/storage/call-lock.h"
 
 #include <errno.h>

@@ -14,13 +14,13 @@
 
 /* The lock of one call. A zeroed CallLock holds nothing. The struct must not move while it waits for the lock. */
 typedef struct CallLock {
-        ClusterLock *lock; /* held, or to be waited for */
+        ClusterLock *lock; /* the lock that is held or being waited for */
         bool is_held;
-        bool is_group_asked; /* the second lock, of group_name_lock(), has been requested */
+        bool is_group_asked; /* the second lock, on the volume group or LUN, has been requested */
         struct storaged_error failure;
 } CallLock;
 
-/* Answers the worker's question (worker_ask_fn). */
+/* Handles a worker's request to take or release the storage's lock; see worker_ask_fn. */
 int call_lock_answer(CallLock *l, Core *c, const char *storage, enum worker_question question, json_object *ret,
                      struct storaged_error *err);
 /* Releases the lock. */

@@ -7,7 +7,10 @@
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 
-/* While the cluster file system is slow, new volumes are allowed, because a drain also moves what arrives late. */
+/*
+ * Refuses new volumes on a storage that is being drained. If the cluster file system is too slow to tell, they are
+ * allowed, because the drain also moves volumes that are created after it began.
+ */
 int draining_check(const Core *c, const char *storage, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * This node's part of a dry run. That the storage fails is an answer, not an error: an error would reach the asking
- * node without its field and its cause.
+ * Tests a storage on this node for a dry run. A failed test is returned as a normal answer, because an error reply
+ * would reach the requesting node without the affected field and the cause.
  */
 #include <errno.h>
 

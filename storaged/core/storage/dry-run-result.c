@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A verdict is only advice: the real call checks again. So a member that is lost for lack of memory is not an error. */
+/*
+ * Builds the result of a dry run. The result is only advice, as the real call checks everything again. So it is not an
+ * error if a JSON member can't be added for lack of memory.
+ */
 #include "core/storage/dry-run-result.h"
 
 #include "wire/json-literal.h"

@@ -13,7 +13,7 @@ void dry_run_result_refuse_field(void *verdict, const struct storaged_error *err
 bool dry_run_result_has_errors(json_object *verdict);
 /* Returns the node's borrowed row. A missing row is added with "ok" set. */
 json_object *dry_run_result_get_node(json_object *verdict, const char *node);
-/* Notes the first reason against a node. `fix` may be NULL. */
+/* Marks the node's row as failed, and keeps only the first reason. `fix` is a suggested remedy, or NULL. */
 void dry_run_result_refuse_node(json_object *row, const char *reason, const char *fix);
 /* Sets "ok": no field is wrong, some node is ok, and all others are ok or "offline". */
 void dry_run_result_finish(json_object *verdict);

@@ -57,7 +57,7 @@ static void dry_run_free(void *data)
         free(t);
 }
 
-/* --- the fields */
+/* --- validating the properties of the new storage */
 
 static void check_members(const Core *c, const DryRun *t, const char *list)
 {
@@ -151,7 +151,9 @@ static int take_secrets(DryRun *t, const Type *type, const DefinitionChange *cha
         return 0;
 }
 
-/* An error about a field belongs in the verdict; any other ends the dry run. */
+/*
+ * Stores an error that concerns a property in the dry run's result. Any other error is returned, and ends the dry run.
+ */
 static int take_error(const DryRun *t, int r, const struct storaged_error *err)
 {
         if (r >= 0 || !err->param[0])
@@ -232,7 +234,7 @@ static int check_by_event(Job *j, DryRun *t, struct storaged_error *err)
         return take_error(t, r, err);
 }
 
-/* --- the nodes */
+/* --- testing the storage on each node */
 
 /* Asks the nodes to try the storage. Returns 0 if there are answers, each of which may be an error. */
 static int ask(Job *j, const DryRun *t, char *const *nodes, const char *probe, Answers *ret, struct storaged_error *err)
@@ -257,7 +259,7 @@ static int ask(Job *j, const DryRun *t, char *const *nodes, const char *probe, A
         return ret->n > 0 ? 0 : r;
 }
 
-/* Notes a failure in the node's row. */
+/* Returns whether the node's test has succeeded. If not, records the reason in the node's row of the result. */
 static bool has_worked(const DryRun *t, const NodeAnswer *a)
 {
         json_object *row = dry_run_result_get_node(t->verdict, a->node);

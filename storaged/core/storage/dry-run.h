@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The dry run of adding a storage: every node tries it, and nothing stays. */
+/* The dry run of adding a storage: every node tests the storage, and no lasting change is made. */
 #include "core/storage/definition.h"
 
 /*

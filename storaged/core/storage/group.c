@@ -15,7 +15,7 @@
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
 
-/* --- records */
+/* --- reading and removing the records of which volume group a storage uses */
 
 int group_check_lun_is_free(const Core *c, const char *volid, struct storaged_error *err)
 {
@@ -51,7 +51,10 @@ static bool read_in(const Core *c, const RecordKind *kind, const StorageConfig *
         return vg_record_exists(ret);
 }
 
-/* This node's copy is cheaper to read, but it is kept up to date only while the storage is in use here. */
+/*
+ * Reads the record from this node's copy or from the cluster's. The node's copy is cheaper to read, but is kept up to
+ * date only while the storage is in use here.
+ */
 void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret)
 {
         bool is_cluster_first = s->is_shared && !storage_config_is_enabled_on(s, c->node);
@@ -146,7 +149,7 @@ static void on_config(Core *c, const BackgroundEvent *e)
 
 const BackgroundTask group_background_task = { .wake_on = WAKE_ON_CONFIG, .on_event = on_config };
 
-/* --- several storages on one group */
+/* --- locking a volume group that several storages use */
 
 bool group_differs(const Core *c, const StorageConfig *a, const StorageConfig *b)
 {
@@ -202,7 +205,7 @@ int group_name_lock(const Core *c, const char *storage, const char *volname, cha
                          ret);
 }
 
-/* --- active volumes */
+/* --- asking the nodes which volumes of a group are active */
 
 int job_group_ask_active(Job *j, const char *vg, const char *const *nodes, Answers *ret, struct storaged_error *err)
 {

@@ -25,8 +25,8 @@ bool group_differs(const Core *c, const StorageConfig *a, const StorageConfig *b
 int group_name_lock(const Core *c, const char *storage, const char *volname, char **ret);
 
 /*
- * Asks these nodes (NULL ends) what is active of a group. Each answer is an error, or {"active": [{"lv", "open",
- * "luns"?}]}. It needs no access to the storage. Fails only if the job has to end.
+ * Asks the nodes in the NULL-terminated list `nodes` which LVs of the group are active. Each answer is an error, or
+ * {"active": [{"lv", "open", "luns"?}]}. The nodes need no access to the storage. Fails only if the job is cancelled.
  */
 int job_group_ask_active(Job *j, const char *vg, const char *const *nodes, Answers *ret, struct storaged_error *err);
 /* Whether a process or a device on that node has the volume open. */

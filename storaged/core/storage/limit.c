@@ -32,11 +32,11 @@ struct Limit {
         void *ready_userdata, *changed_userdata;
 
         Aside read;
-        json_object *read_options; /* belongs to `read` while that runs */
+        json_object *read_options; /* the result of the background read, which owns it while running */
         bool is_reading, is_dropped;
 };
 
-/* --- the rules */
+/* --- computing the rate from the request and the limits of the storages and the datacenter */
 
 static uint64_t stricter(uint64_t a, uint64_t b)
 {
@@ -44,8 +44,8 @@ static uint64_t stricter(uint64_t a, uint64_t b)
 }
 
 /*
- * Tells whether the user may exceed the limit of a storage, or of the datacenter if `storage` is NULL. Whoever may
- * change a limit may exceed it, but only by asking for a rate.
+ * Tells whether the user may exceed the limit of a storage, or of the datacenter if `storage` is NULL. A user who may
+ * change a limit may also exceed it, but only by explicitly requesting a rate.
  */
 static bool is_exempt(const Limit *l, const char *storage)
 {
@@ -108,7 +108,7 @@ static int on_request(void *userdata, const char *user, uint64_t kib)
         return 0;
 }
 
-/* --- following the configuration */
+/* --- rereading the configuration while the task runs */
 
 /*
  * Reads datacenter.cfg, unless the cluster file system hangs: a transfer between local storages must not wait for that.
@@ -161,7 +161,7 @@ static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
         return 0;
 }
 
-/* --- the object */
+/* --- creating, querying and freeing a Limit */
 
 int limit_new(Core *c, Task *task, const LimitSpec *spec, void (*ready)(void *userdata), void *userdata, Limit **ret)
 {

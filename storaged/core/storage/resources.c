@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which rows exist follows from the members and storage.cfg, so they are complete even if a node is dead. Figures are
- * only taken from current answers: monitoring must not see a dead node's storages as available.
+ * Lists the cluster's nodes and storages. The rows come from the member list and storage.cfg, so the list is complete
+ * even if a node is dead. Figures are taken only from current answers, because monitoring must not see a dead node's
+ * storages as available.
  */
 #include "core/storage/resources.h"
 
@@ -101,7 +102,7 @@ void resources_query(Core *c, const char *type, reply_fn fn, void *userdata)
                 gather_query(c, str_eq(type, "storage") ? storages : none, fn, userdata);
 }
 
-/* --- tasks */
+/* --- listing the tasks of all nodes */
 
 /* Adds a node's latest tasks. Of an outdated answer, only the tasks that had ended are still valid. */
 static int add_latest(json_object *rows, const Core *c, const Member *m, const Gathered *answer)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * priv/storaged/changes/STORAGE has the last change by storaged: {"revision", "user", "node", "time"}. Editors and
- * other programs don't write it, so it only counts while its revision is the storage's.
+ * Records who last changed a storage through storaged, in priv/storaged/changes/STORAGE: {"revision", "user", "node",
+ * "time"}. Editors and other programs don't update that file, so it is used only while its revision matches the
+ * storage's.
  */
 #include "core/storage/revision.h"
 
@@ -71,7 +72,7 @@ int job_check_revision(Job *j, const char *storage, const char *revision, struct
         AUTO_JSON *theirs = NULL;
 
         if (s && add_revision(now, s) >= 0 && str_eq(json_get_string(now, "revision"), revision))
-                return 0; /* nothing has waited, so the caller changes the revision that was compared */
+                return 0; /* the job has not yielded, so the revision is still current for the caller */
         TRY(describe(j, storage, &theirs, err));
         if (!json_get_string(theirs, "user"))
                 return error_set(err, -EBUSY, "storage '%s' was changed meanwhile: read it again", storage);

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A storage without `shared` has its locks and leases on each node, and Proxmox VE migrates its disks by copying them.
- * Both are wrong for data that several nodes reach. Locks prove that it is meant to be shared. So does the
- * same id on the same LUNs on two nodes, and a LUN on a SAN counts even before a second node sees it. The same id
- * alone is only worth a warning, since a clone of a node has that, too. The LUNs say nothing about a storage that is
- * limited to one node: the nodes that are added to it later may each have their own group of that name.
+ * Decides whether a storage needs the property `shared`. Without it, each node has its own locks and leases for the
+ * storage, and Proxmox VE migrates its disks by copying them. Both are wrong for data that several nodes reach.
+ *
+ * A storage is meant to be shared if it has a lock manager, or if two nodes see the same id on the same LUNs. A LUN on
+ * a SAN is enough even before a second node sees it. The same id alone only causes a warning, since a cloned node has
+ * the same id, too. The LUNs are ignored for a storage that is limited to one node, because nodes that are added later
+ * may each have their own volume group of that name.
  */
 #include "core/storage/sharing.h"
 
@@ -79,7 +81,7 @@ static enum likeness compare(const NodeAnswer *a, const NodeAnswer *b)
         return str_eq(luns_a, luns_b) ? LIKENESS_SAME_LUNS : LIKENESS_DIFFERENT;
 }
 
-/* An earlier node that seems to reach the same data, or NULL. */
+/* Returns an answer before `a` in the list whose node seems to reach the same data as the node of `a`, or NULL. */
 static const NodeAnswer *find_same(const Answers *answers, const NodeAnswer *a)
 {
         for (const NodeAnswer *other = answers->items; other < a; other++)

@@ -11,9 +11,17 @@
 typedef struct Sharing {
         bool is_known;         /* at least one node has reached the storage */
         bool is_reached_twice; /* two nodes see the same id, and not on different LUNs */
-        bool is_meant;         /* the data has locks, was made for several nodes, or is on LUNs that nodes can share */
+        /*
+         * The storage is meant to be shared: it has a lock manager, was created for several nodes, or is on LUNs that
+         * nodes can share.
+         */
+        bool is_meant;
         char locking[32];      /* the storage's lock manager, or "" */
-        char unreached[256];   /* a node that could not see a storage which only its LUNs make shared; else "" */
+        /*
+         * If the storage counts as shared only because of its LUNs: a node that could not see the storage. Otherwise
+         * "".
+         */
+        char unreached[256];
         char warning[512];     /* the warning for a storage that has neither `shared` nor locks; else "" */
 } Sharing;
 
@@ -34,5 +42,8 @@ int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storage
 /* The error for a storage that has locks and is asked not to be shared. */
 int sharing_refuse(const Sharing *sharing, const char *storage, struct storaged_error *err);
 
-/* Pure: what the nodes' answers to the action `sharing` amount to. is_for_one_node: `nodes` names exactly one. */
+/*
+ * Decides from the nodes' answers to the action `sharing` whether the storage must be shared. `is_for_one_node` says
+ * that its property `nodes` names exactly one node. Does no I/O.
+ */
 void sharing_judge(const char *storage, bool is_for_one_node, const Answers *answers, Sharing *ret);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A batch is only a shortcut, and never reports a failure, because a failed or late call does not show which storage is
- * to blame. Every entry is then handed back, to be asked alone with its own deadline. No new entries are accepted until
- * that call has ended.
+ * Batching is only an optimization. A batch never reports a failure, because a failed or late call does not show which
+ * storage caused it. Instead, each entry's owner is told to query its storage separately, with its own deadline. No new
+ * entries are accepted until the batch's call has ended.
  */
 #include "core/storage/status-batch.h"
 

@@ -34,7 +34,7 @@ typedef struct PairName {
         char text[2 * DIGEST_SHA1_HEX];
 } PairName;
 
-/* --- the record */
+/* --- parsing the record of aliases and looking storages up in it */
 
 /* Parses the record. A damaged record counts as empty, and so is written anew. */
 static int parse(const char *text, size_t len, void **ret)
@@ -83,9 +83,12 @@ static json_object *find_row(json_object *rows, const StorageConfig *s)
         return str_eq(json_get_string(row, "source"), storage_get_source(s)) ? row : NULL;
 }
 
-/* --- which storages are aliases */
+/* --- deciding from their definitions and the record whether two storages have the same data */
 
-/* Tells whether equal definitions mean different data: a path on separate nodes, or two groups with one name. */
+/*
+ * Tells whether two storages have different data although their definitions match: the same path on separate nodes, or
+ * two volume groups with the same name.
+ */
 static bool are_name_conflicts(const Core *c, const StorageConfig *a, const StorageConfig *b)
 {
         if (storage_get_volume_group(a))
@@ -142,7 +145,7 @@ const char *storage_aliases_find_successor(Core *c, const char *storage)
         return storage;
 }
 
-/* --- comparing directories */
+/* --- testing with probe files whether two storages use the same directory */
 
 typedef struct Candidate {
         const StorageConfig *storage;
@@ -278,7 +281,7 @@ static int compare_all(Job *j, Comparison *k)
         return r;
 }
 
-/* --- updating the record */
+/* --- updating the record of aliases after storage.cfg has changed */
 
 /* Updates the rows of removed storages, so that they are compared anew if they return. Drops the oldest such rows. */
 static void note_removals(const Config *config, json_object *rows)
@@ -364,7 +367,10 @@ static int update(Job *j, void *data, struct storaged_error *err)
         return has_news(c, &k) ? job_edit_file(j, &storage_aliases_file, edit, &k, err) : 0;
 }
 
-/* The delay lets the node that has changed storage.cfg do the work. Whoever needs the result asks for it sooner. */
+/*
+ * Updates the record of aliases. The task is delayed so that the node that has changed storage.cfg can do the update
+ * first. Code that needs the result sooner calls job_storage_aliases_update().
+ */
 const BackgroundTask storage_aliases_background_task = {
         .name = "compare",
         .id = "storages",

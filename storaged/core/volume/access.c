@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A table says which rules apply to an intent. They are checked in the order of their bits. */
+/*
+ * A table lists the rules for each kind of access (intent) as a bit mask. The rules are checked in the order of their
+ * bits.
+ */
 #include "base/try.h"
 #include "core/volume/access.h"
 
@@ -34,14 +37,20 @@ static const unsigned rules[VOLUME_INTENT_MAX] = {
         [TO_MIGRATE] = NO_REWRITE | NOT_MOVING | NOT_OUTDATED,
         [TO_SHARE] = NO_REWRITE | NOT_FENCED | OURS | ALONE,
         [TO_MANAGE] = NO_REWRITE,
-        /* A guest that has its lease must not stay paused: not even on a fenced node, whose storage decides. */
+        /*
+         * A guest whose node holds the lease may always resume. That holds even on a fenced node, where the storage
+         * itself decides whether writes succeed.
+         */
         [TO_RESUME] = NOT_ELSEWHERE,
         [TO_GROW] = NOT_ELSEWHERE,
 };
 
-/* --- operation locks */
+/* --- checking an access against the operation locks of running tasks */
 
-/* A guest's start and the steps of its snapshot come before a copy, which can be repeated. */
+/*
+ * Returns the kinds of operation lock that this access invalidates. Starting a guest and changing its snapshots take
+ * priority over a running copy, because the copy can be repeated.
+ */
 unsigned volume_access_get_voided(const VolumeAccess *a)
 {
         if (a->intent == TO_TAKE_OVER)
@@ -82,7 +91,7 @@ int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const 
         return 0;
 }
 
-/* --- the other rules */
+/* --- checking an access against the volume's lease and move state */
 
 static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
 {
@@ -111,7 +120,10 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
         return (rule & ALONE) && lease_is_shared(l) ? lease_refuse(l, err) : 0;
 }
 
-/* Tells whether the node that moves the volume has lost its lease, or is about to. That move can't switch any more. */
+/*
+ * Tells whether the node that moves the volume has lost its lease, or is about to. That move can then no longer switch
+ * over to its copy.
+ */
 static bool has_mover_lost_lease(const VolumeRecords *v, const VolumeAccess *a)
 {
         return lease_is_held(&v->lease) && !str_eq(a->node, v->move_state.node) &&
@@ -142,7 +154,7 @@ static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struc
                          v->move_state.volume, v->move_state.node, volume_move_phase_to_string(state));
 }
 
-/* --- what is particular to an intent */
+/* --- additional decisions for particular kinds of access, such as starting a guest */
 
 static int next_to_run(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
 {

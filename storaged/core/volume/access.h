@@ -26,7 +26,11 @@ typedef struct VolumeAccess {
         uint64_t now_s;                                      /* the current time, for TO_RUN and TO_TAKE_OVER */
         enum { MODE_ANY, MODE_EXCLUSIVE, MODE_SHARED } mode; /* the activation mode that the caller has asked for */
         bool is_new_guest;                                   /* for TO_RUN: no guest on this node has the volume yet */
-        bool needs_lease;     /* TO_RESUME, TO_GROW: nothing else shows that no other node has the volume */
+        /*
+         * For TO_RESUME and TO_GROW: the lease is required, because it is the only proof that no other node uses the
+         * volume.
+         */
+        bool needs_lease;
         bool keeps_snapshots; /* a change that leaves the data of all snapshots where it is */
         bool is_move;         /* the caller is the move that has set the volume's move state */
         bool has_op_lock;     /* the caller is the task that holds OP_LOCK_SNAPSHOTS */
@@ -35,7 +39,7 @@ typedef struct VolumeAccess {
 enum access_step {
         ACCESS_GRANT,     /* the lease stays as it is */
         ACCESS_TAKE,      /* take the free lease first */
-        ACCESS_JOIN,      /* join the lease as the target of its ticket */
+        ACCESS_JOIN,      /* become the second holder of the lease, as the target of a migration */
         ACCESS_TAKE_OVER, /* prove that the lease's holders can't write, and take the lease */
 };
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The steps around the worker's part of an operation. Before that part come the volume's lock, the decision and the
- * operation lock. After it, the records are updated. Each function here is the job of one step of volume.c.
+ * The steps before and after a worker runs an operation on a volume. Before it, we lock the volume, decide whether the
+ * operation is allowed, and take the operation lock. Afterwards, we update the volume's records. volume.c runs each of
+ * these steps as a job.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -30,7 +31,7 @@ static bool has_files(const VolumeJob *v)
         return s && s->type && s->type->naming == STORAGED_NAMING_FILE;
 }
 
-/* --- the lock and the decision */
+/* --- locking the volume and deciding whether the operation is allowed */
 
 static enum volume_intent get_intent(const VolumeJob *v)
 {
@@ -151,7 +152,7 @@ int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_e
         if (r >= 0 && get_intent(v) == TO_RUN)
                 r = await_rollback(j, v, err);
         describe_access(v);
-        /* An activation decides after the in-use check, whose refusals name the guest. */
+        /* For an activation, postpone the access decision until after the in-use check, whose errors name the guest. */
         return r < 0 || volume_op_has(v->op, OP_LEASED) ? r : volume_access_next(v->records, &v->access, err);
 }
 
@@ -166,7 +167,7 @@ int volume_job_void_op_locks(Job *j, VolumeJob *v, struct storaged_error *err)
         return has_any ? job_op_locks_void(j, v->volid, kinds, v->lock, err) : 0;
 }
 
-/* --- changes */
+/* --- preparing and completing operations that change a volume */
 
 /*
  * Records a snapshot's removal, to finish it after a crash. Proxmox VE and moves need no record: they clean up
@@ -183,8 +184,8 @@ static void note_removal(Job *j, VolumeJob *v)
 }
 
 /*
- * Takes the lease for a merge on a volume group. Only a merge with the lease releases the lock, and thin disks need
- * that lock to grow.
+ * Takes the volume's lease before a snapshot merge in a volume group. A merge releases the storage's lock while it runs
+ * only if it has the lease, and thin disks need that lock to grow.
  */
 static int prepare_merge(Job *j, VolumeJob *v, struct storaged_error *err)
 {
@@ -263,7 +264,7 @@ int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_
         return v->merge.is_borrowed ? activation_leave(j, v, err) : 0;
 }
 
-/* --- copies and exports */
+/* --- preparing and completing copies and exports, which only read a volume */
 
 static int get_ctime(Job *j, const VolumeJob *v, int64_t *ret, struct storaged_error *err)
 {
@@ -281,7 +282,7 @@ static bool is_cut_off(int r)
                (r < 0 && r != -ECANCELED && guard_get_silence_usec() > 0);
 }
 
-/* Whether the wait for the lock may have been for another volume. */
+/* Returns whether the volume shares its lock with other volumes, so that work on one of those may have delayed us. */
 static bool shares_its_lock(const VolumeJob *v)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);

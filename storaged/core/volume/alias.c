@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node of 0.2.0 reads and changes only the file under the id that it was given, and relies on whatever it finds
- * there. So no file is ever outdated by another one: each counts until it is removed.
+ * Keeps a lease or migration ticket under both ids of a linked clone. A node with release 0.2.0 reads and changes only
+ * the file for the id that it was given, and relies on that file's content. So one file never supersedes another: each
+ * is valid until it is removed.
  */
 #include "core/volume/alias.h"
 

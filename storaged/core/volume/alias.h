@@ -27,13 +27,13 @@ void alias_files_deinit(AliasFiles *f);
 /* Reads all files of a record, if there are any. `path` is the canonical file's, and `volume` is either id. */
 int alias_read(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret);
 /*
- * Whether one listing of each directory is enough to find the aliases. It is while all nodes write the canonical record
- * first, name the alias in it, and remove it last.
+ * Sets whether a single, cached listing of each directory is enough to find the aliases. That is true as long as all
+ * nodes write the canonical record first, name the alias in it, and remove it last.
  */
 void alias_list_once(bool is_enough);
-/* Whether the id has a template in it. */
+/* Returns whether the volume id includes a template's name, as the alias of a linked clone does. */
 bool alias_is(const char *volume);
-/* The version under exactly this id, or NULL. */
+/* Returns the content of the file that is stored under exactly this id, or NULL. */
 json_object *alias_find(const AliasFiles *f, const char *id);
 /*
  * Lists the ids that have a file or may get one in a change. `volume` comes from alias_read(). If it is no alias, there

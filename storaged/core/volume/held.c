@@ -237,7 +237,10 @@ static int check_no_leases(Core *c, void *storage, struct storaged_error *err)
         return r;
 }
 
-/* The old leases are an obstacle only if an alias still reaches the old data. Otherwise nobody could release them. */
+/*
+ * Checks a new storage for leases that an earlier storage with the same id has left. They block the new storage only if
+ * an alias still reaches the old data, because otherwise nobody could release them.
+ */
 int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -269,7 +272,7 @@ int job_held_check_new_place(Job *j, const StorageConfig *next, struct storaged_
         return storage_changes_place(now, next, "images") ? job_in_io_thread(j, check_none_active, next->id, err) : 0;
 }
 
-/* --- for a storage's list of volumes */
+/* --- adding lease information to a storage's list of volumes */
 
 #define BATCH 32 /* leases read at a time, as activations wait for the same I/O thread */
 

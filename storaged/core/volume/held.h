@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What a node holds, by the leases in the cluster directory. The node need not answer. */
+/*
+ * Finds the volumes that a node holds, from the leases in the cluster directory. The node itself need not be reachable.
+ */
 #include "core/job/job.h"
 
 /* Appends the ids of the shared volumes that a node holds. */
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err);
 /* Like job_held_volumes(), and appends STORAGE:unknown for each damaged lease, which may be that node's. */
 int job_held_or_damaged(Job *j, const char *node, StrList *ret, struct storaged_error *err);
-/* The volumes of all nodes but `others`. */
+/* Appends the ids of the shared volumes that are held by any node that is not in `others`. */
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err);
 
 /* Calls `fn` for each holder of each lease, in a thread. A linked clone comes under both of its ids. */
@@ -19,8 +21,8 @@ int held_each(Core *c, held_fn fn, void *userdata, struct storaged_error *err);
 int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn, void *userdata,
                  struct storaged_error *err);
 /*
- * For rows of VOLUME_LIST. `leased` gets the id of each volume that has a lease as a key. With `with_holders`, its row
- * also gets "holders".
+ * Looks up the leases for the rows of a VOLUME_LIST answer. The id of each leased volume is added as a key to the
+ * object `leased`. With `with_holders`, the volume's row also gets "holders".
  */
 int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool with_holders, json_object *leased,
                       struct storaged_error *err);
@@ -28,7 +30,10 @@ int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool wi
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err);
 /* Appends a volume and returns 1, or returns 0 if the list has the volume under any of its ids. */
 int held_add_once(StrList *volumes, const char *volume);
-/* The first of these ids of shared volumes that has a lease, or one that can't be read; or NULL. */
+/*
+ * Returns the first shared volume in `volids` that has a lease, or whose lease can't be read. Returns NULL if there is
+ * none.
+ */
 const char *job_held_pick(Job *j, const StrList *volids);
 /*
  * Returns -EBUSY if any node holds this whole LUN under another id. This node counts too, because the two leases could

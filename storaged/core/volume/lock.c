@@ -59,8 +59,9 @@ bool volume_locks_are_agreed_on(const Core *c, const char *storage)
 }
 
 /*
- * On these types the storage's lock only orders the choice of names, and a new name never replaces another. Whatever a
- * lost node may still do to a volume is under that volume's lock, which stays.
+ * Allows breaking a storage's lock if its type locks each volume separately. The storage's lock then only serializes
+ * the choice of new names, and a new name never replaces an existing one. Anything that a lost node may still do to a
+ * volume is protected by that volume's lock, which is not broken.
  */
 bool volume_lock_is_breakable(void *core, const char *name)
 {
@@ -105,7 +106,10 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
         else
                 strlist_append(&storage_aliases, storage);
         ret->is_local = own && !own->is_shared;
-        /* Without Corosync, nobody knows which nodes share the cluster directory. */
+        /*
+         * A shared volume gets its own lock only with Corosync. Without it, we can't know which nodes share the cluster
+         * directory.
+         */
         has_own_lock = *volname && (ret->is_local || membership_is_cluster(c->members));
         for (size_t i = 0; i < storage_aliases.n; i++) {
                 const StorageConfig *s = config_find(c->config, storage_aliases.items[i]);
@@ -128,7 +132,10 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
         return group_name_lock(c, storage, scope == LOCK_RELEASE ? "" : volname, &ret->device);
 }
 
-/* Guests keep starting, stopping and growing beside a node that is too old, because every release respects leases. */
+/*
+ * Refuses changes to a shared storage while a node runs a release that is too old. Starting and stopping guests and
+ * growing their disks stay allowed, because every release respects leases.
+ */
 static int check_releases(const Core *c, const char *storage, enum lock_scope scope, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, storage);

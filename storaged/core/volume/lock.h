@@ -17,9 +17,9 @@ enum lock_scope {
 };
 
 /*
- * Takes all locks that this needs, under all ids of the storage; cluster_lock_release(*ret) releases them together.
- * From LOCK_STORAGE on, `volid` may be just the storage. On a shared storage, LOCK_VOLUME and LOCK_STORAGE are refused
- * while a node is too old (core/nodes/releases.h).
+ * Takes all locks that `scope` needs, under all ids of the storage; cluster_lock_release(*ret) releases them together.
+ * For LOCK_STORAGE and LOCK_FOR_GUEST, `volid` may be just the storage's id. On a shared storage, LOCK_VOLUME and
+ * LOCK_STORAGE are refused while a node runs a release that is too old (core/nodes/releases.h).
  */
 int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t wait_usec, ClusterLock **ret,
                     struct storaged_error *err);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The switch of a managed storage. Only the file's existence counts, so `rm` works in an emergency. */
+/*
+ * Reads and writes the flag file that marks a storage as managed by storaged. Only the file's existence matters, so
+ * `rm` can turn management off in an emergency.
+ */
 #include "core/volume/managed.h"
 
 #include <errno.h>

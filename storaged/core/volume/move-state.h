@@ -11,10 +11,10 @@
 
 enum volume_move_phase {
         MOVE_PHASE_NONE,
-        MOVE_PHASE_MOVING,       /* the source, still live */
-        MOVE_PHASE_INCOMPLETE,   /* the target */
-        MOVE_PHASE_SWITCHING,    /* the source, which may be outdated */
-        MOVE_PHASE_MOVED,        /* the source, outdated */
+        MOVE_PHASE_MOVING,       /* the volume is the source of a move, and still has the current data */
+        MOVE_PHASE_INCOMPLETE,   /* the volume is the target of a move that has not finished */
+        MOVE_PHASE_SWITCHING,    /* the volume is the source of a move that is switching over, and may be outdated */
+        MOVE_PHASE_MOVED,        /* the volume is the source of a finished move, and is outdated */
         MOVE_PHASE_ROLLING_BACK, /* the volume is being rolled back to the snapshot in `id` */
         MOVE_PHASE_UNKNOWN,      /* a later release has written the phase; it counts as unfinished */
 };
@@ -46,6 +46,9 @@ json_object *volume_move_state_to_json(const VolumeMoveState *m);
 int mark_path(const Paths *p, const char *volid, bool is_local, char **ret);
 /* Reads a move state from its file into *ret, which stays unchanged after a failure. Blocks. */
 int volume_move_state_load(const char *path, VolumeMoveState *ret, struct storaged_error *err);
-/* Whether an old volume with this ctime has changed. Other tools may have deleted it and reused its name. */
+/*
+ * Returns whether the volume, whose ctime is now `ctime`, has changed since a move left it behind. Other tools may have
+ * deleted it and reused its name.
+ */
 bool volume_move_state_is_stale(const VolumeMoveState *m, int64_t ctime);
 const char *volume_move_phase_to_string(enum volume_move_phase state);

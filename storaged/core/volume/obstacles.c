@@ -22,8 +22,8 @@ enum claim_step claim_next(const ClaimFacts *f)
         if (!f->is_configured_here)
                 return CLAIM_PROCEED;
         /*
-         * A guest has one migration at a time. If a new one begins, the guest's lock does not belong to the earlier
-         * ticket.
+         * A guest has only one migration at a time. So if a new one begins, the guest's migration lock belongs to the
+         * new one, and does not show that the existing ticket is still in use.
          */
         if (f->target)
                 return str_eq(t->source, f->here) && str_eq(t->target, f->target) ? CLAIM_PROCEED : CLAIM_DECIDE;

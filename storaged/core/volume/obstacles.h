@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Decides, as pure functions, what keeps a guest from its volume, and which step of a claim clears that obstacle. */
+/*
+ * Pure functions that find out what prevents a guest from using its volume, and choose the next step to remove that
+ * obstacle.
+ */
 #include "core/volume/state.h"
 
 typedef struct ClaimFacts {
@@ -13,11 +16,11 @@ typedef struct ClaimFacts {
 } ClaimFacts;
 
 enum claim_step {
-        CLAIM_PROCEED,   /* nothing is in the way, or it must not be cleared: the call itself then refuses */
-        CLAIM_DECIDE,    /* a ticket was left behind */
-        CLAIM_AWAIT,     /* the two nodes of a ticket are completing it */
-        CLAIM_ASK,       /* the holder decides whether it releases the volume */
-        CLAIM_TAKE_OVER, /* the guest was moved here from a node that is offline */
+        CLAIM_PROCEED,   /* go ahead: either there is no obstacle, or it must stay and the operation will refuse */
+        CLAIM_DECIDE,    /* a migration has left its ticket behind; decide whether to commit or abort it */
+        CLAIM_AWAIT,     /* wait, because the source and target are completing a migration */
+        CLAIM_ASK,       /* ask the node that holds the volume to release it */
+        CLAIM_TAKE_OVER, /* take the lease, because the guest was moved here from a node that is offline */
 };
 
 enum claim_step claim_next(const ClaimFacts *f);

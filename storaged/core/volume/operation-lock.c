@@ -27,7 +27,7 @@ struct OpLock {
 
 /* A search for the operation locks of one volume, under any of its ids. */
 typedef struct Search {
-        const char *volname; /* canonical */
+        const char *volname; /* the volume's canonical name */
         char digest[DIGEST_SHA1_HEX];
         StrList storages;
         bool is_shared;
@@ -107,7 +107,7 @@ static bool is_abandoned(const Core *c, json_object *record)
         return !m || !m->is_online;
 }
 
-/* --- for those who want the volume */
+/* --- finding and invalidating operation locks, for other operations that need the volume */
 
 static void note(OpLocks *holds, enum op_lock_kind kind, const char *node, const char *operation)
 {
@@ -155,7 +155,7 @@ int job_op_locks_void(Job *j, const char *volid, unsigned kinds, const ClusterLo
         return r;
 }
 
-/* --- for the task that holds the lock */
+/* --- creating, publishing and releasing a task's own operation lock */
 
 int op_lock_new(Core *c, const char *volid, enum op_lock_kind kind, const char *operation, OpLock **ret)
 {
@@ -229,7 +229,7 @@ int job_op_lock_finish(Job *j, OpLock *h, struct storaged_error *err)
         return h->is_void ? op_lock_report_void(h, err) : 0;
 }
 
-/* --- what a crash has left */
+/* --- removing the lock records that a crash has left behind */
 
 static bool is_in_use(const Core *c, const char *record)
 {

@@ -43,5 +43,5 @@ int job_op_locks_find(Job *j, const char *volid, OpLocks *ret, struct storaged_e
 /* Makes the abandoned operation locks void, and those whose kind has a bit in `kinds`. Needs the volume's lock. */
 int job_op_locks_void(Job *j, const char *volid, unsigned kinds, const ClusterLock *lock, struct storaged_error *err);
 
-/* Removes this node's records that no task has. */
+/* Removes this node's operation lock records that no longer belong to a running task. */
 extern const BackgroundTask op_lock_background_task;

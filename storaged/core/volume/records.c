@@ -40,7 +40,7 @@ static void report_ticket(Core *c, const VolumeRecords *v)
                 c->on_ticket(c, v);
 }
 
-/* --- reading */
+/* --- reading and merging the records under all ids of a volume */
 
 static int records_new(Core *c, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
@@ -75,7 +75,10 @@ static int records_new(Core *c, const char *volid, VolumeRecords **ret, struct s
         return 0;
 }
 
-/* Reads the ticket under one id. The ticket of the latest lease counts, and makes the others void. */
+/*
+ * Reads the migration ticket under one of the volume's ids. If several ids have tickets, only the one that belongs to
+ * the latest lease is valid.
+ */
 static int load_ticket(const Paths *p, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
@@ -288,7 +291,7 @@ int job_read_move_state(Job *j, const char *volid, VolumeRecords **ret, struct s
         return job_read(j, volid, load_move_states, ret, err);
 }
 
-/* --- writing */
+/* --- writing a volume's lease, migration ticket and move state */
 
 typedef struct Storing {
         VolumeRecords *records;
@@ -296,7 +299,10 @@ typedef struct Storing {
         Fence fence;
 } Storing;
 
-/* Another node stays under the ids that it chose: an earlier release would never remove itself from any other. */
+/*
+ * Returns whether `node` should be listed as a holder in the lease file for `id`. Other nodes stay under the ids that
+ * they chose, because an earlier release would never remove itself from any other file.
+ */
 static bool belongs_under(const VolumeRecords *v, const VolumeId *id, const char *node, const char *here)
 {
         if (!str_eq(node, here))
@@ -320,7 +326,10 @@ static int store_lease_under(const Core *c, const Storing *s, const VolumeId *id
         return lease_store(path, &part, c->node, &s->fence, err);
 }
 
-/* A new holder is written before an old one is removed, so a crash in between leaves one too many, never none. */
+/*
+ * Writes the lease under the volume's ids. A new holder is added before an old one is removed, so a crash in between
+ * leaves an extra holder, never none.
+ */
 static int store_lease(const Core *c, const Storing *s, struct storaged_error *err)
 {
         VolumeRecords *v = s->records;

@@ -26,7 +26,10 @@ typedef struct VolumeRecords {
                 uint64_t resumable_since; /* when a rollback began that storaged finishes after a crash; else 0 */
         } move_state;
         OpLocks holds;
-        /* The refusal if the data has another lease, which can't become part of `lease`. Otherwise the code is 0. */
+        /*
+         * The error to report if the same data has another lease that can't be merged into `lease`. Otherwise its code
+         * is 0.
+         */
         struct storaged_error conflict;
         bool is_local; /* its storage is not shared */
         bool is_moving, is_shared_disk;
@@ -41,7 +44,10 @@ int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct stor
 /* Like job_read_records(), but these read only the lease with its ticket, or only the move state. */
 int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 int job_read_move_state(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
-/* As job_read_lease(), but from memory on clusterfs: for a watcher, which reads them again before it acts. */
+/*
+ * Like job_read_lease(), but uses the file cache on clusterfs. Use it for monitoring, and read the lease again before
+ * acting on it.
+ */
 int job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 
 enum records_part {

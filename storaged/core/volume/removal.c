@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An interrupted removal leaves the disk intact, and is simply repeated: for a stopped guest at once, as a task. A
- * start finishes a small merge first. It does not wait for a large one, which continues under the guest, on whichever
- * node.
+ * Finishes interrupted snapshot removals. An interruption leaves the disk intact, so the removal is simply repeated.
+ * For a stopped guest, a task does that at once. When a guest starts, a small merge is finished first. A large merge
+ * does not delay the start, and continues while the guest runs, on whichever node that is.
  */
 #include "core/volume/removal.h"
 
@@ -50,7 +50,7 @@ void job_removal_note(Job *j, Removal *m)
                 log_warning("%s", why.text);
 }
 
-/* --- one attempt */
+/* --- making one attempt to finish a snapshot's removal */
 
 typedef struct Attempt {
         Job *job;
@@ -94,7 +94,10 @@ static int read_record(Attempt *a, const char *volid)
         return json_struct_read(fields, record, &a->removal, NULL) < 0 ? -ENOENT : 0;
 }
 
-/* Returns 1 if a volume of the group lacks the snapshot. A volume that was freed since does not count. */
+/*
+ * Returns 1 if one of the volumes that were to get the snapshot together lacks it. Volumes that have been freed since
+ * are ignored.
+ */
 static int is_partial(const Attempt *a)
 {
         VEC_EACH (volid, &a->removal.group) {
@@ -139,7 +142,7 @@ static int forget(const Attempt *a, const char *volid)
         return job_record_remove(a->job, &removal_record_kind, volid, NULL, a->err);
 }
 
-/* --- before a start */
+/* --- finishing a removal before a guest starts */
 
 /* Tells whether the merge is small enough for a start to wait. With several branches, the data is copied into each. */
 static bool is_small(const Attempt *a)
@@ -199,7 +202,7 @@ void job_removal_finish(Job *j, const char *volid)
         job_removal_note(j, &a.removal);
 }
 
-/* --- in the background */
+/* --- finishing removals in a background task */
 
 /* Asks the holder to remove the snapshot, but only once a guest runs there. An offline merge would block the start. */
 static int merge_under_guest(Attempt *a, const char *node)
@@ -228,7 +231,7 @@ static int merge_under_guest(Attempt *a, const char *node)
                                           { "sync", "1" },
                                           { "bwlimit", m->bwlimit < 0 ? NULL : bwlimit } } },
                           NULL, a->err);
-        if (r == -EBUSY) /* the command has removed the record */
+        if (r == -EBUSY) /* the refused command has deleted the removal's record, so write it again */
                 job_removal_note(a->job, m);
         return r;
 }
@@ -267,7 +270,10 @@ static int start_task(Attempt *a)
         return 0;
 }
 
-/* If somebody stops the task, the rest is left to the guest's start. */
+/*
+ * Repeats the removal for a stopped guest, as a task. If somebody stops that task, the removal is finished when the
+ * guest starts.
+ */
 static int repeat_stopped(Attempt *a)
 {
         AUTO(task_status_deinit) TaskStatus status = { 0 };

@@ -6,12 +6,12 @@
 
 typedef struct Removal {
         char *volume, *snapshot, *user;
-        int64_t bwlimit;  /* as in LimitSpec */
+        int64_t bwlimit;  /* the requested bandwidth limit in KiB/s; 0 for none; or LIMIT_UNSET */
         uint64_t since;   /* when the removal began; a younger snapshot of that name is another one */
         bool is_live;     /* its guest was running, or has been started since */
         bool is_borrowed; /* the removal has taken the volume's lease for itself */
         char *upid;       /* the task that repeats the removal, or NULL */
-        StrList group;    /* volumes that were to get the snapshot together; it stays if all of them have it */
+        StrList group;    /* volumes that were to get the snapshot together; the snapshot is kept if all have it */
 } Removal;
 
 /*

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The leases of local storages are kept on the node, and no other node writes them. So any name in them is its own. */
+/*
+ * Updates local leases after the node was renamed. The leases of local storages are kept on the node, and no other node
+ * writes them. So any node name in them is a current or former name of this node.
+ */
 #include "core/volume/renamed-node.h"
 
 #include "base/log.h"

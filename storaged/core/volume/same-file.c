@@ -8,7 +8,10 @@
 #include "core/storage/action.h"
 #include "wire/json-build.h"
 
-/* Returns the storage's type if its plugin has the action `inode`, which numbers disks that are no files. Else NULL. */
+/*
+ * Returns the storage's type if its plugin has the action `inode`, which gives inode-like numbers to disks that are not
+ * files. Otherwise returns NULL.
+ */
 static const char *get_numbering_type(const VolumeJob *v)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
@@ -47,7 +50,10 @@ static int list_leases(Core *c, void *listing, struct storaged_error *err)
         return lease_list(&c->paths, l->storage, false, l->leases, err);
 }
 
-/* Returns 1 if a lease belongs to a logical volume with a non-standard name. Reads only names, as every start asks. */
+/*
+ * Returns 1 if a lease belongs to a logical volume with a non-standard name. It reads only the names of the lease
+ * files, because it runs at every guest start.
+ */
 static int has_hand_named_leases(Core *c, void *storage, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
@@ -114,7 +120,7 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
                 r = read_inode(j, v, strchr(volid, ':') + 1, &theirs, err);
                 if (get_numbering_type(v) && json_get_uint(theirs, "inode", 0) == inode)
                         continue; /* not renamed: another id for the same name */
-                /* A subvolume or a nested mount has numbers of its own. */
+                /* Compare the devices, too, because a subvolume or a nested mount has its own inode numbers. */
                 if (r >= 0 && (!json_get(theirs, "device") ||
                                json_object_equal(json_get(theirs, "device"), json_get(ours, "device"))))
                         return error_set(err, -EBUSY,

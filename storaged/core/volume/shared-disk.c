@@ -32,7 +32,10 @@ int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fen
                      : 0;
 }
 
-/* A damaged record counts too, so it is listed by its path. */
+/*
+ * Lists the shared disks. A damaged record still marks a shared disk, and is listed by its path instead of its volume
+ * id.
+ */
 int shared_disk_list(const Paths *p, StrList *ret, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList disks = { 0 };

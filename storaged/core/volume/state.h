@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The questions that modules may ask about a volume's lease. tools/check-layers keeps them from reading it themselves.
+ * Functions by which modules query a volume's lease. tools/check-layers keeps modules from reading the lease directly.
  */
 #include "core/volume/records.h"
 
 /* Where a volume is active, seen from one node. */
 enum volume_place {
         HELD_NOWHERE,
-        HELD_HERE,      /* and nowhere else */
-        HELD_ELSEWHERE, /* and not here */
-        HELD_LEAVING,   /* here, and on the target of its migration */
-        HELD_ARRIVING,  /* here, and on the source */
+        HELD_HERE,      /* only this node holds the volume */
+        HELD_ELSEWHERE, /* another node holds the volume, and this node does not */
+        HELD_LEAVING,   /* the volume is migrating away: this node and the target hold it */
+        HELD_ARRIVING,  /* the volume is migrating here: this node and the source hold it */
 };
 
 /* All of these are pure, and names are borrowed from `v`. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * That nobody has the lease does not show that nobody uses the volume. In a group with locks LVM refuses a second node.
- * In one without, the kernels of the other nodes have to tell.
+ * Finds nodes that use a volume without holding its lease. In a volume group with a lock manager, LVM itself refuses a
+ * second node. In a group without one, we have to ask the other nodes which devices their kernels have open.
  */
 #include "core/volume/unleased.h"
 
@@ -36,7 +36,7 @@ bool unleased_can_be_active(const Core *c, const StorageConfig *s)
         return !record.has_locks;
 }
 
-/* --- before a lease or a change */
+/* --- checking the other nodes before this node takes a lease or changes a volume */
 
 /* Tells whether Proxmox VE has made the volume for one backup or suspension. No guest has such a volume as a disk. */
 static bool is_temporary(const VolumeJob *v)
@@ -46,8 +46,9 @@ static bool is_temporary(const VolumeJob *v)
 }
 
 /*
- * Whether a node whose storaged is silent has published that nothing there uses the volume without a lease. Its record
- * may be outdated. That is good enough to start a guest, but not to change a disk that no lock of LVM protects.
+ * For a node whose storaged does not answer, returns whether its last published record shows no use of the volume
+ * without a lease. The record may be outdated. It is enough evidence to start a guest, but not to change a disk that no
+ * LVM lock protects.
  */
 static bool is_ruled_out(Job *j, const VolumeJob *v, const char *node, int error)
 {
@@ -61,8 +62,9 @@ static bool is_ruled_out(Job *j, const VolumeJob *v, const char *node, int error
 }
 
 /*
- * Has the other nodes that are online remove their devices of the volume, unless `fenced` shows them as cut off.
- * Each answer may be an error. A silent node that is ruled out may keep a device, which its next activation replaces.
+ * Asks the other online nodes to remove their devices for the volume, except nodes that `fenced` shows as cut off. Each
+ * answer may be an error. A node that does not answer may keep its device if its published record shows no use of the
+ * volume; its next activation replaces the device.
  */
 static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_object *fenced, Answers *ret,
                          struct storaged_error *err)
@@ -185,7 +187,10 @@ static bool is_open_on(const NodeAnswer *a, const VolumeJob *v)
                group_is_open(a, volname_canonical(v->volname));
 }
 
-/* A node that has lost the storage can still tell that it does not use the volume, and then it stops no guest. */
+/*
+ * Decides whether a node that has failed to remove its device blocks the activation. A node that has lost the storage
+ * can still report that it does not have the volume open, and then the guest may start.
+ */
 static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeAnswer *refusal, bool is_forced,
                          struct storaged_error *err)
 {
@@ -207,8 +212,10 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
 }
 
 /*
- * By the time Proxmox VE asks for a change, it has stopped the guest or merged its snapshot, and can't undo that. So
- * the evidence that would start the guest is enough. Otherwise a node that has lost the storage must have no device.
+ * Returns whether a change may proceed although a node has failed to remove its device. By the time Proxmox VE asks for
+ * a change, it has stopped the guest or merged its snapshot, and can't undo that. So for its requests, the evidence
+ * that would allow starting the guest is enough. For other requests, a node that has lost the storage must report that
+ * it has no device for the volume.
  */
 static bool is_excused(Job *j, const VolumeJob *v, const NodeAnswer *refusal)
 {
@@ -232,7 +239,7 @@ static bool is_excused(Job *j, const VolumeJob *v, const NodeAnswer *refusal)
                !find_snapshot(&answers.items[0], v, false);
 }
 
-/* If this fails, no node counts as fenced. */
+/* Reads the record of fenced nodes. If that fails, no node counts as fenced. */
 static int load_fenced(Core *c, void *ret, struct storaged_error *err)
 {
         (void) err;
@@ -277,7 +284,7 @@ int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_erro
         return check_no_readers(j, v, &answers, err);
 }
 
-/* --- when a storage is added */
+/* --- creating leases for the volumes that are already in use when a storage is added */
 
 typedef struct Adoption {
         Defining *defining;

@@ -16,5 +16,7 @@ int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storag
  * devices would show old blocks, and block the next volume of that name. Returns -EBUSY if one can't be removed.
  */
 int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_error *err);
-/* A storage was added or has become shared: each node gets the leases of the volumes that it has open. */
+/*
+ * Gives each node the leases of the volumes that it has open. Call it after a storage was added or has become shared.
+ */
 void unleased_adopt(Job *j, Defining *d);

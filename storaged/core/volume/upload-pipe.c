@@ -16,7 +16,7 @@
 
 #define PIECE_SIZE (64u << 10) /* HTTPS delivers a few KiB at a time, and each piece costs the worker a write */
 
-/* Freed when the writer has let go of it and the task has ended. */
+/* The state of one upload. It is freed when the writer has released it and the task has ended. */
 struct UploadPipe {
         sd_event_source *io; /* owns the socket */
         StrBuf piece;        /* the piece that is still being collected */
@@ -68,7 +68,8 @@ static void flush(UploadPipe *p)
                 (void) shutdown(sd_event_source_get_io_fd(p->io), SHUT_WR); /* the worker must not wait for more */
                 strbuf_deinit(&p->out);
         }
-        p->is_full = p->out.len > 0 || (p->is_broken && p->is_running); /* the writer waits for the reason */
+        /* A broken pipe counts as full until the task ends, so that the writer waits for the task's error. */
+        p->is_full = p->out.len > 0 || (p->is_broken && p->is_running);
         (void) sd_event_source_set_enabled(p->io, p->out.len > 0 ? SD_EVENT_ON : SD_EVENT_OFF);
 }
 

@@ -23,7 +23,13 @@ DEFINE_CLEANUP(UploadPipe *, upload_pipe_free)
 void upload_pipe_write(UploadPipe *p, const char *data, size_t len);
 /* Tells whether the writer should wait for `on_space` before it writes more. */
 bool upload_pipe_is_full(const UploadPipe *p);
-/* Why the worker has refused the file before its first byte, or a resumable one at any point; or NULL. */
+/*
+ * Returns the worker's error if it has refused the upload before the first byte, or a resumable upload at any point.
+ * Otherwise returns NULL.
+ */
 const struct storaged_error *upload_pipe_get_refusal(const UploadPipe *p);
-/* The file is complete and valid. Takes the pipe, and replies with the task's UPID, or with its result. */
+/*
+ * Tells the worker that the file is complete and valid, and takes ownership of the pipe. Replies with the task's UPID,
+ * or with the task's result if `is_sync` is set.
+ */
 void upload_pipe_commit(UploadPipe *p, bool is_sync, reply_fn fn, void *userdata);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a volume id means, told by its name alone. */
+/* Describes a volume from its id alone, without accessing the storage. */
 #include <errno.h>
 
 #include "base/try.h"
@@ -14,7 +14,7 @@ static int add_or_null(json_object *o, const char *key, const char *value)
         return value && *value ? json_add_string(o, key, value) : json_add(o, key, NULL);
 }
 
-/* As in Proxmox VE, where all files but images are 'raw'. */
+/* Returns the volume's format as Proxmox VE reports it: every file that is not a disk image is 'raw'. */
 static const char *info_format(const struct storaged_volname *v)
 {
         const uint32_t files =

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Merging a snapshot may take hours, and on some storages every start and stop needs the same lock. So the worker may
- * return the lock meanwhile, if this node alone holds the volume's lease. The lease and an operation lock keep others
- * away. The worker gets the lock back only if the lease is still the same: it may have been taken over.
+ * Releases the storage's lock during a snapshot merge. A merge may take hours, and on some storages every guest start
+ * and stop needs the same lock. So the worker may release the lock meanwhile, if this node alone holds the volume's
+ * lease. The lease and an operation lock then protect the volume. The worker gets the lock back only if the lease is
+ * unchanged, because another node may have taken it over.
  */
 #include "base/try.h"
 #include "core/volume/volume-job.h"

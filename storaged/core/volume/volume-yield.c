@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A mount can die in the middle of a call, and preallocation takes minutes. So a slow call gives the storage's lock
- * back, and keeps that of its volume. volume_lock_is_breakable() says why that is safe. Proxmox VE's own code does
- * replace a file whose name it has chosen, so beside it only a managed storage does that.
+ * Releases the storage's lock during a slow call, and keeps only the volume's lock. A mount can die in the middle of a
+ * call, and preallocation takes minutes. volume_lock_is_breakable() explains why releasing is safe. Proxmox VE's own
+ * code, however, overwrites an existing file once it has chosen that name. So on Proxmox VE, the lock is released only
+ * for a storage that storaged manages.
  */
 #include "core/volume/volume-job.h"
 
@@ -30,7 +31,7 @@ static int on_slow(sd_event_source *source, uint64_t usec, void *userdata)
 
         (void) source, (void) usec;
         (void) snprintf(name, sizeof(name), STORAGE_LOCK_PREFIX "%s", v->storage);
-        /* A lock that was lost has to stop the commit. */
+        /* Don't release a lock that was already lost, because the loss must still make the commit fail. */
         if (!v->lock || cluster_lock_check(v->lock, NULL) < 0 || !volume_lock_is_breakable(v->core, name))
                 return 0;
         if (v->op == &volume_ops[VOLUME_ALLOC] || cluster_lock_includes(v->lock, VOLUME_LOCK_PREFIX))

@@ -40,7 +40,7 @@ typedef struct Fetch {
         off_t offset;          /* the size of the file */
         off_t total;           /* the size of the whole download; 0 if unknown */
         uint64_t max;          /* the size for which the storage has room */
-        char *if_range;        /* the header that names the version in the file; or NULL */
+        char *if_range;        /* the If-Range header for the version that is partly downloaded; or NULL */
         const char *validator; /* the name of the server's header that had this version */
         bool has_checksum, has_begun, must_restart;
         uint64_t reported_usec;
@@ -184,7 +184,7 @@ static bool is_transient(const Fetch *f, CURLcode code)
         case CURLE_HTTP2_STREAM:
                 return true;
         case CURLE_OPERATION_TIMEDOUT:
-        case CURLE_COULDNT_CONNECT: /* before the first byte, the address is more likely wrong */
+        case CURLE_COULDNT_CONNECT: /* before the first byte, this more likely means a wrong address than an outage */
                 return f->offset > 0;
         default:
                 return code == CURLE_HTTP_RETURNED_ERROR && get_status(f) >= 500 && f->offset > 0;

@@ -127,12 +127,12 @@ static void on_quorum_check(void *userdata, const QuorumCheckResult *result)
 
         if (!quorum_check_is_majority(result, g->state.majority))
                 return;
-        /* If this process has stalled, a pause that was due must not be skipped. */
+        /* If this process has stalled, first pause the guests if that was due, before the new result hides the gap. */
         if (now_usec() > g->rules.quorum_check_usec + HA_QUORUM_CHECK_AGE_MAX_USEC)
                 guard_act(g);
         ha_guard_note_quorum_check(&g->rules, result->usec);
         if (pwrite(g->quorum_check_file, &g->rules.quorum_check_usec, sizeof(g->rules.quorum_check_usec), 0) < 0)
-                /* a restarted guard would only pause too early */
+                /* This failure is safe: a restarted guard would merely pause the guests too early. */
                 log_debug("can't note the pulse: %s", strerror(errno));
 }
 

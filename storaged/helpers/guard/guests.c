@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A process is identified by its id and start time, so a restarted guard is not misled by a reused id. */
+/* A guest's process is identified by its PID and start time, so a restarted guard is not misled by a reused PID. */
 #include "helpers/guard/guests.h"
 
 #include <dirent.h>

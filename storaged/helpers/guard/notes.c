@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Broadcasts a note with a guest's disks whenever they change, and freezes the guest until the note has come back. So a
- * node that is cut off can't switch to an image that no other node knows of.
+ * Broadcasts a message (a "note") that lists a guest's disks whenever they change, and freezes the guest until the
+ * cluster has delivered the note back to this node. So a node that is cut off can't switch to an image that no other
+ * node knows of.
  *
- * The guard does this because libvirt calls no hook for a snapshot or a block job, and storaged may be late or down.
+ * The guard does this because libvirt calls no hook for a snapshot or a block job, and storaged may be slow or down.
  * But libvirt writes its status file when either begins, and the guard runs for as long as an HA guest does.
  */
 #include <sys/inotify.h>
@@ -26,7 +27,7 @@ void guard_release(Guard *g, GuardGuest *guest)
         g->is_saved = false;
 }
 
-/* --- sending */
+/* --- sending the disk lists of this node's guests to the other nodes */
 
 /* Freezes a guest until its note is delivered. The state is saved first, so that a restarted guard thaws the guest. */
 static void freeze_for_note(Guard *g, GuardGuest *guest)
@@ -126,7 +127,7 @@ void guard_notes_tick(Guard *g)
                         guard_release(g, guest);
 }
 
-/* --- receiving */
+/* --- receiving and storing the disk lists of guests */
 
 /* Stores a received note, and beside it an empty file that declares the note current. */
 static int store_note(const Guard *g, const char *uuid, const char *text)

@@ -79,7 +79,8 @@ static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_err
         }
         if (!q->device || q->timeout_s <= HA_PAUSE_LEAD_S || q->timeout_s > TIMEOUT_MAX_S)
                 return error_set(err, -EINVAL, "can't arm a watchdog without a name, or with %u s", q->timeout_s);
-        if (!ha_guard_resume(&trial, now_usec(), now_usec())) /* arming also feeds the watchdog */
+        /* Require a recent quorum check, because arming the watchdog also feeds it. */
+        if (!ha_guard_resume(&trial, now_usec(), now_usec()))
                 return error_set(err, -EAGAIN, "can't arm the watchdog: this node has no pulse with quorum");
         is_other_device = g->state.device && !str_eq(q->device, g->state.device);
         if (is_ours && g->device >= 0 && is_other_device) {
@@ -231,7 +232,7 @@ static int handle(Guard *g, json_object *call, int *passed, struct storaged_erro
         TRY(json_struct_read(guard_request_fields, call, &q, err));
         if (q.op == GUARD_OP_PING)
                 return 0;
-        guard_act(g); /* a pause may be due */
+        guard_act(g); /* pause the guests now if that is due */
         before = describe(g);
         drop_ended(g);
         r = carry_out(g, &q, passed, err);

@@ -11,8 +11,8 @@
 
 #define DEFAULT_BANDWIDTH (INT64_C(128) << 20)
 /*
- * The bandwidth of the dummy migration that releases a guest. No other program sets this odd value, so it identifies
- * that migration, even after a restart of storaged.
+ * The bandwidth of the dummy migration that gets a guest out of QEMU's state finish-migrate. No other program sets this
+ * odd value, so it identifies that migration, even after a restart of storaged.
  */
 #define RELEASE_BANDWIDTH ((INT64_C(1) << 40) + 1)
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Devices are known by their numbers, because a snapshot changes their names. */
+/*
+ * Finds and queries the guests that write to block devices. Devices are identified by their device numbers, because
+ * taking a snapshot changes their names.
+ */
 #include "helpers/guest/fill.h"
 
 #include <poll.h>
@@ -79,9 +82,12 @@ int fill_find_users(const char *root, json_object **ret, struct storaged_error *
         return 0;
 }
 
-/* --- querying a guest */
+/* --- asking QEMU for a guest's state and the write offsets of its drives */
 
-/* QEMU keeps a status only for a drive whose errors can pause the guest. */
+/*
+ * Returns whether I/O errors on a writable drive never pause the guest. QEMU reports "io-status" only for a drive whose
+ * errors can pause it.
+ */
 bool fill_never_pauses(json_object *block)
 {
         return !json_get(block, "io-status") && !json_get_bool(json_get(block, "inserted"), "ro", false) &&
@@ -111,7 +117,10 @@ static bool reports_write_errors(Qmp *q, pid_t pid, json_object *block, const ch
         return false;
 }
 
-/* Returns the statistics of the node that writes to the drive's device. Only that node counts in device offsets. */
+/*
+ * Returns the statistics of the QEMU block node that writes directly to the drive's device. Only that node's offsets
+ * are offsets on the device.
+ */
 static json_object *find_lowest(json_object *all_stats, json_object *block)
 {
         const char *device = json_get_string(block, "device") ?: "";
@@ -187,7 +196,7 @@ int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct s
         return r;
 }
 
-/* --- listening for events */
+/* --- listening for QMP events from the guests */
 
 typedef struct Listener {
         char *path;
