@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What a worker may do: the capabilities that its plugin declares, named as in unit files. */
+/* Limits a worker to the Linux capabilities that its plugin declares. They are named as in systemd's unit files. */
 #include <stdint.h>
 
 #include <json-c/json.h>

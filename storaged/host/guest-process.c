@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A process is identified by its id, its start time and the boot, since a journal may outlive all three. */
+/*
+ * Identifies a process by its id, its start time and the boot id, because a journal that names the process may outlive
+ * it, and even a reboot.
+ */
 #include "host/guest-process.h"
 
 #include <limits.h>
@@ -18,7 +21,7 @@
 #include "wire/qemu-args.h"
 
 #define FILE_MAX (16u << 20)
-#define STAT_THREADS 17 /* fields of /proc/PID/stat, counted from the state */
+#define STAT_THREADS 17 /* an index into the fields of /proc/PID/stat, counted from the state field */
 #define STAT_START 19
 
 static int read_proc(pid_t pid, const char *name, char **ret, size_t *ret_len)
@@ -42,7 +45,7 @@ int guest_process_get_start(pid_t pid, char **ret)
         TRY(strlist_split(&fields, strrchr(stat, ')') ?: "", ") "));
         if (fields.n <= STAT_START)
                 return -EBADMSG;
-        /* The other threads of a zombie may still be writing. */
+        /* A zombie has ended only if it has no other threads, because those may still be writing. */
         if (strchr("ZX", fields.items[0][0]) && atoi(fields.items[STAT_THREADS]) <= 1)
                 return -ESRCH;
         return str_printf(ret, "%.36s/%s", boot, fields.items[STAT_START]);
@@ -90,7 +93,10 @@ bool guest_process_is_qemu(pid_t pid)
                str_eq(name, "/kvm (deleted)");
 }
 
-/* Walks up the ancestors, because a worker's child, such as qemu-nbd, may take a moment to end and is not foreign. */
+/*
+ * Describes a process that does not belong to storaged. All its ancestors are checked, because a worker's child, such
+ * as qemu-nbd, may take a moment to end and still belongs to storaged.
+ */
 const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size)
 {
         for (pid_t at = pid; at > 1 || at == pid;) {
@@ -216,8 +222,9 @@ static bool is_connection(const char *text, const char *end)
 }
 
 /*
- * LXC serves the abstract socket /var/lib/lxc/NAME/command while a container runs. Connections to it have the same
- * name, and that of `pct stop` outlives the container.
+ * Finds the running containers by the abstract socket /var/lib/lxc/NAME/command, on which LXC listens while a container
+ * runs. Connected sockets are ignored: they have the same name, and the connection of `pct stop` outlives the
+ * container.
  */
 int guest_process_list_containers(const char *root, json_object *vmids)
 {

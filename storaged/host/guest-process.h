@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What /proc says about guests. */
+/* Finds and identifies the processes of guests in /proc. */
 #include <sys/types.h>
 
 #include "wire/json.h"
 
 /*
- * Appends the QEMU processes: qemu_args_parse() with "pid" and "started". With a `root`, only those that have their
- * monitor or pid file below it, or STORAGED_ROOT=root in their environment.
+ * Appends a row for each QEMU process: the result of qemu_args_parse(), plus "pid" and "started". If `root` is not
+ * empty, a process is listed only if its monitor or pid file is below `root`, or its environment has
+ * STORAGED_ROOT=root.
  */
 int guest_process_list_qemu(const char *root, json_object *rows);
-/* Gets a process's "started", which distinguishes it from a later one with its id. Returns -ESRCH if it has ended. */
+/*
+ * Gets a process's start time as a text, the member "started", which distinguishes the process from a later one with
+ * the same id. Returns -ESRCH if the process has ended.
+ */
 int guest_process_get_start(pid_t pid, char **ret);
-/* Whether a process with this "started" began after the calling one. */
+/* Returns whether the process with the start time `started` began after the calling process. */
 bool guest_process_is_younger(const char *started);
 /* Returns the bytes that the process has written to storage, including the page cache, or 0 if that is unknown. */
 uint64_t guest_process_get_written(pid_t pid);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A file without a name can still be run and loaded through /proc/self/fd. */
+/*
+ * Keeps programs and plugins open. After an upgrade has unlinked such a file, it can still be run or loaded through
+ * /proc/self/fd.
+ */
 #include "host/pinned.h"
 
 #include <errno.h>

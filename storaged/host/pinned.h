@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A program or plugin that is kept open. An upgrade replaces these files some time before it restarts the daemon, whose
- * workers must remain those of its own release.
+ * Keeps the files of programs and plugins open. An upgrade replaces these files some time before it restarts the
+ * daemon, and until then the daemon must start workers of its own release.
  */
 #define PINNED_PATH_MAX 32
 

@@ -19,7 +19,7 @@
 #define POOL_SIZE 8u
 #define STALL_USEC (20 * USEC_PER_MSEC)
 #define BACKGROUND_STALL_USEC (250 * USEC_PER_MSEC)
-/* when a call counts as stalled for background work, while other calls still finish */
+/* While other calls are still finishing, background work treats a call as stalled only after this time. */
 #define MOVING_STALL_USEC (2 * USEC_PER_SEC)
 #define RECHECK_USEC (5 * USEC_PER_MSEC)
 #define WAIT_MAX_USEC (5 * USEC_PER_SEC) /* the longest wait in a queue that does not move */
@@ -107,8 +107,8 @@ static unsigned count_busy(const SharedPoolGroup *g, bool suspects, uint64_t use
 }
 
 /*
- * Returns whether background work, or the calls that are likely to hang, have used up their share of the workers. The
- * other workers are reserved for requests.
+ * Returns whether the calls that are likely to hang (with `suspects`), or else background calls, have used up their
+ * share of the workers. The other workers are reserved for requests.
  */
 static bool is_share_used(const SharedPoolGroup *g, bool suspects)
 {
@@ -188,7 +188,8 @@ static int find_worker(PoolClient *b, struct storaged_error *err)
                 if (!is_overdue(b))
                         return POOL_CLIENT_E_WAITING;
         }
-        b->spec.is_essential = shares; /* storages that hang may have taken all shared workers with them */
+        /* Mark a shared worker as essential, because hung storages may be occupying all earlier shared workers. */
+        b->spec.is_essential = shares;
         return worker_new(l->pool, &b->spec, &b->worker, err); /* at the limit on workers, the error names the limit */
 }
 

@@ -17,7 +17,7 @@ typedef TAILQ_HEAD(PoolClientList, PoolClient) PoolClientList;
  * A user of the pool. The struct is embedded in its owner, which fills in the first part. Callbacks get spec.userdata.
  */
 typedef struct PoolClient {
-        WorkerSpec spec; /* `gone` must call pool_client_drop() */
+        WorkerSpec spec; /* how to start a worker; its callback `gone` must call pool_client_drop() */
         bool is_pooled;  /* the plugin has STORAGED_PLUGIN_POOLED */
         /* Called when the wait is over: the client has a worker now, or `err` says why not. */
         void (*served)(void *userdata, const struct storaged_error *err);

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* How far guests have filled their block devices, for modules/thin. A DEVICE is its number (dev_t), in decimal. */
+/*
+ * Measures how far guests have filled their block devices, for modules/thin. In the JSON below, DEVICE stands for a
+ * device number (dev_t) in decimal.
+ */
 #include <storaged/error.h>
 
 #include "wire/json.h"
@@ -20,7 +23,8 @@ int fill_find_users(const char *root, json_object **ret, struct storaged_error *
  */
 int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err);
 /*
- * Stays connected to `sockets`, {PATH: pid}, and waits for thresholds and I/O errors. Returns {"heard": {PATH: 1},
+ * Waits for write threshold events and I/O errors on the QEMU monitors in `sockets`, which is {PATH: pid}. The
+ * connections stay open between calls. Returns {"heard": {PATH: 1} for each connected monitor that has answered,
  * "events": [{"source": PATH, "alert"?, "end"?}]}.
  */
 int fill_listen(json_object *sockets, json_object **ret, struct storaged_error *err);

@@ -38,8 +38,8 @@ static ssize_t read_window(void *window, void *buf, size_t n, uint64_t offset)
 }
 
 /*
- * Whether a plain tar header precedes the window. If not, the archive is compressed, or the member is sparse or has a
- * long name.
+ * Returns whether a plain tar header directly precedes the archive member at w->offset. If it does not, the archive is
+ * compressed, or the member is sparse or has a long name.
  */
 static bool follows_plain_header(const Window *w)
 {

@@ -87,7 +87,9 @@ int layers_check_access(const char *path, const char *model, bool writes, struct
 {
         struct stat st;
 
-        /* A file of the anonymous user counts as root's, because NFS maps root to that user. */
+        /*
+         * Skip the check if root owns `model`. The anonymous user counts as root, because NFS maps root to that user.
+         */
         if (stat(model, &st) < 0 || st.st_uid == 0 || st.st_uid == ANONYMOUS_UID)
                 return 0;
         if (!layers_is_denied(path, st.st_uid, st.st_gid, writes))
@@ -141,7 +143,7 @@ static int add_layer(json_object *places, const char *role, const char *name, js
         json_object *layer;
 
         if (name && !json_is_utf8(name, strlen(name)))
-                return 0; /* the name of a volume is always UTF-8 */
+                return 0; /* a name that is not UTF-8 can't be a volume's name */
         layer = json_push_object(layers);
         if (!name || json_add_string(layer, "role", role) < 0 ||
             json_add_bool01(layer, "readonly", str_eq(role, "backing")) < 0)
@@ -225,7 +227,7 @@ int layers_find(json_object *places, json_object *disks, json_object **ret)
         return r;
 }
 
-/* --- all images in a directory */
+/* --- finding the backing files of all images in a directory */
 
 /* Whether the backing file's name shows a snapshot or linked clone that the storage has made, and manages itself. */
 static bool is_storages_own(const char *image, const char *backing)
@@ -309,7 +311,7 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
         return r < 0 ? error_set(err, r, "can't read the images in %s: %s", dir, strerror(-r)) : 0;
 }
 
-/* --- images that may have replaced a disk */
+/* --- searching for newer overlays or copies that may have replaced a guest's disk */
 
 /* Reads fresh attributes of a file. A link is not followed, because it may lead to a mount that hangs. */
 static int stat_fresh(const char *path, struct statx *ret)
@@ -364,7 +366,11 @@ typedef struct Search {
         const char *base; /* the image's backing file, or NULL */
         uint64_t bytes;   /* the image's virtual size; 0 if copies are not wanted */
         uint64_t since_ns, deadline_usec;
-        uint64_t written_s, born_s; /* files written or created earlier count only if named after the image */
+        /*
+         * Files that were written before `written_s` or created before `born_s` are ignored, unless they are named
+         * after the image.
+         */
+        uint64_t written_s, born_s;
         uint64_t lost_s;            /* a copy that was created after this time is unrelated */
         json_object *except, *copies;
         StrList *overlays;
@@ -519,8 +525,8 @@ static int list_newer(const char *image, json_object *args, json_object *answer,
         struct statx st = { 0 };
         const bool is_file = path_is_local(image) && !path_is_device(image) && stat_fresh(image, &st) >= 0;
         /*
-         * "after" has whole seconds, as the cluster file system keeps them. Within that second, only the image's own
-         * mtime shows the order.
+         * args["after"] is in whole seconds, which is the precision of the cluster file system. Within that second,
+         * only the image's own mtime can show which file was written first.
          */
         const uint64_t after_ns = (json_get_uint(args, "after", 0) + !is_file) * NS_PER_S;
         Search s = { image,

@@ -39,7 +39,7 @@ typedef struct Attempt {
 } Attempt;
 
 static char lock_file[PATH_MAX];
-static StrList silent;         /* the directories that did not answer */
+static StrList silent;         /* the directories in which a lookup has timed out */
 static VEC(Attempt *) hanging; /* the lookups that have timed out, in this or earlier requests */
 
 static void attempt_release(Attempt *a)
@@ -221,7 +221,10 @@ void lookup_forget(const char *root)
         for (size_t i = hanging.n; i-- > 0;) {
                 Attempt *a = hanging.items[i];
 
-                /* The path may lead to a new mount by now, while the thread still hangs in the old one. */
+                /*
+                 * Forget a lookup that has returned or is old. The path may lead to a new mount by now, while the
+                 * thread still hangs in the old mount.
+                 */
                 if (a->has_one_owner || now_usec() > a->begun_usec + MEMORY_USEC) {
                         VEC_REMOVE(&hanging, i);
                         attempt_release(a);

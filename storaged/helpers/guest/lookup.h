@@ -19,5 +19,8 @@ int lookup_spelling(const char *path, Lookup *ret);
 /* Whether the path, or a path beside it, has timed out in this request. */
 bool lookup_is_silent(const char *path);
 void lookup_deinit(Lookup *l);
-/* A new request begins: the paths that did not answer are tried again, unless a recent lookup still hangs. */
+/*
+ * Forgets which paths have timed out, so that they are looked up again, except those where a recent lookup still hangs.
+ * Call this at the start of each request.
+ */
 void lookup_forget(const char *root);

@@ -84,14 +84,15 @@ int open_files_of_guest(pid_t pid, json_object *places, Subject *s, json_object 
         return procfs_each_file_of(pid, add_file, &(Files) { places, s, written, read });
 }
 
-/* --- users of volumes that are not guests */
+/* --- finding other processes, loop devices and mounts that use volumes */
 
 static bool is_volume_device(const char *path)
 {
         char entry[sizeof("/sys/class/block") + NAME_MAX + 1];
 
         /*
-         * A mount's source may be any word. /dev/null and terminals are skipped early: most processes have them open.
+         * Reject names that are not device paths, because a mount's source may be any word. Also reject /dev/null and
+         * terminals early, because most processes have them open.
          */
         if (!path_is_device(path) || str_eq(path, "/dev/null") || str_skip(path, "/dev/pts/"))
                 return false;

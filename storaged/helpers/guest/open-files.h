@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Which volumes are open on this node, as the kernel shows it. `places`: see place.h. */
+/*
+ * Finds out from the kernel which volumes are open on this node. `places` says where the storages keep their volumes
+ * (place.h).
+ */
 #include <sys/stat.h>
 
 #include "wire/json.h"
@@ -9,11 +12,15 @@
 typedef struct Subject {
         const char *volid;
         char *path;
-        bool is_looked_up; /* the lookup waits until an open file may match, because the storage may hang */
+        /*
+         * Whether `st` has been filled. The lookup is put off until an open file may match, because the storage may
+         * hang.
+         */
+        bool is_looked_up;
         struct stat st;    /* st_ino is 0 if the volume is not a file, or can't be reached */
 } Subject;
 
-/* `volid` is borrowed, and may be NULL. */
+/* Limits a scan to the volume `volid`, which is borrowed. NULL selects all volumes. */
 void subject_init(Subject *s, json_object *places, const char *volid);
 void subject_deinit(Subject *s);
 

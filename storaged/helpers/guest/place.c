@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A name is compared as it is first, because that works while its storage hangs. Only then are links resolved, and
- * devices looked up in sysfs.
+ * Maps file names to volume ids. A name is first compared literally, because that works even while its storage hangs.
+ * Only then are links resolved, and devices looked up in sysfs.
  */
 #include "helpers/guest/place.h"
 
@@ -124,7 +124,10 @@ static bool has_wwid(dev_t device, const char *wwid)
         return own && str_eq(own, wwid);
 }
 
-/* "/dev/x/lun-*" stands for the entries of /dev/x that begin with "lun-". The volume's name follows that. */
+/*
+ * Returns whether `dir` is a pattern such as "/dev/x/lun-*", which stands for the entries of /dev/x that begin with
+ * "lun-". The rest of an entry's name is the volume's name.
+ */
 static bool has_wildcard(const char *dir)
 {
         return path_is_device(dir) && str_ends_with(dir, "*");
@@ -440,7 +443,10 @@ static int collect_by_mounts(json_object *places, const char *real, json_object 
         return n;
 }
 
-/* Whether a place covers its whole directory, including files that are missing or whose mount hangs. */
+/*
+ * Returns whether any storage in `places` claims every path in its directory, including files that are missing or whose
+ * mount hangs.
+ */
 static bool has_whole_place(json_object *places)
 {
         JSON_EACH (place, places)
@@ -556,7 +562,10 @@ static bool is_same_entry(const char *own, const char *other)
                lookup_path(own, &found) >= 0 && is_same_directory(a, b);
 }
 
-/* Returns the volume id that the file would have in `place`. Unless that is flat, an image's id includes its folder. */
+/*
+ * Returns the volume id that the file would have on the storage `place`. An image's id includes its folder, unless the
+ * storage has a flat layout.
+ */
 static int guess_id(json_object *place, const char *path, char **ret)
 {
         const char *prefix = json_get_string(place, "prefix"), *name = strrchr(path, '/');
@@ -620,7 +629,10 @@ int place_find_indirect(json_object *places, const char *subject, const char *na
         return add_if_subject(places, subject, path, row);
 }
 
-/* Whether a hung lookup leaves the path unidentified. Only a volume is known by name; any other path may be a link. */
+/*
+ * Returns whether the path could not be identified because its lookup hangs. A volume's own path is recognized by its
+ * name alone, but any other path may be a link.
+ */
 static bool is_unresolved(const char *path, json_object *volids)
 {
         const char *volid = json_object_get_string(json_get_row(volids, 0));

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * qm must never get a signal: if it is interrupted just after the guest has switched, it deletes the new, live volume
- * (move_vm_disk in qemu-server). So it gets a session of its own, and under systemd a unit of its own. It inherits a
- * lock on its log, which tells any later process whether it still runs.
+ * Runs Proxmox VE's `qm` detached from storaged. qm must never get a signal: if it is interrupted just after the guest
+ * has switched disks, it deletes the new, live volume (move_vm_disk in qemu-server). So qm gets its own session, and
+ * under systemd its own unit. qm inherits a lock on its log, which tells any later process whether qm still runs.
  */
 #include "helpers/guest/qm.h"
 

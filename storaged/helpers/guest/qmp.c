@@ -126,7 +126,10 @@ bool qmp_has_failed_disk(json_object *blocks)
         return false;
 }
 
-/* `stop` flushes all images, even if the guest is already paused, and leaves its state as it is. */
+/*
+ * Flushes all images if a disk has had an I/O error. The command `stop` does that even if the guest is already paused,
+ * and leaves such a guest's state unchanged.
+ */
 static int flush_if_failed(Qmp *q, struct storaged_error *err)
 {
         AUTO_JSON *blocks = NULL;

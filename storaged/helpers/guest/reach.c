@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A child process reads each guest's disks, and may outlive this process. While the child lives, its read hangs. */
+/*
+ * Tests whether guests can still read their disks. A child process reads each guest's disks, and may outlive this
+ * process. A child that is still alive shows that its read hangs.
+ */
 #include "helpers/guest/reach.h"
 
 #include <fcntl.h>

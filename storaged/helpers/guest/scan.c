@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each QEMU is asked in a thread of its own, so that those that hang cost one timeout together. */
+/*
+ * Queries the QEMU processes of this node. Each QEMU gets its own thread, so that several hung processes delay the scan
+ * by only one timeout.
+ */
 #include "helpers/guest/scan.h"
 
 #include <pthread.h>
@@ -20,7 +23,7 @@
 #include "wire/volname.h"
 
 typedef struct Probe {
-        json_object *process; /* borrowed */
+        json_object *process; /* the description of the QEMU process; borrowed */
         pid_t pid;
         pthread_t thread;
         bool is_asked, has_thread;

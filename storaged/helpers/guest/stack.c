@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The stack of a disk of plain QEMU. Each layer is a qcow2 node on the node of a device.
+ * Changes the stack of images below a disk of a QEMU guest without libvirt. Each layer is a qcow2 block node on top of
+ * the block node of a device.
  *
- * QEMU can't change the path of a node, nor reopen one that it has named itself. So to pin a disk, the paused guest is
- * parked on an empty overlay. That gets a new stack below it, and is committed. No data moves.
+ * The operation "pin" reopens the layers by stable links. QEMU can't change the path of a node, nor reopen a node that
+ * it has named itself. So the paused guest is parked: it is switched to an empty overlay. The overlay then gets the
+ * reopened layers as its backing chain, and is committed. No data moves.
  */
 #include "helpers/guest/stack.h"
 
@@ -253,7 +255,7 @@ static int op_show(Stack *s)
                              json_get_uint(json_get(json_get(s->top, "parent"), "stats"), "wr_highest_offset", 0));
 }
 
-/* --- transactions */
+/* --- building QMP transactions */
 
 /* Appends an action to a QMP transaction, and takes the reference to `data`. */
 static int add_action(json_object *actions, const char *type, json_object *data)
@@ -302,7 +304,7 @@ static int add_switch(const Stack *s, json_object *actions, const char *overlay)
         return add_bitmaps(s, actions, get_name(s->top), overlay, true);
 }
 
-/* --- opening layers */
+/* --- opening images as new QEMU block nodes */
 
 static void make_name(char ret[static NAME_SIZE])
 {
@@ -388,7 +390,7 @@ static int op_resize(Stack *s)
                 NULL);
 }
 
-/* --- merging */
+/* --- merging a layer into its backing image */
 
 /*
  * Returns the node name of the layer at the path args[key]. Returns "", which QEMU refuses, if there is no such layer.

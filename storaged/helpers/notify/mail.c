@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The body, and a subject that is not plain ASCII, are in base64: no text can then end a header or the mail. */
+/*
+ * Formats emails. The body, and a subject that is not plain ASCII, are encoded in base64, so that their text can't end
+ * a header or the mail early.
+ */
 #include "helpers/notify/mail.h"
 
 #include <inttypes.h>

@@ -99,7 +99,10 @@ static void prepare_mail(Transfer *t, json_object *target, json_object *message)
         SET(t, CURLOPT_PASSWORD, json_get_string(target, "password"));
         SET(t, CURLOPT_MAIL_FROM, from);
         SET(t, CURLOPT_MAIL_RCPT, t->list);
-        /* One closed mailbox must not keep an alarm from the others, but a test should reveal it. */
+        /*
+         * Send to the other recipients even if the server rejects one. A test message fails instead, to reveal the bad
+         * address.
+         */
         SET(t, CURLOPT_MAIL_RCPT_ALLOWFAILS, (long) !str_eq(json_get_string(message, "event"), "test"));
         SET(t, CURLOPT_READDATA, t->upload);
         SET(t, CURLOPT_UPLOAD, 1L);
@@ -115,7 +118,7 @@ static bool send_message(json_object *target, json_object *message, const char *
         SET(&t, CURLOPT_TIMEOUT, TIMEOUT_S);
         if (json_get_string(target, "ca-file")) {
                 SET(&t, CURLOPT_CAINFO, json_get_string(target, "ca-file"));
-                SET(&t, CURLOPT_CAPATH, NULL); /* else the system's authorities count, too */
+                SET(&t, CURLOPT_CAPATH, NULL); /* otherwise the system's certificate authorities are trusted, too */
         }
         if (str_eq(json_get_string(target, "type"), "smtp"))
                 prepare_mail(&t, target, message);

@@ -26,7 +26,7 @@
 #define ITEMS_MAX 1024
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-"
 
-/* ResourceType of CIM_ResourceAllocationSettingData */
+/* The kinds of virtual hardware in OVF: the values of ResourceType in CIM_ResourceAllocationSettingData. */
 enum { CPU = 3, MEMORY = 4, IDE = 5, SCSI = 6, ETHERNET = 10, DISK = 17, SATA = 20 };
 
 typedef struct Appliance {
@@ -225,7 +225,10 @@ static int add_interface(Appliance *a, const xmlNode *item)
         return json_add(a->net, slot, TAKE(row));
 }
 
-/* Whether the item belongs to the appliance's default size. If no size is the default, the first size counts. */
+/*
+ * Returns whether the hardware item belongs to the appliance's default deployment option, which OVF uses to offer
+ * several sizes. If no option is marked as the default, the first option is used.
+ */
 static bool is_in_default_size(const Appliance *a, const xmlNode *item)
 {
         const xmlNode *sizes = child(a->envelope, "DeploymentOptionSection");
@@ -262,7 +265,10 @@ static int add_item(Appliance *a, const xmlNode *item)
         }
 }
 
-/* VMware and VirtualBox each have their own element for the firmware. VirtualBox also has EFI32, EFI64 and EFIDUAL. */
+/*
+ * Returns whether the appliance boots with UEFI. VMware and VirtualBox each have their own element for the firmware.
+ * VirtualBox also has the values EFI32, EFI64 and EFIDUAL.
+ */
 static bool has_efi(const Appliance *a, const xmlNode *system)
 {
         const xmlNode *virtualbox = child(child(child(system, "Machine"), "Hardware"), "Firmware");
@@ -297,7 +303,7 @@ static int describe(Appliance *a, const xmlDoc *doc)
         const xmlNode *system;
         unsigned n = 0;
 
-        if (!doc || doc->intSubset) /* entities could name files of the node */
+        if (!doc || doc->intSubset) /* refuse a DTD, whose entities could refer to local files */
                 return error_set(&a->err, -EINVAL, "it is not well-formed XML, or has a document type declaration");
         a->envelope = find_from(doc->children, "Envelope");
         system = child(a->envelope, "VirtualSystem");

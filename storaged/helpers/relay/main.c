@@ -55,7 +55,7 @@ typedef struct Connection {
 
 DEFINE_CLEANUP(struct addrinfo *, freeaddrinfo)
 
-/* --- sockets. These return a descriptor. */
+/* --- opening sockets; each of these functions returns a descriptor */
 
 static int open_socket(const struct sockaddr *address, socklen_t size, bool is_listening)
 {
@@ -113,7 +113,7 @@ static int connect_near(const Relay *r, enum channel channel)
         return open_unix(path, false);
 }
 
-/* --- one connection */
+/* --- serving one connection between the two relays */
 
 static int serve_source(const Connection *c, struct storaged_error *err)
 {
@@ -188,7 +188,7 @@ static void accept_connection(Relay *r, enum channel channel)
         }
 }
 
-/* --- the process */
+/* --- starting the relay and running it in the background */
 
 /*
  * Moves this process into its own systemd scope, because a restart of storaged.service kills all of the service's

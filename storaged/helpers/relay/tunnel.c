@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* GnuTLS lets one thread send while another one receives. A failure in either direction ends both. */
+/*
+ * Copies data between a TLS connection and a local socket. GnuTLS lets one thread send while another thread receives. A
+ * failure in either direction ends both directions.
+ */
 #include "helpers/relay/tunnel.h"
 
 #include <netinet/in.h>
@@ -202,6 +205,6 @@ int tunnel_run(Tunnel *t, const char *uuid, struct storaged_error *err)
         else
                 (void) shutdown(t->near, SHUT_WR);
         (void) pthread_join(thread, NULL);
-        /* libvirt reports a lost connection itself. */
+        /* Report only a refused call, because libvirt reports a lost connection itself. */
         return r == -EPERM ? error_set(err, r, "refused a call to libvirt that is not part of this migration") : 0;
 }

@@ -14,13 +14,13 @@ typedef struct TunnelKeys {
 int tunnel_keys_load(TunnelKeys *ret, const char *cert, const char *key, const char *peer, struct storaged_error *err);
 
 typedef struct Tunnel {
-        int far, near; /* the TCP and the Unix socket; owned */
+        int far, near; /* `far` is the TCP socket, and `near` the Unix socket; the tunnel owns both */
         gnutls_session_t session;
 } Tunnel;
 
 void tunnel_deinit(Tunnel *t);
 int tunnel_shake_hands(Tunnel *t, const TunnelKeys *keys, bool is_server, struct storaged_error *err);
-/* These transfer exactly `size` bytes. */
+/* Send or receive exactly `size` bytes over the TLS connection. */
 bool tunnel_send(Tunnel *t, const void *data, size_t size);
 bool tunnel_receive(Tunnel *t, void *data, size_t size);
 /*

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The call "copy_attributes" gives the copy of a volume what a stream of its data does not carry. A file gets its
- * owner, mode and extended attributes, which include its ACL; a backup also gets its log. Many shares can't store all
- * of that, and a disk works without, so it is only reported. In a container's directory, attributes are data, and all
- * must be kept. tar copies only some, because it runs without CAP_SYS_ADMIN, and it merely warns if it can't.
+ * The call "copy_attributes" copies the metadata of a volume, which a stream of its data does not carry. A file gets
+ * its owner, mode and extended attributes, which include its ACL. A backup also gets its log. Many network shares can't
+ * store all of this metadata, and a disk works without it, so a loss is only reported.
+ *
+ * In a container's directory, the attributes are part of the data, and all must be kept. tar copies only some of them,
+ * because it runs without CAP_SYS_ADMIN, and it merely warns about the others.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -50,7 +52,7 @@ static bool is_portable(const char *name)
                !str_skip(name, "trusted.libvirt.") && !str_skip(name, "trusted.SGI_");
 }
 
-/* --- a directory */
+/* --- copying the extended attributes of a directory tree */
 
 static int copy_to_entry(Call *c, Attributes *a, int from_dir, int to_dir, const char *entry)
 {
@@ -120,7 +122,7 @@ static int flush_tree(Call *c, const char *path)
         return fd < 0 || syncfs(fd) < 0 ? error_set(c->err, -errno, "can't flush %s: %m", path) : 0;
 }
 
-/* --- a file */
+/* --- copying the owner, mode and extended attributes of a single file */
 
 static void report(Call *c, const char *what)
 {
@@ -172,7 +174,9 @@ static int copy_to_file(Call *c, Attributes *a, const char *from, struct stat so
                 return 0; /* udev sets the owner and mode of devices */
         read_libvirt_owner(from, &source);
         copy_xattrs(c, a, from, fd);
-        /* Some shares accept a change and ignore it, so only the result counts. */
+        /*
+         * Ignore the return value, and check the file afterwards: some shares report success without making the change.
+         */
         (void) fchmod(fd, source.st_mode & ACCESSPERMS);
         if (!(content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
                 (void) futimens(fd, (const struct timespec[]) { source.st_atim, source.st_mtim });

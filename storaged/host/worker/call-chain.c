@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Calls about a chain of snapshots that a running guest has open. */
+/* The worker's calls that operate on a chain of snapshots while a running guest has the chain open. */
 #include "base/try.h"
 #include "host/worker/call.h"
 

@@ -57,7 +57,9 @@ static int open_target(Call *c, json_object *side, const struct storaged_disk *o
                 copy->content = COPY_TO_EARLIER;
         else
                 copy->content = COPY_TO_ANYTHING;
-        /* A thin pool may leave old data in the unwritten part of its own blocks. */
+        /*
+         * Write whole chunks to a device, because a thin pool may leave old data in the unwritten part of its blocks.
+         */
         if (copy->target->is_device && copy->content == COPY_TO_ZEROES)
                 copy->grain = DISK_CHUNK;
         copy->fault = "move.writing";

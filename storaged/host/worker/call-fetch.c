@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Downloads a URL to the storage: storaged-fetch writes into a partial file, which is verified, decompressed if wanted,
- * and renamed. What has arrived outlives a failed transfer only if a checksum will prove the whole.
+ * and renamed. After a failed transfer, the received data is kept for resuming only if there is a checksum to verify
+ * the whole file.
  */
 #include "base/fs.h"
 #include "base/try.h"
@@ -11,7 +12,10 @@
 
 static void on_progress(void *userdata, const char *line)
 {
-        /* storaged-fetch has already compared the size with the free space. */
+        /*
+         * Errors of reserving space are ignored, because storaged-fetch has already compared the size with the free
+         * space.
+         */
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         Partial *p = userdata;
         const struct storaged_host *host = p->call->target->host;

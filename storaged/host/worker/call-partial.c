@@ -141,7 +141,7 @@ int call_partial_finish(Call *c)
         return finish(&p, size);
 }
 
-/* --- the rest of the file as one stream */
+/* --- receiving the rest of an upload as one stream */
 
 /* Appends data to the file. Writeback starts after each block, so that a checkpoint hardly keeps the sender waiting. */
 static int store(Partial *p, const char *data, size_t n, uint64_t size)
@@ -217,7 +217,7 @@ int call_partial_rest(Call *c)
         return r;
 }
 
-/* --- listing and removing */
+/* --- listing and removing the files of unfinished uploads */
 
 int call_partial_discard(Call *c)
 {

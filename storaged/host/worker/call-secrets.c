@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Plugins expect secrets as files. Those of a trial or a scan are files in this process's memory, so that nothing of
- * them stays, however the worker ends.
+ * Provides secrets as files, as plugins expect. For a scan, or the test of a storage that is not defined yet, these
+ * files exist only in this process's memory, so that no secret is left behind, however the worker ends.
  */
 #include <errno.h>
 #include <sys/mman.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The trial of a storage that is not defined yet. */
+/* Tests the settings of a storage that is not defined yet. */
 #include "base/try.h"
 #include "host/worker/call.h"
 

@@ -25,7 +25,7 @@
 #define THREADS 8
 #define THREADS_READING_BACK 4
 #define FLUSH_EVERY (64u << 20)
-#define OFFLOAD_MAX (32u << 20) /* a server gets one request at a time, so they are large */
+#define OFFLOAD_MAX (32u << 20) /* the size of a server-side copy; large, as only one runs at a time */
 #define IDLE UINT64_MAX
 
 typedef struct Engine Engine;
@@ -33,8 +33,8 @@ typedef struct Pass Pass;
 
 typedef enum PieceKind {
         PIECE_DATA,
-        PIECE_ZEROES,  /* a hole that the target has to get */
-        PIECE_SKIPPED, /* a hole on both sides */
+        PIECE_ZEROES,  /* a hole in the source that must be zeroed in the target */
+        PIECE_SKIPPED, /* a hole in both the source and the target */
         PIECE_OFFLOADED,
 } PieceKind;
 
@@ -80,7 +80,7 @@ struct Engine {
         _Atomic bool has_offloaded;
 
         pthread_mutex_t mutex;     /* protects the members below, and the results and the control in `copy` */
-        pthread_cond_t check_goes; /* enough was written for a flush, or the first pass has ended */
+        pthread_cond_t check_goes; /* signalled when enough was written for a flush, or the first pass has ended */
         uint64_t unflushed;
         bool is_written;
         Pace pace;
@@ -90,9 +90,9 @@ struct Engine {
         Pace check_pace; /* limits the rate of reading back; protected by check.take_mutex */
 };
 
-/* --- the state that threads share */
+/* --- tracking the progress and failures that all threads share */
 
-/* The thread with the first piece in flight, or NULL. Called with the mutex. */
+/* Returns the thread whose piece in flight has the lowest offset, or NULL. The caller holds the engine's mutex. */
 static Thread *find_first(Pass *p)
 {
         Thread *first = NULL;
@@ -103,7 +103,10 @@ static Thread *find_first(Pass *p)
         return first;
 }
 
-/* Keeps the first failure, and wakes everybody. Called without the mutex. */
+/*
+ * Records the error unless there was an earlier one, and wakes all waiting threads. The caller must not hold the
+ * engine's mutex.
+ */
 static int fail(Engine *e, int r, const Disk *d, bool is_write, uint64_t offset)
 {
         if (r >= 0)
@@ -143,7 +146,7 @@ static size_t part_of(const Disk *d, uint64_t n, uint64_t offset)
         return d && offset < d->size ? (size_t) MIN(n, d->size - offset) : 0;
 }
 
-/* How far the disk is known to read as zeroes from `offset` on. Offsets only grow. */
+/* Finds how far the disk is known to read as zeroes from `offset` on. `offset` must not decrease from call to call. */
 static int find_hole_end(const Pass *p, Disk *d, DiskRun *run, uint64_t offset, uint64_t *ret)
 {
         int r = 0;
@@ -324,7 +327,7 @@ static int take_piece(Thread *t, Piece *k)
         return 1;
 }
 
-/* --- the work on a piece */
+/* --- hashing, comparing and writing one piece of the disk */
 
 /*
  * Returns whether the target is compared before a write. If the changes are known, comparing costs more than it saves.
@@ -560,7 +563,7 @@ static void *thread_run(void *userdata)
         return NULL;
 }
 
-/* --- the passes */
+/* --- starting and ending the threads that copy the disk and read it back */
 
 static void pass_init(Pass *p, Engine *e, Disk *source, Disk *target)
 {
@@ -626,7 +629,9 @@ static bool reads_back_while_writing(const Copy *c)
 
         if (!c->wants_read_back || c->changed || !target)
                 return false;
-        /* For an image, QEMU would answer from the tables in its memory, and not from those on the storage. */
+        /*
+         * Don't read an image back while it is written: QEMU would use its cached tables, and not those on the storage.
+         */
         if (target->has_metadata)
                 return false;
         return target->ops->flush && target->size > FLUSH_EVERY && target->size < DISK_ENDLESS;

@@ -7,9 +7,13 @@
 #define COPY_BLOCK (128u << 10) /* the largest cluster of our qcow2 images */
 
 typedef enum CopyContent {
-        COPY_TO_ANYTHING, /* every byte is written or zeroed */
+        COPY_TO_ANYTHING, /* the target's content is unknown, so every byte is written or zeroed */
         COPY_TO_ZEROES,
-        COPY_TO_EARLIER, /* only what differs is written, so a snapshot or a linked clone takes no more space */
+        /*
+         * The target holds an earlier state. Only the differences are written, so that a snapshot or a linked clone
+         * takes no extra space.
+         */
+        COPY_TO_EARLIER,
 } CopyContent;
 
 /* The progress callback and the rate limit of a copy. */
@@ -31,7 +35,7 @@ typedef struct Copy {
         size_t grain; /* the unit that is written or skipped as a whole; a power of two up to DISK_CHUNK */
         CopyControl control;
         uint64_t total;       /* the size to report as progress if the source is DISK_ENDLESS */
-        const char *fault;    /* a fault point after each request; or NULL */
+        const char *fault;    /* the name of a fault injection point that follows each request, or NULL */
         bool skips_zeroes;    /* zeroes from a plain stream don't count for the rate unless they are written */
         bool wants_checksum;  /* compute the source's checksum into `sum` */
         bool wants_read_back; /* read the target back, as far as possible while it is written */
@@ -43,7 +47,7 @@ typedef struct Copy {
         uint64_t mapped;
         CopySum sum; /* the copy begins at sum.offset, which must be a multiple of COPY_BLOCK for a checksum */
 
-        /* results */
+        /* The remaining members are results, which copy_run() sets. */
         CopySum read_back;
         uint64_t offloaded; /* bytes that the storage has copied itself */
         const Disk *failed; /* the disk that could not be read or written; NULL: something else failed */

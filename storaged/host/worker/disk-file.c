@@ -216,7 +216,7 @@ int disk_open_file(Disk *d, const char *path, bool is_writable, struct storaged_
         return d->is_shared ? 0 : disk_lock_out_writers(d, err);
 }
 
-/* --- copies by the storage */
+/* --- offloading a copy to the storage, by reflink or server-side copy */
 
 static bool has_server(const Disk *d)
 {
@@ -235,7 +235,10 @@ Offload disk_choose_offload(const Disk *from, const Disk *to)
                 return OFFLOAD_NONE;
         if (get_fs_type(from->fd) != get_fs_type(to->fd) || fstat(to->fd, &st) < 0)
                 return OFFLOAD_NONE;
-        /* Sharing blocks would give up the space of a preallocated file. A server may share them, too. */
+        /*
+         * Don't offload into a preallocated file: sharing blocks would give up its reserved space, and a server-side
+         * copy may share blocks, too.
+         */
         return (uint64_t) st.st_blocks * 512 > to->size / 2 ? OFFLOAD_NONE : OFFLOAD_REFLINK;
 }
 

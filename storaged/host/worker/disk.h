@@ -19,7 +19,7 @@
 
 typedef struct Disk Disk;
 
-/* A hole or data, from the offset that was asked for. */
+/* An extent of the disk that is either a hole or data. It begins at the offset that was passed to find_run(). */
 typedef struct DiskRun {
         uint64_t end;
         bool is_hole;
@@ -27,7 +27,7 @@ typedef struct DiskRun {
 
 /* The operations on a disk, which return 0 or -errno. Only read and write are required. */
 typedef struct DiskOps {
-        /* A stream that ends early lowers d->size, and fills the rest with zeroes. */
+        /* Reads a range. If a stream ends early, lowers d->size and fills the rest of the buffer with zeroes. */
         int (*read)(Disk *d, void *buf, size_t n, uint64_t offset);
         int (*write)(Disk *d, const void *buf, size_t n, uint64_t offset);
         /* Zeroes a range. If this operation fails, the engine writes the zeroes. */
@@ -48,7 +48,7 @@ struct Disk {
         bool is_sequential; /* the disk takes one read or write at a time, with growing offsets */
         bool is_device, is_file;
         bool has_metadata; /* the disk has metadata that is cached until the disk is closed */
-        bool needs_room;   /* the disk's plugin has make_room() */
+        bool needs_room;   /* space must be requested with the plugin's make_room() before a write */
 
         /* The state of disk-file.c. */
         int fd, direct_fd;
@@ -75,12 +75,12 @@ struct Disk {
  * Opens a disk; `path` is borrowed. An image's header is trusted, so any format but raw must have been created by us.
  */
 int disk_open(Disk *d, const char *path, const char *format, bool is_writable, struct storaged_error *err);
-/* Opens what a plugin describes; `spec` is borrowed. */
+/* Opens the disk that a plugin has described in `spec`, which is borrowed. */
 int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, struct storaged_error *err);
 /* Closes the disk, if it is open. */
 void disk_close(Disk *d);
 
-/* --- disk-file.c */
+/* --- raw files and block devices (disk-file.c) */
 
 /* Opens a raw file or device. Returns -EBUSY if QEMU may write to it, unless d->is_shared is set. */
 int disk_open_file(Disk *d, const char *path, bool is_writable, struct storaged_error *err);
@@ -102,7 +102,7 @@ Offload disk_choose_offload(const Disk *from, const Disk *to);
 /* Lets the storage copy the range, and returns whether it did. *way becomes the method to use from now on. */
 bool disk_offload(Disk *from, Disk *to, uint64_t n, uint64_t offset, Offload *way);
 
-/* --- disk-nbd.c */
+/* --- images that are accessed through qemu-nbd (disk-nbd.c) */
 
 /* Starts qemu-nbd, which exits with its last connection. `format` and `snapshot` may be NULL. */
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
@@ -119,7 +119,7 @@ uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_
 /* Opens an image through a socket from disk_get_socket(). */
 int disk_open_socket(Disk *d, const char *name, const char *socket, struct storaged_error *err);
 
-/* --- disk-stream.c */
+/* --- streams that are read or written like a disk (disk-stream.c) */
 
 /*
  * Opens a stream; `fd` is borrowed. A sparse stream has records of data and no holes, and is only used between workers.

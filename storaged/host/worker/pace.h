@@ -8,7 +8,7 @@
 typedef _Atomic uint64_t PaceRate; /* bytes a second; 0: no limit */
 
 typedef struct Pace {
-        double ahead;  /* bytes that were transferred early; the caller adds to it */
+        double ahead;  /* by how many bytes the transfer is ahead of the rate; the caller adds what it transfers */
         uint64_t usec; /* when `ahead` was last reduced; 0: never */
 } Pace;
 
@@ -19,13 +19,16 @@ bool pace_wait(Pace *p, uint64_t rate);
 typedef struct PaceRelay {
         const PaceRate *rate; /* NULL while the relay is not running */
         int from, to;
-        int ours, theirs; /* a socket pair */
+        int ours, theirs; /* a socket pair: the end for the relay's thread, and the end for the program */
         pthread_t thread;
         _Atomic bool is_ending;
         int result;
 } PaceRelay;
 
-/* Replaces *fd, which stays the caller's, by a descriptor that is valid until pace_relay_end(). */
+/*
+ * Starts the relay. Replaces *fd by a rate-limited descriptor that is valid until pace_relay_end(). The caller still
+ * owns the original descriptor.
+ */
 int pace_relay_begin(PaceRelay *r, const PaceRate *rate, bool is_output, int *fd);
 /* Ends the relay, which may be zeroed. With `flush`, waits until all output is sent, and returns -errno on failure. */
 int pace_relay_end(PaceRelay *r, bool flush);

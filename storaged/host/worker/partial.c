@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The key of a partial file covers the node and the user. So nobody can add to another user's file, and a lock on this
- * machine is enough to keep two calls apart, whatever locks the storage's file system has.
+ * Manages the partial files of unfinished uploads and downloads. The key that names a partial file depends on the node
+ * and the user. So nobody can append to another user's file, and a local lock is enough to keep two calls apart,
+ * whatever locks the storage's file system has.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -30,7 +31,7 @@ static int make_key(Partial *p, const char *role)
         return strbuf_error(&b);
 }
 
-/* Each key locks one byte of an empty file, so there are no lock files to clean up. */
+/* Locks the partial file's key. Each key maps to one byte of an empty file, so there are no lock files to clean up. */
 static int take_lock(Partial *p)
 {
         struct flock lock = { .l_type = F_WRLCK, .l_start = strtol(p->key + strlen(p->key) - 7, NULL, 16), .l_len = 1 };

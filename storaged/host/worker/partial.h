@@ -28,7 +28,7 @@ typedef struct Partial {
  */
 int partial_init(Partial *p, Call *c, const char *role);
 void partial_deinit(Partial *p);
-/* Closes the file and calls the plugin. */
+/* Closes the partial file, and has the plugin carry out `step` on it. */
 int partial_step(Partial *p, enum storaged_partial_step step, struct storaged_error *err);
 /* Opens the file with the step OPEN, CREATE or OPEN_VOLUME. p->fd is negative if there is no such file. */
 int partial_open(Partial *p, enum storaged_partial_step step);

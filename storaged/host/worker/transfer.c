@@ -115,7 +115,7 @@ static off_t get_file_position(int fd, bool is_written)
         return is_written && (st.st_size > at || (fcntl(fd, F_GETFL) & O_APPEND)) ? -1 : at;
 }
 
-/* --- the exporter */
+/* --- the exporting side: sending a disk, or offering direct access to it */
 
 static int send_size(const struct storaged_stream *s, uint64_t bytes)
 {
@@ -212,7 +212,10 @@ static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *
         while (r >= 0 && poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, POLL_MSEC) <= 0) {
                 if (report(t, 0, 0) == 0)
                         continue;
-                /* The volume can't be deactivated while the importer has it open. */
+                /*
+                 * Wait for the importer to hang up, because the volume can't be deactivated while the importer has it
+                 * open.
+                 */
                 (void) has_hung_up(s->fd, RELEASE_MSEC);
                 return fail_cancelled(s, 0, err);
         }
@@ -268,7 +271,7 @@ int transfer_send(Transfer *t, struct storaged_stream *s, const struct storaged_
         return send_data(t, s, &source, r == ANSWER_SEND_SPARSE, err);
 }
 
-/* --- the importer */
+/* --- the importing side: receiving a stream, or reading the offered disk */
 
 static int receive_offer(Transfer *t, struct storaged_stream *s, struct storaged_error *err)
 {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The stream of one call, and the host's services for it: stream_send, stream_open and stream_receive. */
+/*
+ * Sends and receives the data stream of one call. This implements the services stream_send, stream_open and
+ * stream_receive that plugins call.
+ */
 #include "base/digest.h"
 #include "host/worker/copy.h"
 
@@ -41,12 +44,12 @@ void transfer_init(Transfer *t, const struct storaged_host *host, const CopyCont
 /* Forgets the state of a call. */
 void transfer_reset(Transfer *t);
 
-/* The services, as plugin.h describes them. */
+/* These functions implement the plugin services stream_send, stream_open and stream_receive of plugin.h. */
 int transfer_send(Transfer *t, struct storaged_stream *s, const struct storaged_disk *disk, struct storaged_error *err);
 int transfer_open(Transfer *t, struct storaged_stream *s, struct storaged_error *err);
 int transfer_receive(Transfer *t, struct storaged_stream *s, const struct storaged_disk *disk,
                      struct storaged_error *err);
 /* Runs a copy whose source is the rest of an opened stream, up to `most` bytes. */
 int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c, struct storaged_error *err);
-/* Runs any copy under the call's control. */
+/* Runs a copy between any two disks, with the call's progress callback and rate limit. */
 int transfer_run(Transfer *t, Copy *c, struct storaged_error *err);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The reading end of core/volume/upload-pipe.c. */
+/* Reads, in a worker, the upload data that the daemon sends through a pipe (core/volume/upload-pipe.c). */
 #include <stdint.h>
 
 typedef struct UploadSource {

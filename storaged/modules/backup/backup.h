@@ -4,7 +4,7 @@
 #include "core/job/job.h"
 
 #define BACKUP_PACKED_MAX (32u << 20)
-#define BACKUP_PLAIN_MAX (256u << 20) /* twice what pmxcfs holds */
+#define BACKUP_PLAIN_MAX (256u << 20) /* the largest uncompressed archive: twice the capacity of pmxcfs */
 #define BACKUP_FILE_MAX (16u << 20)
 
 /* Makes a backup. The reply's `raw` is a tar.gz file, which contains secrets. */
@@ -17,14 +17,17 @@ typedef struct RestoreSpec {
         bool is_dry_run;
 } RestoreSpec;
 
-/* Reply: {"files": [{"path", "action", "reason"?}], "unchanged", "previous"?, "warning"?}. */
+/*
+ * Restores files from a backup. The reply is {"files": [{"path", "action", "reason"?}], "unchanged", "previous"?,
+ * "warning"?}.
+ */
 void backup_restore(Core *c, const RestoreSpec *spec, reply_fn fn, void *userdata);
 
-/* --- within this module */
+/* --- reading and packing the cluster directory; only for use within this module */
 
 /* The regular files of the cluster directory, sorted, without the locks. */
 int job_backup_list(Job *j, StrList *ret, struct storaged_error *err);
 /* Reads a file of the cluster directory. The caller frees *ret, which is NULL if there is no such file. */
 int job_backup_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err);
-/* Appends a tar.gz file of all that a backup holds. */
+/* Packs all files that belong in a backup, and appends the tar.gz archive to *ret. */
 int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err);

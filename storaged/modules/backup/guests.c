@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The evidence is what runs, what other guests have, and the move states of volumes, both present and in the backup. */
+/*
+ * Detects outdated guest configurations in a backup. The evidence comes from the running guests, the disks of other
+ * guests, and the records of volume moves, both current and in the backup.
+ */
 #include "modules/backup/guests.h"
 
 #include "base/alloc.h"
@@ -17,7 +20,9 @@ void present_guests_deinit(PresentGuests *now)
         *now = (PresentGuests) { 0 };
 }
 
-/* Without storage.cfg, the nodes know only the paths of what runs. The backup's storages tell which volumes they are.
+/*
+ * Maps the disk paths of running guests to volumes, using the storage definitions in the backup. If storage.cfg is
+ * lost, the nodes can report only the paths.
  */
 static int locate_disks(Job *j, const Tar *backup, PresentGuests *now, struct storaged_error *err)
 {
@@ -84,7 +89,7 @@ typedef struct Search {
         StrBuf *ret;
 } Search;
 
-/* 1 if the volume has such a record, in the backup or now. */
+/* Returns 1 if the volume has a record of this `kind`, either in the backup or in the cluster now. */
 static int has_record(const Core *c, const Tar *backup, const RecordKind *kind, const char *volid)
 {
         AUTO(freep) char *path = NULL;
@@ -93,7 +98,10 @@ static int has_record(const Core *c, const Tar *backup, const RecordKind *kind, 
         return backup_find(backup, path + strlen(c->paths.cluster) + 1) ? 1 : record_exists(&c->paths, kind, volid);
 }
 
-/* Flags the guest's shared disks, since it proves nothing that another guest has one of them. */
+/*
+ * Flags the guest's shared disks. Another guest may rightly use such a disk, so that does not show that the
+ * configuration is outdated.
+ */
 static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
 {
         const Search *s = data;

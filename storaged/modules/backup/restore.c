@@ -47,7 +47,7 @@ typedef struct Restore {
         char separated[NODE_NAME_MAX];  /* a node that was separated since the backup; or "" */
         json_object *rows;
         bool adds_guests;
-        StrList redefined;            /* storages that come back, or get another definition */
+        StrList redefined;            /* the storages that the restore adds again or redefines */
         StrList pruned;               /* other storages, whose rule for deleting backups changes */
         unsigned n[RESTORE_SKIP + 1]; /* the number of files for each action */
 } Restore;
@@ -67,7 +67,7 @@ static void restore_free(void *data)
         free(x);
 }
 
-/* --- facts */
+/* --- gathering the facts that decide whether a file is restored */
 
 static bool is_below(const char *file, const char *path)
 {
@@ -155,8 +155,8 @@ static int load_removed(Core *c, void *removed, struct storaged_error *err)
 }
 
 /*
- * Finds separations that are under way, or have ended since the backup's newest file. A node that has left has only its
- * own copy of the journal.
+ * Finds nodes that are being separated from the cluster, or were separated after the backup's newest file was written.
+ * A node that has left has only its own copy of the separation's journal.
  */
 static int find_separations(Job *j, Restore *x, struct storaged_error *err)
 {
@@ -206,12 +206,12 @@ static int scan_present_files(Job *j, Restore *x, struct storaged_error *err)
         return job_in_io_thread(j, load_removed, &x->removed, err);
 }
 
-/* --- storage.cfg */
+/* --- checking that restoring storage.cfg harms no guest */
 
-/* What the backup would take from a storage's users. */
+/* A change that restoring storage.cfg would make to one storage, and that may harm the storage's users. */
 typedef struct Loss {
         char id[STORAGE_ID_MAX];
-        char what[128];    /* continues "the backup ..." */
+        char what[128];    /* describes the change, in words that follow "the backup" in a message */
         uint32_t contents; /* the content types whose users are harmed */
 } Loss;
 
@@ -290,8 +290,8 @@ static int check_unused(Core *c, void *data, struct storaged_error *err)
 }
 
 /*
- * Refuses a loss that harms a guest. Leases don't suffice: a guest has none while it is stopped, or on a storage that
- * Proxmox VE activates by itself.
+ * Fails if one of the storage changes in `lost` would harm a guest. Checking leases is not enough: a guest has none
+ * while it is stopped, or on a storage that Proxmox VE activates by itself.
  */
 static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *err)
 {
@@ -310,7 +310,10 @@ static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *er
         return 0;
 }
 
-/* Refuses a loss that harms an HA resource. The inventory lacks a stopped unit, and a domain whose node is down. */
+/*
+ * Fails if one of the storage changes in `lost` would harm an HA resource. This needs its own check, because the list
+ * of guests lacks a stopped systemd unit, and a domain whose node is down.
+ */
 static int check_no_ha_guests(Job *j, const Losses *lost, struct storaged_error *err)
 {
         VEC_EACH (loss, lost) {
@@ -381,7 +384,7 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
                 const StorageConfig *now = c->config->storages[i];
                 Loss loss = find_loss(c->config, old, now);
 
-                if (now->is_implied && !x->has_storages) /* nobody has chosen that definition */
+                if (now->is_implied && !x->has_storages) /* the definition is only a built-in default */
                         continue;
                 if (loss.contents)
                         VEC_APPEND(&lost, loss);
@@ -394,7 +397,7 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
         return check_no_ha_guests(j, &lost, err);
 }
 
-/* --- one file */
+/* --- deciding about one file, and restoring it */
 
 typedef struct FileWrite {
         const char *file;
@@ -533,7 +536,7 @@ static int restore_all(Job *j, Restore *x, bool is_real, struct storaged_error *
         return 0;
 }
 
-/* --- the whole restore */
+/* --- unpacking the archive and restoring all of its files */
 
 static int unpack(void *data, atomic_bool *is_ending, struct storaged_error *err)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A restore must start nothing, block nothing, and bring back no key that was replaced. */
+/*
+ * The rules for which files are backed up and restored. A restore must not start or block any operation, nor bring back
+ * a key that was replaced.
+ */
 #include "modules/backup/rules.h"
 
 #include <fnmatch.h>
@@ -16,7 +19,10 @@
 #define GUEST { .restore = RESTORE_MISSING, .is_saved = true, .is_guest = true }
 #define KEY { .restore = RESTORE_MISSING, .is_saved = true }
 
-/* Patterns are separated by spaces. The first row that matches counts. */
+/*
+ * The backup and restore rules by file name. A row's patterns are separated by spaces, and the first matching row
+ * applies.
+ */
 static const struct {
         const char *patterns;
         BackupRule rule;
@@ -62,7 +68,7 @@ BackupRule backup_get_rule(const char *file)
         if (kind) {
                 rule.restore = kind->restore;
                 rule.is_saved =
-                        /* move states are saved as evidence */
+                        /* The records of moves are saved, too, because they reveal outdated guests. */
                         rule.restore != RESTORE_NEVER || kind == &volume_move_state_record_kind;
                 rule.is_of_storage = rule.restore == RESTORE_WITH_STORAGE;
                 rule.reason = TRANSIENT;
@@ -97,7 +103,7 @@ bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX])
         return true;
 }
 
-/* --- the archive */
+/* --- validating and searching a backup archive */
 
 static int compare_members(const void *a, const void *b)
 {
@@ -113,7 +119,10 @@ bool backup_is_valid_path(const char *file)
         return *file && !str_has_control(file) && !matches("/* *//* . ./* */. */./* .. ../* */.. */../*", file);
 }
 
-/* NULL unless the name begins with the cluster directory, as it does in an archive that was made from the root. */
+/*
+ * Returns the name without the prefix "etc/pve/", which it has in an archive that was made from the root directory.
+ * Returns NULL if the name lacks that prefix.
+ */
 static const char *skip_cluster_directory(const char *name)
 {
         const char *relative = str_skip(name, name[0] == '/' ? "/" : "./") ?: name;
@@ -193,7 +202,7 @@ int backup_check_archive(Tar *t, struct storaged_error *err)
         return 0;
 }
 
-/* --- decisions */
+/* --- deciding whether a file, a storage definition or a guest may be restored */
 
 static const char *find_obstacle(const BackupRule *rule, const RestoreFacts *f)
 {
@@ -289,7 +298,10 @@ static bool is_private(const DiskRef *n)
         return n->volid && disk_ref_is_own(n) && !n->is_cdrom && !n->is_shareable;
 }
 
-/* Proxmox VE names the monitor after the VMID. Any other QEMU is known only by its disks. */
+/*
+ * Returns whether `g` is the running QEMU process of `then`, a guest in the backup. Proxmox VE names the monitor socket
+ * after the VMID. Any other QEMU is recognized only by its disks.
+ */
 static bool is_process_of(const Guest *g, const Guest *then)
 {
         const char *monitor = str_skip(strstr(g->qmp ?: "", "/run/qemu-server/") ?: "", "/run/qemu-server/");
@@ -318,8 +330,8 @@ static const Guest *find_other_owner(const Inventory *now, const char *volid)
 }
 
 /*
- * Whether the process may have the volume open under an unrecognized path. On a storage without a place, such as a ZFS
- * pool, a path does not show which volume it is.
+ * Returns whether the process may have the volume open under an unrecognized path. On a storage that is not in
+ * `places`, such as a ZFS pool, a path does not show which volume it is.
  */
 static bool may_have(const Guest *process, const Places *places, const char *volid)
 {
@@ -332,7 +344,7 @@ static bool may_have(const Guest *process, const Places *places, const char *vol
         return false;
 }
 
-/* A volume that the process writes to, and that the old file does not know. */
+/* Returns a volume that the process writes to, and that the backed-up configuration `then` lacks, or NULL. */
 static const char *find_new_volume(const Guest *process, const Guest *then)
 {
         GUEST_EACH_DISK_REF (live, process) {

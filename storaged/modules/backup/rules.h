@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What a backup and a restore do with a file of the cluster directory. For storaged's own records their table says so
- * (core/job/record.h); the other files belong to Proxmox VE or to the administrator. Pure.
+ * Decides what a backup and a restore do with a file of the cluster directory. storaged's own records have their rules
+ * in the table of record kinds (core/job/record.h). The other files belong to Proxmox VE or to the administrator. These
+ * functions do no I/O.
  */
 #include "core/config/config.h"
 #include "core/job/record.h"
@@ -18,13 +19,13 @@ typedef struct BackupRule {
         const RecordKind *kind; /* NULL if the file is not one of storaged's records */
         bool is_saved;          /* a backup includes the file */
         bool is_of_storage;     /* a restore of storage.cfg needs this file, too */
-        bool is_guest;          /* nodes/NODE/TYPE/VMID.conf */
+        bool is_guest;          /* the file is a guest's configuration, nodes/NODE/TYPE/VMID.conf */
         const char *reason;     /* why the file is left out */
 } BackupRule;
 
 /* Returns the rule for a file, whose path is relative to the cluster directory. */
 BackupRule backup_get_rule(const char *file);
-/* 0600 for secrets, else 0640, as on pmxcfs. */
+/* Returns the file's mode as on pmxcfs: 0600 for secrets, and 0640 otherwise. */
 unsigned backup_get_mode(const char *file);
 /* The cluster lock under which others change the file; false if there is none. */
 bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX]);
@@ -46,12 +47,12 @@ typedef struct RestoreFacts {
         bool is_present;      /* there is such a file now */
         bool is_same;         /* the present file has the same content */
         bool is_damaged;      /* the file is damaged in the backup */
-        bool has_storage;     /* its storage is defined now */
-        bool has_guest;       /* its guest has a configuration now, on any node */
+        bool has_storage;     /* the storage that the file belongs to is defined now */
+        bool has_guest;       /* the file's guest has a configuration now, on any node */
         bool is_node_removed; /* the file is below nodes/NODE of a former member */
 } RestoreFacts;
 
-/* *ret_reason is set for RESTORE_KEEP and RESTORE_SKIP. */
+/* Decides what a restore does with one file. Sets *ret_reason if the result is RESTORE_KEEP or RESTORE_SKIP. */
 enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *facts, const char **ret_reason);
 /*
  * Returns "type", or the name of a property that differs and may harm a storage in use, or NULL. `content` is left to

@@ -17,7 +17,7 @@ static int add_once(StrList *names, const char *name)
         return strlist_has(names, name) ? 0 : strlist_adds(names, name);
 }
 
-/* Ceph may know a host by its full name. */
+/* Returns whether Ceph's host name refers to the node. Ceph may use the fully qualified name. */
 static bool is_node(const char *host, const char *node)
 {
         size_t n = strlen(node);
@@ -65,7 +65,10 @@ int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct stora
         return 0;
 }
 
-/* Ceph's packages use KIND/CLUSTER-ID, and cephadm uses FSID/KIND.ID. */
+/*
+ * Finds the installed daemons by their data directories. Ceph's packages name these KIND/CLUSTER-ID, and cephadm names
+ * them FSID/KIND.ID.
+ */
 int ceph_daemons_find_installed(const char *root, StrList *ret)
 {
         AUTO(globfree) glob_t found = { 0 };

@@ -4,7 +4,9 @@
 #include "base/str.h"
 #include "core/job/job.h"
 
-/* Asks the Ceph cluster of that storage. A storage of another type has none. */
+/*
+ * Asks the storage's Ceph cluster which of its daemons are on this node. Appends nothing if the storage is not on Ceph.
+ */
 int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct storaged_error *err);
 /*
  * Finds the daemons by their directories, which also covers a Ceph cluster that no storage uses. Returns 0 or -ENOMEM.

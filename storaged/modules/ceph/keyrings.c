@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Usually nothing is missing, so the lock of storage.cfg is taken only after a check without it. */
+/*
+ * Writes the missing keyrings of Ceph storages. Usually none is missing, so the lock of storage.cfg is taken only after
+ * a first check without the lock.
+ */
 #include "modules/ceph/keyrings.h"
 
 #include "base/alloc.h"

@@ -34,7 +34,7 @@ static void log_blocked(const Job *j, const DrainPlan *plan)
         }
 }
 
-/* --- the rounds */
+/* --- running rounds of planning and moving until the storage is empty */
 
 /*
  * Deletes the old volumes that moves have left on the storage. A move keeps its old volume if the move was interrupted,
@@ -165,7 +165,7 @@ static int run_drain(Job *j, Drain *d, DrainPlan *plan, json_object **ret, struc
         return 0;
 }
 
-/* --- the jobs */
+/* --- the jobs that start, resume, show and undo a drain */
 
 static int open_limit(Job *j, Drain *d, struct storaged_error *err)
 {

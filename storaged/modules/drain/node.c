@@ -30,7 +30,7 @@ static int call_node(Job *j, const NodeCall *call, json_object **ret, struct sto
         return job_node_call(j, call, ret, err);
 }
 
-/* --- volumes */
+/* --- listing, moving and deleting volumes on their nodes */
 
 static DrainVolume read_volume(Core *c, json_object *row, const char *node)
 {
@@ -146,7 +146,7 @@ int drain_delete_old(Job *j, const Drain *d, const DrainVolume *v, struct storag
         return call_node(j, &call, NULL, err);
 }
 
-/* --- tasks */
+/* --- querying and stopping the tasks of moves */
 
 int drain_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err)
 {

@@ -45,7 +45,7 @@ typedef struct DrainScan {
         uint64_t round; /* the key under which other nodes cache their scans */
 } DrainScan;
 
-/* --- record.c: all changes are made under a lock */
+/* --- reading and writing a drain's record (record.c); all changes are made under a lock */
 
 /* Reads a request or a stored record. Returns -EBADMSG if the JSON is invalid. */
 int drain_record_from_json(json_object *o, DrainRecord *ret);
@@ -69,16 +69,16 @@ int drain_finish(Job *j, Drain *d, struct storaged_error *err);
 /* Enables the storage and removes the record, whoever owns it. */
 int drain_reopen(Job *j, const Drain *d, struct storaged_error *err);
 
-/* --- planner.c */
+/* --- planning where each volume moves (planner.c) */
 /* Makes a plan for the volumes that are on the storage now. *ret must be zeroed, and stays zeroed after a failure. */
 int drain_plan(Job *j, const Drain *d, DrainPlan *ret, struct storaged_error *err);
 
-/* --- stranded.c */
+/* --- finding files that guests need and that no move would take along (stranded.c) */
 /* Adds an obstacle to the plan for everything that guests need from the storage on `node`, and no move would take. */
 int drain_find_stranded(Job *j, const Drain *d, DrainScan *scan, const char *node, const DrainVolumes *listed,
                         DrainPlan *plan, struct storaged_error *err);
 
-/* --- moves.c */
+/* --- running the planned moves (moves.c) */
 /* Tries each move of the plan once. A failed move only sets d->failure. */
 int drain_run_moves(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *err);
 

@@ -89,7 +89,7 @@ typedef struct DrainPlan {
         DrainVolumes old;     /* volumes that have moved, and are to be deleted */
 } DrainPlan;
 
-/* --- plan.c. Each deinit function leaves its argument zeroed. */
+/* --- building, converting and freeing plans (plan.c); each deinit function leaves its argument zeroed */
 
 void drain_plan_deinit(DrainPlan *plan);
 void drain_volumes_deinit(DrainVolumes *volumes);
@@ -110,7 +110,7 @@ int drain_offer_from_json(json_object *row, DrainOffer *ret);
 /* Adds "blocked", "moves" and "old" to the API's answer. Returns 0 or -ENOMEM. */
 int drain_plan_write(const DrainPlan *plan, json_object *answer);
 
-/* --- rules.c */
+/* --- deciding the targets and the order of moves, and when to give up (rules.c) */
 
 /* Sorts templates before their clones, and then large volumes first, so that they find the most free space. */
 void drain_sort(DrainVolumes *volumes);

@@ -32,7 +32,7 @@ static void block_by_error(const Core *c, Planner *p, DrainVolume *v, const stru
                 drain_plan_block(&p->plan, v, NULL, CAUSE_UNREADABLE, why->text, "run 'pvesm doctor' on that node");
 }
 
-/* --- the volumes on the storage */
+/* --- listing the volumes on the drained storage */
 
 /*
  * Finds the nodes whose volumes must be listed. One node is enough for a shared storage, but a local storage has
@@ -92,7 +92,7 @@ static int list_node(Job *j, Planner *p, const char *node)
         return 0;
 }
 
-/* --- what the targets offer */
+/* --- finding out whether and how each target storage can take a volume */
 
 /* Returns true if guests on `target` can migrate to every node that they could reach on `source`. */
 static bool keeps_nodes(const Core *c, const char *source, const char *target)

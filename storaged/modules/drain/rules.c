@@ -26,7 +26,7 @@ void drain_sort(DrainVolumes *volumes)
                 qsort(volumes->items, volumes->n, sizeof(*volumes->items), compare_volumes);
 }
 
-/* --- choosing a target */
+/* --- choosing the target storage for a volume */
 
 /* Returns the free space that the moves planned so far leave on the offer's target. */
 static uint64_t get_space_left(const DrainPlan *plan, const DrainOffer *o)
@@ -172,7 +172,7 @@ int drain_place(DrainPlan *plan, DrainVolume *volume, DrainOffers *offers, bool 
         return 0;
 }
 
-/* --- carrying a plan out */
+/* --- deciding what may be moved or deleted now, and when to retry */
 
 bool drain_plan_is_empty(const DrainPlan *plan)
 {

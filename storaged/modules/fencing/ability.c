@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Either mistake is safe: a wrong yes makes a failover wait for the fence, and a wrong no makes a lost node reset. */
+/*
+ * Probes which storages can fence this node. A wrong result is safe either way: a false positive makes a failover wait
+ * for the fence, and a false negative makes a lost node reset itself.
+ */
 #include "modules/fencing/ability.h"
 
 #include "base/alloc.h"

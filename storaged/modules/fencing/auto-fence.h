@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Without our HA: fences a lost node that guests wait for, and unfences it when it has rebooted. */
+/*
+ * Fences a lost node whose volumes guests are waiting for, and unfences the node when it has rebooted. This applies to
+ * clusters that don't use storaged's own HA.
+ */
 #include "core/job/background-task.h"
 
 /*

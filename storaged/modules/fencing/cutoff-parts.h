@@ -11,17 +11,29 @@ typedef struct Cutoff {
         unsigned flags;
 } Cutoff;
 
-/* Gives the node an entry, unless it has one, sets its state, and adds its present addresses. Saves nothing. */
+/*
+ * Creates or updates the node's entry in the record of fences: sets its state, and adds the node's present addresses.
+ * Does not save the record.
+ */
 int cutoff_enter(FencingState *r, const char *node, const char *state, struct storaged_error *err);
-/* -ESHUTDOWN if the storage refuses this side of the cluster, which may then be fenced itself. */
+/*
+ * Checks that this partition of the cluster can still write to the storage. Returns -ESHUTDOWN if the storage refuses,
+ * in which case this partition may itself be fenced.
+ */
 int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err);
 /* Whether the storage refuses the node's own trial write. Negative: there is no answer. */
 int cutoff_is_refused(const Cutoff *x);
-/* Cuts the node off one storage, and saves the result in its row, also after a failure. */
+/* Cuts the node off one storage. Saves the result, even a failure, in the storage's row in the record of fences. */
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err);
-/* Makes the lock manager or the server release what the node holds. `groups`: see the action fence-unlock. */
+/*
+ * Makes the lock manager or the file server release the fenced node's locks. `groups` lists volume groups, and is
+ * passed to the plugin's action fence-unlock.
+ */
 int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *err);
-/* Undoes cutoff_run(), and removes the row. Saves nothing. */
+/*
+ * Gives the node access to the storage again, and removes the storage's row from the record of fences. Does not save
+ * the record.
+ */
 int cutoff_revert(const Cutoff *x, struct storaged_error *err);
 /* Like cutoff_revert(), for a fence whose row was lost. */
 int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err);

@@ -39,7 +39,7 @@ static bool stays(const Cutoff *x, const char *node)
         return !str_eq(node, x->node) && !fencing_state_is_out(x->fencing_state, node, x->storage);
 }
 
-/* The node that talks to the storage: this one, if it has the storage. */
+/* Picks the node that sends the fencing actions to the storage. That is the local node if it has the storage. */
 static const char *pick_agent(const Cutoff *x)
 {
         const Core *c = job_get_core(x->job);
@@ -58,7 +58,10 @@ static bool may_offer(const Cutoff *x, const char *action)
         return fencing_step_may_be_offered(job_get_core(x->job), find_storage(x), action);
 }
 
-/* Whether the storage has one of LVM's own steps. A node that only votes may lack the plugin that would say so. */
+/*
+ * Returns whether the storage supports `action`, one of the LVM plugin's fencing actions. A node that only votes for
+ * the quorum may lack that plugin, and then assumes that any storage on a volume group does.
+ */
 static bool offers_group_step(const Cutoff *x, const char *action)
 {
         if (storage_get_volume_group(find_storage(x)))
@@ -97,7 +100,7 @@ static void take_proof(json_object *answer, CutoffProof *ret)
         ret->is_read_only = json_get_int(answer, "read-only", 0) == 1;
 }
 
-/* --- addresses and keys */
+/* --- collecting the network addresses and reservation keys for a fence */
 
 /* Adds the words of a list with commas, except those that `to` or `except` has. */
 static int merge(StrList *to, const char *list, const StrList *except)
@@ -178,7 +181,7 @@ static int make_params(const Cutoff *x, json_object **ret, struct storaged_error
         return 0;
 }
 
-/* --- the record */
+/* --- updating the record of fenced nodes */
 
 int cutoff_enter(FencingState *r, const char *node, const char *state, struct storaged_error *err)
 {
@@ -226,7 +229,7 @@ static int save_row(const Cutoff *x, const char *method, const char *proof, json
         return job_fencing_state_save(x->job, x->fencing_state, err);
 }
 
-/* --- cutting off */
+/* --- cutting the node off the storage, and verifying the result */
 
 /* Whether a reservation can't harm the node: no storage on these LUNs lists it, and it holds none of their volumes. */
 static bool is_bystander(const Cutoff *x, const char *node)
@@ -278,8 +281,8 @@ static bool is_read_only(const Cutoff *x, const CutoffProof *trial)
 }
 
 /*
- * In a majority, a trial write without a result is no obstacle: the write may be waiting for locks of the node that is
- * to be fenced.
+ * Checks by a trial write that this partition of the cluster can still use the storage. If the partition has the
+ * majority, a write without a result is accepted, because it may be waiting for locks of the node that is to be fenced.
  */
 int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
 {
@@ -359,7 +362,10 @@ static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_er
         return try_both_sides(x, ret, err);
 }
 
-/* To an NVMe target, clones with one host identifier are one host: the key of either lets both write. */
+/*
+ * Fails if the fenced node has the same NVMe host identifier as a remaining node. An NVMe target treats such cloned
+ * nodes as one host, so the key of either node lets both write.
+ */
 static int check_own_identity(const Cutoff *x, const CutoffProof *proof, struct storaged_error *err)
 {
         const char *id = fencing_state_get_text(x->fencing_state, x->node, "nvme-host");
@@ -407,7 +413,8 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
                 *params = TAKE(ours);
         }
         if (r == -EOPNOTSUPP && !has_keys &&
-            fenced_has(x->fencing_state->fenced, x->node)) /* not for a separation, which has to end reading, too */
+            /* only for a fence: a separated node must lose read access, too */
+            fenced_has(x->fencing_state->fenced, x->node))
                 return prove_read_only(x, ret, err);
         if (r >= 0)
                 r = pass("cutoff.fenced", err);
@@ -473,11 +480,11 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
                 return error_set(err, -ENOMEM, "out of memory");
         r = act(x, pick_agent(x), "fence-unlock", params, NULL, err);
         if (r == -EOPNOTSUPP && !offers_group_step(x, "fence-unlock"))
-                return 0; /* the agent's plugin has no locks to release */
+                return 0; /* the plugin on the acting node has no locks to release */
         return r;
 }
 
-/* --- letting in */
+/* --- giving the node access to the storage again */
 
 static bool is_last(const Cutoff *x)
 {
@@ -492,7 +499,10 @@ static bool is_last(const Cutoff *x)
         return true;
 }
 
-/* Undoes the fence of one row. The agent is asked even if this node lacks the storage's plugin. */
+/*
+ * Undoes the fence of the storage that `row` describes. The node from pick_agent() is asked to do so even if the local
+ * node lacks the storage's plugin.
+ */
 static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -504,7 +514,10 @@ static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *
         if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
                 return error_oom(err);
         r = act(x, pick_agent(x), "unfence", params, NULL, &why);
-        /* An interrupted attempt also leaves parameters for a type that can't fence. */
+        /*
+         * There is nothing to undo if the storage's type can't fence. An interrupted attempt leaves parameters in the
+         * row even for such a type.
+         */
         if (r == -EOPNOTSUPP && !json_get(row, "method") && !fencing_step_is_offered(find_storage(x), "unfence"))
                 return 0;
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
@@ -529,11 +542,11 @@ int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
         if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         if (uses_keys(x))
-                TRY(register_others(x, err)); /* fails if the reservation is against this side */
+                TRY(register_others(x, err)); /* fails if the reservation excludes this partition of the cluster */
         return act(x, pick_agent(x), "unfence", params, NULL, err);
 }
 
-/* --- a new LUN */
+/* --- extending existing fences to a newly added LUN */
 
 int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err)
 {
@@ -558,7 +571,7 @@ int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err)
         return r;
 }
 
-/* --- for the separation of a node */
+/* --- cutting off a node that is being separated from the cluster */
 
 int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned flags, CutoffProof *ret,
                        struct storaged_error *err)

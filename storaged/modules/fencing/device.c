@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Agents run as root, have options that name programs and files, and paste others into command lines unquoted. So only
- * known properties reach them, and all but the secrets are single words that can't look like an option.
+ * Validates and edits the configuration of fence devices. Fence agents run as root, have options that name programs and
+ * files, and paste other options into command lines unquoted. So agents get only known properties, and all values
+ * except secrets must be single words that can't look like an option.
  */
 #include "modules/fencing/device.h"
 
@@ -143,7 +144,7 @@ int device_check(json_object *device, struct storaged_error *err)
         return 0;
 }
 
-/* --- the file */
+/* --- parsing and editing fence-devices.cfg */
 
 static int add_section(json_object *devices, const Section *s)
 {
@@ -189,7 +190,10 @@ static bool is_equal(json_object *a, json_object *b, const char *key)
         return str_eq(json_get_string(a, key) ?: "", json_get_string(b, key) ?: "");
 }
 
-/* Whoever may change a device must not be able to send its stored secrets to another host. */
+/*
+ * Refuses to change a security-relevant property unless the device's secrets are given again or deleted. Otherwise a
+ * user who may change a device could send its stored secrets to another host.
+ */
 static int check_secrets(const DeviceEdit *edit, json_object *before, json_object *device, struct storaged_error *err)
 {
         const char *changed = NULL, *kept = NULL;
@@ -266,7 +270,7 @@ int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *t
         return section_edit_finish(&e, to) < 0 ? error_oom(err) : check_result(edit, text, len, to, err);
 }
 
-/* --- one device */
+/* --- formatting a device's properties for its fence agent and for the API */
 
 void device_format_input(json_object *device, const char *action, StrBuf *to)
 {

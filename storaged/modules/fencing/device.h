@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* fence-devices.cfg: a section `device: NODE` for each node that has a power agent. Pure. */
+/*
+ * Parses and edits fence-devices.cfg, which has a section `device: NODE` for each node whose power a fence agent can
+ * switch. These functions do no I/O.
+ */
 #include <storaged/error.h>
 
 #include "base/str.h"
@@ -17,17 +20,20 @@ enum device_op {
 typedef struct DeviceEdit {
         enum device_op op;
         const char *node;
-        json_object *pairs; /* texts; null deletes a property */
+        json_object *pairs; /* the properties to set, as strings; null deletes a property */
 } DeviceEdit;
 
-/* *ret is {NODE: {PROPERTY: TEXT}}, with secrets, and with devices that are invalid. 0 or -ENOMEM. */
+/*
+ * Parses the text of fence-devices.cfg. *ret is {NODE: {PROPERTY: TEXT}}, and includes secrets and invalid devices.
+ * Returns 0 or -ENOMEM.
+ */
 int devices_parse(const char *text, size_t len, json_object **ret);
 /* Appends the changed file to `to`. */
 int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err);
 
 /* Fails with -EINVAL unless the device is valid, so that its agent may be run. The message has no secret. */
 int device_check(json_object *device, struct storaged_error *err);
-/* The standard input of the agent of a valid device. */
+/* Formats the options that the fence agent reads from standard input to perform `action`. The device must be valid. */
 void device_format_input(json_object *device, const char *action, StrBuf *to);
 /* Whether the text contains one of the device's secrets, and so must not be shown. */
 bool device_has_secret_in(json_object *device, const char *text);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A storage that fails does not stop the others, and the node counts as fenced for each storage that has proved it. A
- * node is let in again only after a reboot: its guests and its page cache may hold writes for volumes that have a new
- * owner by now.
+ * Fences a node from all shared storages, and unfences it. If one storage fails, the others are still fenced, and the
+ * node counts as fenced for each storage that has proved the fence. A node is unfenced only after a reboot: its guests
+ * and its page cache may hold writes for volumes that have a new owner by now.
  */
 #include "modules/fencing/fence-node.h"
 
@@ -46,7 +46,7 @@ static void fence_node_free(void *data)
         free(f);
 }
 
-/* --- fence */
+/* --- fencing a node from all shared storages */
 
 static bool has_volume_on(const StrList *volumes, const char *storage)
 {
@@ -117,7 +117,11 @@ static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *
                 if (!str_eq(s->places.items[i], s->places.items[first]))
                         continue;
                 if (i < first)
-                        return 0; /* the job of the place's first storage visits them all */
+                        /*
+                         * Storages with the same volume group or server are all handled by the job of the first of
+                         * them.
+                         */
+                        return 0;
                 s->visit(&(Cutoff) { j, s->fencing_state, s->node, s->storages->items[i], 0 }, s->groups);
                 TRY(job_check_stop(j, err));
         }
@@ -221,7 +225,7 @@ static int set_state(Job *j, FencingState *fencing_state, const char *node, cons
         return job_fencing_state_save(j, fencing_state, err);
 }
 
-/* Whether a storage refuses this side of the cluster. */
+/* Returns whether a storage refuses writes from this partition of the cluster. */
 static bool is_shut_out(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
                         struct storaged_error *ret_why)
 {
@@ -253,7 +257,10 @@ static int check_not_shut_out(Job *j, FencingState *fencing_state, const char *n
                          why.text, c->node);
 }
 
-/* If both sides fenced at once, both would lose the storages. The side with the lowest id goes first. */
+/*
+ * Delays fencing if this partition of the cluster has no majority and lacks the node with the lowest id. The other
+ * partition then goes first. If both fenced at once, both would lose the storages.
+ */
 static int break_tie(Job *j, const FencingState *fencing_state, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -290,7 +297,9 @@ static void cut_off_storage(const Cutoff *x, const char *groups)
                 job_log(x->job, "%s: fenced by %s: %s", x->storage, proof.method, proof.text);
                 return;
         }
-        /* Clear the flag, which is already set if only the saving of the proof has failed. */
+        /*
+         * Mark the storage as not fenced. "fenced" is already set if the fence worked and only saving its proof failed.
+         */
         (void) json_add_bool01(fenced_get_row(x->fencing_state->fenced, x->node, x->storage), "fenced", false);
         job_log(x->job, "%s: NOT FENCED: %s", x->storage, why.text);
 }
@@ -343,9 +352,12 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
         return 0;
 }
 
-/* --- unfence */
+/* --- unfencing: giving a node access to the storages again */
 
-/* A separated node has released the storages itself, so it needs no reboot: it only has to be a member again. */
+/*
+ * Checks that a node that was separated from the cluster is a member again. Such a node has released the storages
+ * itself, so it needs no reboot.
+ */
 static int check_rejoined(Job *j, const FencingState *fencing_state, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *journal = NULL;
@@ -391,7 +403,7 @@ static int begin_unfence(Job *j, FencingState *fencing_state, const char *node, 
         return set_state(j, fencing_state, node, "unfencing", err);
 }
 
-/* The storages of a fenced node that its entry says nothing about. */
+/* Lists the storages of a fenced node that are missing from the node's entry in the record of fences. */
 static int list_unrecorded(Job *j, FencingState *fencing_state, const char *node, StrList *ret,
                            struct storaged_error *err)
 {
@@ -517,7 +529,10 @@ static int advise_rescue(const Core *c, const FencingState *fencing_state, struc
                          c->node, c->node, dead.data ?: "");
 }
 
-/* If no unfenced node is left, a fenced one may let itself in. */
+/*
+ * Handles a request on a node that is itself fenced. Such a node may only unfence itself, and only if no unfenced node
+ * is left.
+ */
 static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceNode *f, struct storaged_error *err)
 {
         AUTO(freep) RescueFacts *members = calloc(fencing_state->nodes.n + 1, sizeof(*members));
@@ -542,7 +557,10 @@ static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceNode
         return rescue(j, fencing_state, err);
 }
 
-/* A node that was offline when it was fenced has no record of that. Only the storages can tell. */
+/*
+ * Handles a request to unfence this node although it has no record of a fence. A node that was offline when it was
+ * fenced has no such record, so the storages are tested to find out.
+ */
 static int run_while_alone(Job *j, FencingState *fencing_state, const FenceNode *f, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
@@ -564,7 +582,7 @@ static bool is_alone(const Core *c, const FencingState *fencing_state)
         return fencing_state->is_cluster;
 }
 
-/* --- the task */
+/* --- running a fence or unfence request as a task */
 
 /* Whether an automatic fence is still needed, after the task has waited for the lock. */
 static bool is_needed(const Core *c, const FencingState *fencing_state, const FenceNode *f)
@@ -630,7 +648,7 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
         job_begin(c, &spec, fn, userdata);
 }
 
-/* --- for HA */
+/* --- fencing and unfencing on behalf of the HA manager */
 
 /*
  * Locks the fencing state, and checks that the order is still wanted. Returns 0, FENCE_E_UNWANTED or a negative errno.

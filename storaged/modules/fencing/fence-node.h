@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* `pvesm fence` and `pvesm unfence`: one node and all shared storages. */
+/* Fences one node from all shared storages, and undoes that. This implements `pvesm fence` and `pvesm unfence`. */
 #include "modules/fencing/fencing-state.h"
 
 enum fence_node_work {
@@ -15,13 +15,16 @@ typedef struct FenceRequest {
         enum fence_node_work work;
         const char *node;
         const char *dead_nodes; /* for a node that unfences itself: the nodes that are powered off; or NULL */
-        const char *user;       /* NULL: root@pam */
+        const char *user;       /* the user who made the request; NULL means root@pam */
 } FenceRequest;
 
-/* The reply is a UPID; for automatic work it comes when the task has ended. */
+/*
+ * Starts a task that fences or unfences a node, and replies with the task's id (UPID). For an automatic request, the
+ * reply comes only when the task has ended.
+ */
 void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata);
 
-/* --- for HA, within the caller's job, whose task shows the proofs */
+/* --- fencing for the HA manager; this runs in the caller's job, whose task log shows the proofs of the fence */
 
 typedef struct FenceOrder {
         const char *node;
@@ -42,5 +45,8 @@ enum {
  * if a storage has not proved the fence; fenced_is_proven() reports each storage as soon as it has.
  */
 int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err);
-/* Ends an automatic fence, and no other. `is_wanted` must have seen that the node has rebooted since. */
+/*
+ * Unfences a node, but only if its fence was automatic. The callback `is_wanted` must verify that the node has rebooted
+ * since the fence.
+ */
 int job_unfence_node(Job *j, const FenceOrder *order, struct storaged_error *err);

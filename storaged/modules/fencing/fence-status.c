@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A fence is a problem for as long as it lasts: the node runs no guests, and the LUNs stay reserved. */
+/*
+ * Reports the status of fences. A fence is listed as a problem for as long as it lasts, because the node runs no guests
+ * and the LUNs stay reserved.
+ */
 #include "modules/fencing/fence-status.h"
 
 #include <errno.h>
@@ -10,7 +13,7 @@
 #include "modules/fencing/fencing-state.h"
 #include "wire/json-literal.h"
 
-/* --- the status */
+/* --- building the reply of GET /cluster/fence */
 
 static int add_rows(json_object *rows, json_object *to)
 {
@@ -62,7 +65,7 @@ void fence_status_query(Core *c, reply_fn fn, void *userdata)
         job_begin(c, &(JobSpec) { .name = "fencestatus", .id = "cluster", .run = query }, fn, userdata);
 }
 
-/* --- the problems */
+/* --- reporting fenced nodes in the list of problems */
 
 static const char *find_failure(Problems *list, json_object *entry)
 {

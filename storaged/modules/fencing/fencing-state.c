@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A dead node can't be asked for its addresses, so each node keeps a record of them. */
+/*
+ * Loads and saves the state that fencing needs. Each node publishes its network addresses in a record, because a dead
+ * node can't be asked for them.
+ */
 #include "modules/fencing/fencing-state.h"
 
 #include <errno.h>
@@ -30,7 +33,7 @@
 #define LVM_KEY UINT64_C(0x1000000000000000)
 #define FIRST_GENERATION UINT64_C(0x10000)
 
-/* --- cluster.cfg */
+/* --- parsing the fencing options in cluster.cfg */
 
 static bool take_seconds(const char *text, int64_t min, unsigned *ret)
 {
@@ -77,7 +80,10 @@ static const char *check_option(const char *key, const char *value)
         return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fencing list" : NULL;
 }
 
-/* An indented line stays without effect: nodes of 0.4.0 skip it, and all nodes must agree. */
+/*
+ * The format of cluster.cfg. Indented lines are ignored, because nodes of release 0.4.0 skip them, and all nodes must
+ * use the same options.
+ */
 static const OptionsFormat options_format = { .check = check_option };
 
 static int load_options(const Paths *p, FencingOptions *o)
@@ -126,9 +132,12 @@ const BackgroundTask fencing_options_background_task = { .wake_on = WAKE_ON_STAR
                                                          .files = WATCHED_FILES("cluster.cfg"),
                                                          .on_event = on_file };
 
-/* --- loading and saving */
+/* --- loading and saving the fencing state in the cluster directory */
 
-/* A damaged record counts as missing, and its node replaces it. */
+/*
+ * Loads the records of all present and former members. A damaged record is treated as missing, and its node will
+ * replace it.
+ */
 static int load_records(const Paths *p, FencingState *r)
 {
         r->records = json_object_new_object();
@@ -238,9 +247,12 @@ int job_fencing_state_save(Job *j, const FencingState *r, struct storaged_error 
         return job_record_write(j, &fenced_record_kind, NULL, file, r->lock, err);
 }
 
-/* --- questions */
+/* --- looking up a node's key, id and status in the loaded state */
 
-/* The key is built as in lvmpersist(8): with sanlock from a generation and the host id, otherwise from the node id. */
+/*
+ * Builds the node's reservation key as lvmpersist(8) does: with sanlock from a generation and the host id, and
+ * otherwise from the node id.
+ */
 const char *fencing_state_get_key(const FencingState *r, const Core *c, const char *node,
                                   char ret[static FENCING_STATE_KEY_SIZE])
 {
@@ -289,7 +301,7 @@ bool fencing_state_is_online(const Core *c, const char *node)
         return str_eq(node, c->node) || (m && m->is_online);
 }
 
-/* --- this node's record */
+/* --- building the record in which this node publishes its addresses and boot id */
 
 /* Lists this node's addresses, except loopback and link-local ones, which don't identify a machine. */
 static int list_addresses(StrList *ret)

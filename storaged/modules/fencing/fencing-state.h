@@ -45,12 +45,12 @@ const char *fencing_state_get_key(const FencingState *r, const Core *c, const ch
                                   char ret[static FENCING_STATE_KEY_SIZE]);
 /* Returns the Corosync id of a present or former member, or 0 if it is unknown. */
 uint32_t fencing_state_get_id(const FencingState *r, const Core *c, const char *node);
-/* A text of the node's record; "" if it has none. */
+/* Returns the string `key` from the record that the node has published, or "" if there is none. */
 const char *fencing_state_get_text(const FencingState *r, const char *node, const char *key);
 bool fencing_state_has_watchdog(const FencingState *r, const char *node);
 /* Whether the node is fenced, or cut off that storage. */
 bool fencing_state_is_out(const FencingState *r, const char *node, const char *storage);
 bool fencing_state_is_online(const Core *c, const char *node);
 
-/* This node's record as it is now. */
+/* Builds this node's record from its current boot id, addresses and watchdog state. */
 int fencing_state_make_record(bool has_watchdog, json_object **ret);

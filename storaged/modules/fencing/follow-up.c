@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record of fences can differ from what the storages enforce. In that case the storages decide. */
+/*
+ * Reconciles the record of fences with what the storages enforce. Where the two differ, the storages are authoritative.
+ */
 #include "modules/fencing/follow-up.h"
 
 #include <errno.h>
@@ -19,7 +21,7 @@
 
 #define DIR_CLUSTER "/sys/kernel/config/dlm/cluster"
 
-/* --- a split has healed, and the other side's files have won */
+/* --- restoring records of fences that were lost when a split cluster rejoined and kept the other side's files */
 
 int follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped)
 {
@@ -67,7 +69,7 @@ int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err
         return job_fencing_state_save(j, &fencing_state, err);
 }
 
-/* --- a fence has failed, or was interrupted */
+/* --- deciding whether this node retries a failed or interrupted fence */
 
 static bool is_keeper(const Core *c, const FencingState *fencing_state, json_object *entry)
 {
@@ -103,12 +105,12 @@ bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, co
         return fencing_wants_retry(&facts) && is_keeper(c, fencing_state, entry);
 }
 
-/* --- DLM waits for a node */
+/* --- telling the lock manager DLM that a node it waits for is fenced */
 
 /*
- * dlm_controld waits for the fencing of every node that leaves Corosync while its own dlm_controld runs, and blocks
- * every change of any lockspace until then. One node's confirmation reaches all nodes, and is ignored if nobody waits
- * for it.
+ * Returns whether dlm_controld runs on this node, and so may be waiting for a fence. It waits for the fencing of every
+ * node that leaves Corosync with its own dlm_controld running, and blocks all lockspace changes until then. A
+ * confirmation from one node reaches all nodes, and is ignored if none is waiting.
  */
 bool dlm_wait_is_possible(const Core *c)
 {
@@ -134,7 +136,8 @@ static const char *find_node(const Core *c, const FencingState *fencing_state, u
                         ret->is_member = true;
                         ret->is_online = fencing_state_is_online(c, name);
                 }
-        if (name && fencing_state_get_id(fencing_state, c, name) == id) /* else a newer node has its name */
+        /* if the ids differ, a newer node has reused the name */
+        if (name && fencing_state_get_id(fencing_state, c, name) == id)
                 ret->state = json_get_string(json_get(fencing_state->fenced, name), "state");
         return name;
 }
@@ -164,7 +167,10 @@ static int report_to_dlm_by_groups(Job *j, FencingState *fencing_state, const ch
         return 0;
 }
 
-/* Whether the node lacks the LVM plugin, and has no lockspace. Only such a node answers this step without a storage. */
+/*
+ * Returns whether the node lacks the LVM plugin and has no DLM lockspace. Only on such a node does the action
+ * "fence-lockspaces" succeed without a valid storage.
+ */
 static bool is_voter_without_lockspaces(Job *j, const char *node)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The open descriptor is passed on, so the device is never without an owner. The guard's state says who that is. */
+/*
+ * Passes the watchdog between storaged and storaged-guard. The open descriptor is handed over, so the device always has
+ * an owner. The guard's state says which process that is.
+ */
 #include "modules/fencing/guard-watchdog.h"
 
 #include <fcntl.h>

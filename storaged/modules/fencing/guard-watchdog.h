@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The watchdog passes from storaged to storaged-guard, and back. */
+/* Hands the watchdog device from storaged to the daemon storaged-guard, and back. */
 #include "core/nodes/guard-client.h"
 
 /*

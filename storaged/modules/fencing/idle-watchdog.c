@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Only a recorded device is fed: any other running watchdog may be about to reset this node for a good reason. */
+/*
+ * Feeds a watchdog that can't be stopped. Only the device from idle_watchdog_record() is fed, because any other running
+ * watchdog may be about to reset this node for a good reason.
+ */
 #include "modules/fencing/idle-watchdog.h"
 
 #include <fcntl.h>
@@ -42,7 +45,7 @@ static int stop_or_feed(IdleWatchdog *w, Core *c)
         w->fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NONBLOCK);
         if (w->fd < 0 && errno != EBUSY && errno != ENOENT)
                 return -errno;
-        /* A device that has another owner, is gone, or stops needs no feeding. */
+        /* The device needs no feeding if another program has it open, if it is gone, or if it can be stopped. */
         if (w->fd < 0 || watchdog_timeout_stop(w->fd) >= 0) {
                 idle_watchdog_hand_over(w, c);
                 return 0;

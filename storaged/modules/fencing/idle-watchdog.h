@@ -6,7 +6,7 @@
 #include "core/core.h"
 
 typedef struct IdleWatchdog {
-        char *device; /* below the root directory; NULL: no watchdog is idle */
+        char *device; /* the device's path below the root directory; NULL if no watchdog is idle */
         sd_event_source *timer;
         int fd;
 } IdleWatchdog;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* clusterfs checks the holder, and removes only the version of a lock that it has checked. */
+/*
+ * Breaks another node's cluster locks. The cluster file system checks who holds a lock, and removes the lock only if it
+ * has not changed since that check.
+ */
 #include "modules/fencing/locks.h"
 
 #include <errno.h>
@@ -13,7 +16,11 @@
 #include "cluster/membership.h"
 #include "core/volume/lock.h"
 
-#define IDLE_S 5 /* only locks that are idle this long are broken: a new storaged may take one before it is heard */
+/*
+ * A hung node's lock is broken only if it has been idle this long. A restarted storaged on that node may take a lock
+ * before the other nodes notice that it responds again.
+ */
+#define IDLE_S 5
 
 typedef struct Breaking {
         uint32_t holder;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* An agent gets its options on standard input, which no other user can read. */
+/*
+ * Runs the fence agents that switch a node's power. An agent gets its options on standard input, which no other user
+ * can read.
+ */
 #include "modules/fencing/power.h"
 
 #include <errno.h>
@@ -19,7 +22,7 @@
 #include "wire/json-literal.h"
 
 #define AGENT_TIMEOUT_S 90u
-#define STATUS_OFF 2 /* the exit status of `status` */
+#define STATUS_OFF 2 /* the exit status of the agent's action `status` if the power is off */
 #define ON_PAUSE_MAX_S 32u
 #define CHECKS_AT_ONCE 4
 #define CHECK_PERIOD_USEC (3600 * USEC_PER_SEC)
@@ -44,7 +47,7 @@ static int read_device(Job *j, const char *node, json_object **ret, struct stora
         return *ret ? 0 : error_set_param(err, -ENOENT, "member", "node '%s' has no fence device", node);
 }
 
-/* --- the agent */
+/* --- running a fence agent */
 
 typedef struct AgentRun {
         const char *program;
@@ -122,7 +125,7 @@ static int run_agent(Job *j, json_object *device, const char *action, struct sto
                          get_reason(device, &a.result));
 }
 
-/* --- switching */
+/* --- switching a node's power off and on */
 
 int job_power_list_nodes(Job *j, StrList *ret, struct storaged_error *err)
 {
@@ -157,7 +160,10 @@ static int switch_on(Job *j, const char *node, struct storaged_error *err)
         return 0;
 }
 
-/* Retries, because a BMC may refuse commands for a while after it has cut the power. */
+/*
+ * Switches the node on. Retries after a failure, because a BMC may refuse commands for a while after it has cut the
+ * power.
+ */
 int job_power_on(Job *j, const char *node, struct storaged_error *err)
 {
         for (unsigned pause_s = 2;; pause_s *= 2) {
@@ -174,7 +180,7 @@ int job_power_on(Job *j, const char *node, struct storaged_error *err)
         }
 }
 
-/* --- requests */
+/* --- handling the API's requests about fence devices */
 
 int job_power_describe(Job *j, const char *node, json_object **ret, struct storaged_error *err)
 {
@@ -234,7 +240,7 @@ int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_
         return 0;
 }
 
-/* --- the hourly check */
+/* --- checking every hour that the fence devices respond */
 
 typedef struct Checks {
         json_object *devices, *failures;
@@ -260,7 +266,10 @@ static int check_one(Job *j, size_t i, void *data, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
-/* Any node may become the manager, so each checks that it reaches the devices of the others. */
+/*
+ * Checks that this node reaches the fence devices of all other nodes. Every node does so, because any node may become
+ * the HA manager.
+ */
 static int check_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(checks_deinit) Checks k = { .failures = json_object_new_object() };

@@ -10,14 +10,14 @@
 
 /* Appends the nodes that have a valid device. */
 int job_power_list_nodes(Job *j, StrList *ret, struct storaged_error *err);
-/* 0 only if the agent has switched the node off, and then reported it as off. */
+/* Switches the node off. Returns 0 only if the fence agent has done so, and has then reported the node as off. */
 int job_power_off(Job *j, const char *node, struct storaged_error *err);
 int job_power_on(Job *j, const char *node, struct storaged_error *err);
 
-/* The answers of /cluster/ha/fence-devices. `node` NULL: the list of all. */
+/* Describes the node's fence device for /cluster/ha/fence-devices, or all devices if `node` is NULL. */
 int job_power_describe(Job *j, const char *node, json_object **ret, struct storaged_error *err);
 int job_power_edit(Job *j, const DeviceEdit *edit, struct storaged_error *err);
-/* Asks the device from this node, and switches nothing. */
+/* Tests the fence device of `node` by querying its power status from the local node. Does not switch the power. */
 int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_error *err);
 
 /* Checks the devices of the other nodes hourly, and after a change. */

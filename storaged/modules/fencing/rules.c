@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each of these rules asks for positive evidence: what is not known counts against acting. */
+/*
+ * The rules that decide when to fence. Each rule requires positive evidence: if a fact is unknown, no action is taken.
+ */
 #include "modules/fencing/rules.h"
 
 #include <errno.h>
@@ -80,7 +82,10 @@ const char *fencing_judge_watchdog(const WatchdogFacts *f)
                 return "is not part of a majority";
         if (f->quorum_check_age_usec > RECENT_USEC)
                 return "gets no messages through Corosync";
-        /* Without the cluster file system, the node would not learn that it is fenced. */
+        /*
+         * Stop feeding the watchdog if the cluster file system does not answer: the node would not learn that it is
+         * fenced.
+         */
         if (f->files_age_usec > fencing_get_probe_interval_usec(f->timeout_s) + RECENT_USEC)
                 return "has no working cluster file system";
         return NULL;
@@ -111,7 +116,11 @@ enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f)
         return str_eq(f->state, "fenced") ? AWAITED_IF_UNUSED : AWAITED_WAIT;
 }
 
-/* An armed watchdog shows that storaged runs on a member. Otherwise the fence's author most likely has the hooks. */
+/*
+ * Ranks a member for the duty of retrying a failed fence; higher is better. A member with an armed watchdog ranks
+ * highest, because its storaged is known to run. Next is the member that made the fence, which most likely has the hook
+ * scripts.
+ */
 static int rank_keeper(const KeeperFacts *m)
 {
         if (!m->is_online || m->is_fenced)
@@ -138,8 +147,8 @@ size_t fencing_pick_keeper(const KeeperFacts *members, size_t n)
 }
 
 /*
- * With manual fencing, the fence of an online member is not retried: it would lose its guests at a time that nobody has
- * chosen.
+ * Returns whether a failed fence is retried automatically. With manual fencing, the fence of an online member is not,
+ * because that member would lose its guests at a time that nobody has chosen.
  */
 bool fencing_wants_retry(const RetryFacts *f)
 {
@@ -148,7 +157,10 @@ bool fencing_wants_retry(const RetryFacts *f)
         return str_eq(f->state, "fencing") || (str_eq(f->state, "incomplete") && f->has_failed_storage);
 }
 
-/* Where guests have their disks, a read-only export may be this node's own fence. */
+/*
+ * Returns whether a storage is expected to refuse writes: it is mounted read-only, or it is not meant for guests'
+ * disks. On a storage for disks, a read-only export may instead mean that this node is fenced.
+ */
 bool fencing_may_be_read_only(uint32_t contents, const char *options)
 {
         for (const char *at = options; at && *at; at += strcspn(at, ","), at += strspn(at, ","))

@@ -9,8 +9,8 @@
 
 typedef struct AutomaticFacts {
         unsigned watchdog_s, gone_after_s;
-        uint64_t stall_usec;      /* membership_get_stall_usec() */
-        const char *split_option; /* membership_get_split_option() */
+        uint64_t stall_usec;      /* how long Corosync may deliver no message after a node has failed */
+        const char *split_option; /* the option of corosync.conf that lets both sides of a split be quorate, or NULL */
         bool has_ha;
 } AutomaticFacts;
 
@@ -40,15 +40,15 @@ bool fencing_explains_reservation(json_object *fenced, const char *vg);
 
 typedef struct AwaitedFacts {
         bool is_member, is_online;
-        bool has_left_cleanly; /* RemovedNode.is_clean */
+        bool has_left_cleanly; /* the node held no volume and was in no lockspace when it left Corosync */
         const char *state;     /* the node's state in the record of fences; or NULL */
         size_t n_groups;       /* the number of volume groups from which the node is fenced */
 } AwaitedFacts;
 
 enum awaited_verdict {
-        AWAITED_WAIT,      /* the node may still write */
-        AWAITED_TELL,      /* tell DLM, since the node holds no lock */
-        AWAITED_BY_GROUPS, /* tell DLM if the groups confirm the fence, and DLM locks nothing else */
+        AWAITED_WAIT,      /* let DLM keep waiting, because the node may still write */
+        AWAITED_TELL,      /* tell DLM that the node is fenced, since the node holds no lock */
+        AWAITED_BY_GROUPS, /* tell DLM only if the volume groups confirm the fence, and DLM locks nothing else */
         AWAITED_IF_UNUSED, /* tell DLM if DLM locks nothing at all */
 };
 
@@ -83,5 +83,5 @@ typedef struct RescueFacts {
 /* The first member that keeps a fenced node from unfencing itself, or `n`. One that is online comes first. */
 size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n);
 
-/* Whether a probe that has failed with this code shows that the storage can't fence. Other failures may pass. */
+/* Returns whether a probe's error code shows that the storage can't fence. Other errors may be temporary. */
 bool fencing_is_refusal(int code);

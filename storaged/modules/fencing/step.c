@@ -84,7 +84,10 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
         return job_worker(j, s->type, s, &call, ret, err);
 }
 
-/* A local step runs within the caller's job, so that a node at its limit of jobs can still fence. */
+/*
+ * Runs one fencing action on its node. A local action runs within the caller's job, so that a node at its limit of jobs
+ * can still fence.
+ */
 int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err)
 {
         const char *params = step->params ? json_text(step->params) : "{}";

@@ -4,7 +4,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 
-#define FENCING_STEPS_AT_ONCE 16 /* each is a worker process */
+#define FENCING_STEPS_AT_ONCE 16 /* the limit on parallel steps, each of which needs a worker process */
 
 typedef struct FencingStep {
         const char *node, *storage, *action;

@@ -79,11 +79,12 @@ static bool has_fences(const Fencing *f)
         return f->fenced && json_object_object_length(f->fenced) > 0;
 }
 
-/* --- DLM */
+/* --- ending DLM's wait for fenced nodes */
 
 /*
- * dlm_controld reports nothing by itself, and may notice a loss later than we do. So it is asked with growing pauses
- * after each event, and for as long as a node is fenced: it may start later, and then wait for all that are missing.
+ * Polls dlm_controld for nodes whose fencing it awaits. dlm_controld sends no notifications, and may notice a lost node
+ * later than storaged does. So it is polled at growing intervals after each event. Polling also continues while a node
+ * is fenced, because dlm_controld may start later, and then waits for all missing nodes.
  */
 static int serve_dlm(Job *j, void *data, struct storaged_error *err)
 {
@@ -109,7 +110,7 @@ static void schedule_dlm_check(Fencing *f)
         background_task_schedule(f->core, &dlm_background_task, f->dlm_pause_usec);
 }
 
-/* --- the key on the LUNs */
+/* --- registering this node's reservation key on the LUNs */
 
 static int act(Job *j, const Fencing *f, const char *storage, const char *action, bool is_admitted,
                struct storaged_error *err)
@@ -134,7 +135,10 @@ static int keep_key(Job *j, const Fencing *f, const FencingState *fencing_state,
                 return 0; /* nothing depends on the key */
         if (r != -ESHUTDOWN)
                 return r;
-        /* Our copy of the record may be from before we were fenced. With the majority's lock it is current. */
+        /*
+         * Reload the record of fences under the cluster lock, which ensures that it is the majority's current version.
+         * The earlier copy may date from before this node was fenced.
+         */
         r = job_fencing_state_lock(j, &current, err);
         if (r < 0 || fencing_state_is_out(&current, f->core->node, storage))
                 return r;
@@ -277,7 +281,7 @@ static int follow_fences(Fencing *f, const FencingState *fencing_state, struct s
         return r;
 }
 
-/* --- fences that have failed */
+/* --- retrying fences that have failed */
 
 static int run_fence(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err)
 {
@@ -317,7 +321,10 @@ static int retry_fences(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* Each attempt changes the record, so only a new failure may cut the pause short. */
+/*
+ * Schedules a retry if more fences are unfinished than before. Other changes of the record must not reset the backoff,
+ * because each attempt changes the record.
+ */
 static void plan_retries(Fencing *f, const FencingState *fencing_state)
 {
         size_t n = 0;
@@ -331,9 +338,12 @@ static void plan_retries(Fencing *f, const FencingState *fencing_state)
         f->n_unfinished = n;
 }
 
-/* --- the record and the watchdog */
+/* --- publishing this node's record, and arming its watchdog */
 
-/* A member keeps its record even if no storage can fence, because unfence needs it as proof of a reboot. */
+/*
+ * Schedules an update of this node's record, if the node needs one. A cluster member keeps its record even if no
+ * storage can fence, because unfencing needs the record as proof of a reboot.
+ */
 static void schedule_record_update(Core *c)
 {
         bool is_needed = fencing_module_state(c)->upkeep->watchdog || fencing_module_state(c)->upkeep->is_guarded;
@@ -561,9 +571,12 @@ static int keep_record(Job *j, void *data, struct storaged_error *err)
         return update_record(j, fencing_module_state(c)->upkeep, &fencing_state, err);
 }
 
-/* --- lost nodes */
+/* --- fencing lost nodes automatically */
 
-/* Of the nodes whose storaged is known to run, the one with the lowest id fences. */
+/*
+ * Returns whether this node is responsible for fencing lost nodes. That is the node with the lowest id among those
+ * whose storaged is known to run.
+ */
 static bool is_in_charge(const Core *c, const FencingState *fencing_state)
 {
         for (size_t i = 0; membership_is_majority(c->members) && i < fencing_state->nodes.n; i++) {
@@ -612,7 +625,7 @@ static int fence_lost(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* --- events */
+/* --- reacting to cluster events, and starting and stopping the module */
 
 static void on_event(Core *c, const BackgroundEvent *e)
 {
@@ -622,7 +635,10 @@ static void on_event(Core *c, const BackgroundEvent *e)
                 return;
         if (e->trigger == WAKE_ON_START || e->trigger == WAKE_ON_MEMBERS)
                 schedule_dlm_check(f);
-        /* When members change, the cluster file system is slow, so it is read only if something depends on them. */
+        /*
+         * The cluster file system is slow during a membership change, so read it only if some work depends on the
+         * membership.
+         */
         const bool depends_on_members = !f->is_recorded || background_task_get_pause(c, &fencing_background_task) > 0 ||
                                         f->options.is_automatic || f->options.error[0] || has_fences(f);
         if (e->trigger != WAKE_ON_MEMBERS || depends_on_members)

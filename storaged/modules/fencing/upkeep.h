@@ -3,7 +3,7 @@
 /* What each node does by itself for fencing: its record, its reservation key, its watchdog, and fencing lost nodes. */
 #include "core/job/background-task.h"
 
-/* Keeps the record and the watchdog, and wakes the other background tasks of upkeep.c. */
+/* Updates this node's record, arms or disarms its watchdog, and wakes the other background tasks of upkeep.c. */
 extern const BackgroundTask fencing_background_task;
 
 /* Creates the module's state. Returns 0 or -ENOMEM. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each call gets a process of its own, so a guest that hangs delays no other. */
+/*
+ * Calls the helper programs that talk to guests. Each call gets its own process, so a hung guest does not delay calls
+ * to other guests.
+ */
 #include "modules/guest/agent.h"
 
 #include "base/alloc.h"
@@ -66,7 +69,10 @@ static bool only_reads(enum guest_agent agent, const char *op)
                                           str_eq(op, "describe") || str_eq(op, "read-firmware") || str_eq(op, "fit"));
 }
 
-/* `call` has the operation, its own arguments and its timeout. */
+/*
+ * Sends a call to the helper program `agent`, and waits for the answer. `call` gives the operation, its arguments and
+ * its timeout.
+ */
 static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, HelperCall call, json_object **ret,
                       struct storaged_error *err)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The calls go to block-job.c in helpers/guest, or in helpers/guest/libvirt. Those drivers never wait. */
+/*
+ * Controls block jobs by calls to block-job.c in helpers/guest or helpers/guest/libvirt. Those helpers never wait for a
+ * job, so this file polls.
+ */
 #include "modules/guest/block-job.h"
 
 #include "base/clock.h"
@@ -79,7 +82,10 @@ static bool may_become_ready(const BlockJobStatus *s)
         return !s->is_full && s->state != BLOCK_JOB_PENDING && !block_job_has_ended(s);
 }
 
-/* The pivot is repeated only after a refusal, because QEMU aborts if it accepts a pivot twice. */
+/*
+ * Tells the block job to switch to its target. The request is repeated only after a refusal, because QEMU aborts if it
+ * accepts a pivot twice.
+ */
 int job_block_job_pivot(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err)
 {
         for (uint64_t begun = now_usec();;) {

@@ -9,16 +9,16 @@ typedef struct BlockJob {
         const char *id;   /* the job's id in QEMU */
         /* libvirt names a job only by its disk. The target tells this job from another that has replaced it. */
         const char *disk;
-        const char *target_path, *target_volid; /* the job's target, by either of these */
+        const char *target_path, *target_volid; /* the job's target, given either as a path or as a volume id */
 } BlockJob;
 
 enum block_job_state {
         BLOCK_JOB_NONE,
         BLOCK_JOB_RUNNING,
         BLOCK_JOB_READY,
-        /* Only QEMU shows the following. */
-        BLOCK_JOB_STANDBY, /* ready, and paused */
-        BLOCK_JOB_PENDING, /* it waits for job-finalize */
+        /* Only QEMU's monitor reports the following states; libvirt does not. */
+        BLOCK_JOB_STANDBY, /* the job is ready to pivot, but paused */
+        BLOCK_JOB_PENDING, /* the job waits for the QMP command job-finalize */
         BLOCK_JOB_CONCLUDED,
 };
 

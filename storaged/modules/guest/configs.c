@@ -69,7 +69,7 @@ typedef struct Reading {
         Text mappings;
 } Reading;
 
-/* --- the cache */
+/* --- caching the contents of configuration files */
 
 static SharedList *list_share(SharedList *l)
 {
@@ -149,7 +149,7 @@ static int remember(struct GuestCache *cache, const SharedList *l, Item *item)
         return 0;
 }
 
-/* --- in a thread */
+/* --- listing and reading the files, in the I/O thread */
 
 static int list_files(const Paths *p, Reading *g)
 {
@@ -217,7 +217,7 @@ static int read_run(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* --- guests */
+/* --- parsing the cached files into guests */
 
 static int report(const GuestFile *file, int r, struct storaged_error *err)
 {

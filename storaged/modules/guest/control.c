@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The other side of these calls is control.c of helpers/guest and of its folder libvirt. */
+/*
+ * Pauses and resumes guests by calls to the helper programs, which handle them in helpers/guest/control.c and
+ * helpers/guest/libvirt/control.c.
+ */
 #include "modules/guest/control.h"
 
 #include <assert.h>
@@ -11,12 +14,15 @@
 #include "wire/json.h"
 
 #define RELEASE_POLL_USEC (250 * USEC_PER_MSEC)
-/* The wait for one guest's memory is short, because other guests are waiting. The next attempt continues it. */
+/*
+ * How long one attempt to resume waits for QEMU to release the guest's memory. The wait is short because other guests
+ * are waiting, and the next attempt continues it.
+ */
 #define RELEASE_WAIT_USEC (10 * USEC_PER_SEC)
 
 static const struct {
         const char *state; /* QEMU's state from which the guest is resumed */
-        unsigned wait_s;   /* how long to wait for the turn */
+        unsigned wait_s;   /* how long to wait for the guest's pause lock */
 } reasons[] = {
         [PAUSE_IO_ERROR] = { "io-error", 30 }, [PAUSE_MOVE] = { "paused", 600 },
         [PAUSE_SNAPSHOT] = { "paused", 60 },   [PAUSE_TEMP_EXTENSION] = { "paused", 1 },

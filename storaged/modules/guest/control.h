@@ -25,16 +25,16 @@ typedef struct GuestControl {
 
 enum run_state {
         RUN_RUNNING,
-        RUN_PAUSED,  /* on request */
-        RUN_STALLED, /* paused by an I/O error, until the storage is back and nobody has the turn */
+        RUN_PAUSED,  /* paused on request */
+        RUN_STALLED, /* paused by an I/O error, until the storage is back and the pause lock is free */
         RUN_OTHER,   /* any other state, which may end by itself or never */
 };
 
-/* Gives the turn up, and leaves the guest as it is. */
+/* Releases the guest's pause lock (its turn), without pausing or resuming the guest. */
 void guest_control_deinit(GuestControl *c);
 /*
- * Waits for the guest's turn, as pausing and resuming do. Call it before you hold the monitor, which the turn's present
- * holder may need.
+ * Takes the guest's pause lock (its turn), as pausing and resuming do. Call this before holding the monitor, which the
+ * lock's present holder may need.
  */
 int job_guest_await_turn(Job *j, GuestControl *c, struct storaged_error *err);
 /* Returns the guest's enum run_state, or an error. */
@@ -42,7 +42,7 @@ int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *er
 /* If the guest runs, calls `note` and pauses it. `note` may be NULL; it records that the caller has to resume it. */
 int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct storaged_error *err);
 /*
- * Resumes the guest, and ends the turn. Returns -EALREADY if the guest is not paused for this reason, and -EBUSY if it
- * is being migrated or saved.
+ * Resumes the guest, and releases its pause lock. Returns -EALREADY if the guest is not paused for the reason given in
+ * `c`, and -EBUSY if it is being migrated or saved.
  */
 int job_guest_resume(Job *j, GuestControl *c, struct storaged_error *err);

@@ -15,7 +15,10 @@ static enum disk_right judge_owner(const Request *r, const Guest *g)
 
         if (access_may(r->core, r->user, PRIV_VM_CONFIG_DISK, "/vms", id))
                 return DISK_RIGHT_GRANTED;
-        /* With NoAccess on all of /vms, the rights on single VMIDs still say which volumes the caller sees. */
+        /*
+         * Deny the disk if the caller has NoAccess on its guest. NoAccess on all of /vms is exempt: the rights on
+         * single VMIDs then still decide which volumes the caller sees.
+         */
         if (access_is_denied(r->core, r->user, "/vms", id) && !access_is_denied(r->core, r->user, "/vms", NULL))
                 return DISK_RIGHT_DENIED;
         return DISK_RIGHT_NONE;
@@ -48,7 +51,11 @@ static int find(Job *j, void *request, json_object **ret, struct storaged_error 
                             add_disk(r->disk_rights, disk, right) < 0)
                                 return error_oom(err);
         }
-        return hidden_applies(r) ? n : 0; /* without NoAccess, an unknown owner only grants nothing */
+        /*
+         * A failed lookup is an error only if NoAccess applies to the caller. Otherwise an unknown owner just grants no
+         * rights.
+         */
+        return hidden_applies(r) ? n : 0;
 }
 
 static bool do_owners_matter(const Request *r)

@@ -3,5 +3,7 @@
 /* Derives a caller's rights on disks from the rights on the libvirt guests that own them. */
 #include "api/request.h"
 
-/* Looks the owners up, if they can matter to the request. Then calls `fn` with the request. */
+/*
+ * Looks up which guests own the disks, if that can affect the request's permissions. Then calls `fn` with the request.
+ */
 void disk_owners_find(Request *r, reply_fn fn);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt calls no hook when a disk is plugged, unplugged or replaced, but it rewrites the guest's status file. Only
- * the files that have changed are read, and libvirtd is not asked, so it may hang.
+ * Watches the status files of libvirt's running guests to keep their leases correct. libvirt calls no hook when a disk
+ * is plugged, unplugged or replaced, but it rewrites the status file. Only changed files are read. libvirtd is never
+ * called, so this also works while it hangs.
  */
 #include "modules/guest/follow.h"
 
@@ -94,7 +95,7 @@ static int follow_volume(Job *j, enum volume_op op, const char *volid, pid_t pid
         return job_volume(j, &call, NULL, err);
 }
 
-/* --- one guest */
+/* --- matching one guest's leases to its current disks */
 
 /* Activates or deactivates the volume, unless that is done or a move is in charge of it. */
 static int reconcile_volume(Job *j, const Followed *f, const Guest *g, const char *volid, enum volume_op op,
@@ -268,7 +269,7 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
         return r;
 }
 
-/* --- the background task */
+/* --- the background task that watches libvirt's status files */
 
 static int on_status(sd_event_source *source, const struct inotify_event *event, void *core)
 {
@@ -326,7 +327,7 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        if (!domain_has_hook(c)) /* without the hook, no lease would end */
+        if (!domain_has_hook(c)) /* without libvirt's hook, the leases would never be released */
                 return 0;
         guest_module_state(c)->follower = guest_module_state(c)->follower ?: calloc(1, sizeof(Follower));
         r = guest_module_state(c)->follower ? update_guests(c) : -ENOMEM;
@@ -380,7 +381,7 @@ void follow_report_conflicts(Problems *list)
         }
 }
 
-/* --- guests without a hook */
+/* --- taking and releasing leases for guests whose start and end no hook reports */
 
 /*
  * Returns 1 if the guest should have a lease on the volume and has none, else 0. A guest of Proxmox VE gets no lease on

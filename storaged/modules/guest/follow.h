@@ -5,7 +5,10 @@
 #include "core/problem/problem.h"
 #include "modules/guest/inventory.h"
 
-/* Follows libvirt's guests while they run. The hook covers their start and end. */
+/*
+ * Updates the leases of libvirt's guests when their disks change at run time. libvirt's hook handles a guest's start
+ * and end.
+ */
 extern const BackgroundTask follow_background_task;
 
 void follow_end(Core *c);

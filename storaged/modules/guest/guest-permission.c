@@ -82,7 +82,7 @@ void guest_handle_if_permitted(Request *r, Privileges any, guest_handler_fn hand
         const char *name = request_get(r, "guest");
         Search *s;
 
-        if (str_eq(r->user, ROOT_USER) || is_id(r, name)) { /* guest_permit() has decided */
+        if (str_eq(r->user, ROOT_USER) || is_id(r, name)) { /* guest_permit() has already made the full check */
                 handler(r, name);
                 return;
         }

@@ -61,7 +61,7 @@ const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid)
                                            : NULL;
 }
 
-/* --- lists */
+/* --- listing the guests of this node or of the cluster */
 
 int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err)
 {
@@ -104,7 +104,7 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
                   fn, userdata);
 }
 
-/* --- the guest of a volume */
+/* --- finding the guest that uses a volume */
 
 /*
  * Adds the formats that all of the guest's references to the volume accept. A disk may also be the TPM state of a

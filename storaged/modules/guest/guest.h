@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The inventory (inventory.h) in the JSON of the API, as moves and separations keep it in their journals. The members
- * are described in modules/guest/guests.answers.
+ * Converts the inventory of guests (inventory.h) to the API's JSON, which moves and node separations also store in
+ * their journals. modules/guest/guests.answers describes the members.
  */
 #include "modules/guest/inventory.h"
 
@@ -28,7 +28,7 @@ int job_guests_for_moves(Job *j, const char *storage, const char *volid, Invento
  */
 int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err);
 
-/* --- pure */
+/* --- searching and summarizing an inventory that is already loaded; these functions do no I/O */
 
 /* Like job_guest_find(), but searches an inventory that was read before. */
 int guest_find_use(const Inventory *v, const char *volid, json_object **ret, struct storaged_error *err);

@@ -85,8 +85,8 @@ int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)
 }
 
 /*
- * Whether the resource's node defines the guest. Only then does the definition follow the volume, and reach the
- * cluster.
+ * Returns whether the guest is defined on the node that owns its HA resource. Only then is the definition updated when
+ * the volume changes, and published to the cluster.
  */
 static bool is_defined_on_owner(const Inventory *v, const HaVolume *ha)
 {

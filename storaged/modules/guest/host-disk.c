@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Only names in /dev and /sys are read, so a dead disk can't block this. */
+/*
+ * Maps device paths to this node's disks. Only names in /dev and /sys are read, so a dead disk can't block the lookup.
+ */
 #include "modules/guest/host-disk.h"
 
 #include <errno.h>
@@ -32,7 +34,7 @@ int host_disk_find(const char *root, const char *path, char **name)
         partition = xasprintf("%s/sys/class/block/%s/partition", root, last_part(device));
         slaves = xasprintf("%s/sys/block/%s/slaves/*", root, last_part(device));
         disk = realpath(partition, NULL);
-        if (disk) { /* …/sdb/sdb1/partition */
+        if (disk) { /* a partition: cut a path such as …/sdb/sdb1/partition down to its disk */
                 *strrchr(disk, '/') = '\0';
                 *strrchr(disk, '/') = '\0';
                 return str_set(name, last_part(disk));
@@ -67,6 +69,9 @@ int host_disk_identify(const char *root, const char *path, char **id)
         wwid = read_attribute(root, disk, "device/wwid");
         if (!wwid)
                 wwid = read_attribute(root, disk, "wwid");
-        /* A t10 id is the vendor's own text, and may be the same for the local disks of all nodes. */
+        /*
+         * Ignore a WWID of the type t10, which is the vendor's own text, and may be the same for the local disks of all
+         * nodes.
+         */
         return wwid && !str_skip(wwid, "t10.") ? str_printf(id, "%s/%s", wwid, part ?: "0") : 0;
 }

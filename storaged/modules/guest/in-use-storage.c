@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The in-use check for changes that concern all volumes of a storage. */
+/* Checks that a change to a whole storage harms no guest that uses one of its volumes. */
 #include "base/try.h"
 #include "modules/guest/in-use.h"
 
@@ -26,7 +26,10 @@ static bool is_left_behind(const Core *c, const StorageConfig *next, const char 
         return moves(c, next, str_skip(volname, "snippets/") ? "snippets" : "images");
 }
 
-/* Whether the guest can't open the volume as it is, so that the change may be the correction of a mistake. */
+/*
+ * Returns whether the guest already can't open the volume. The change to the storage may then be the correction of a
+ * mistake.
+ */
 static bool is_missing(Job *j, const Guest *g, const char *storage, const char *volname)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -66,7 +69,7 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
         return r;
 }
 
-/* --- activation at boot */
+/* --- checking whether anything relies on volumes being activated at boot */
 
 #define AS_DISK "attach the volume as an ordinary disk"
 

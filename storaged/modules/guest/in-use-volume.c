@@ -34,7 +34,7 @@ typedef struct Checked {
         char *volid;
         InventoryQuery query;
         Inventory guests;
-        VEC(size_t) followers; /* the indexes of the guests whose configurations follow the volume */
+        VEC(size_t) followers; /* the indexes of the guests whose configurations must be updated */
         VEC(int) locks;
         json_object *result; /* the operation's result; after a rename, the volume's new id */
         bool is_harmless;    /* guests can't be harmed, so only the size in their configurations matters */
@@ -74,7 +74,7 @@ static void report(const VolumeJob *request, const char *line)
         log_info("%s", line);
 }
 
-/* --- changes */
+/* --- checking operations that change, replace or read a volume */
 
 static int prepare_follower(Job *j, Checked *g, const Guest *guest, const DiskRef *n, struct storaged_error *err)
 {
@@ -154,7 +154,7 @@ static bool may_have_chain(const VolumeJob *request)
 {
         const StorageConfig *s = config_find(request->core->config, request->storage);
 
-        /* Volumes keep their chains when the storage's property is switched off. */
+        /* A volume may still have a snapshot chain after the storage's property for chains was switched off. */
         return s && (storage_has_chains(s) || storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY)) &&
                str_ends_with(request->volname, ".qcow2");
 }
@@ -239,7 +239,7 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
         }
         if (r >= 0 && get_size_rule(g->request))
                 r = prepare_size_followers(j, g, err);
-        /* The task that had the lock may have started the guest. */
+        /* Check again, because the task that held the configuration's lock before may have started the guest. */
         if (r >= 0 && g->locks.n > 0)
                 r = job_check_in_use_locked(j, &g->query, intent, &again, err);
         return r >= 0 && intent == IN_USE_RENAME && g->followers.n > 0 ? note_rename(j, g, err) : r;
@@ -338,7 +338,7 @@ static int check_repair(Job *j, void *data, json_object **ret, struct storaged_e
         return job_check_boot_in_use(j, request->storage, err);
 }
 
-/* --- leases */
+/* --- checking operations that take or release a volume's lease */
 
 /*
  * Refuses to activate a volume as a disk, and so for writing, while a guest runs on an overlay of it. Only the
@@ -399,7 +399,10 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
         return check_backing(j, g, &there, &nodes, err);
 }
 
-/* After a migration the source's QEMU is paused for good, and after a failed one the target's has never run. */
+/*
+ * Returns whether the guest's QEMU is only left over from a migration. After a successful migration the source's QEMU
+ * is paused for good, and after a failed one the target's QEMU has never run.
+ */
 static bool is_idle(const Guest *guest)
 {
         return str_eq(guest->state, "postmigrate") || str_eq(guest->state, "inmigrate");
@@ -442,7 +445,7 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
         return check_change(j, g, intent_of(g->request), err);
 }
 
-/* --- after a rename, or a change of the size */
+/* --- updating the guests' configurations after a volume was renamed or resized */
 
 static int follow_size_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -545,7 +548,7 @@ static void on_checked(void *userdata, const Reply *reply, const struct storaged
         volume_job_proceed(g->request);
 }
 
-/* --- which operations need the check */
+/* --- deciding which volume operations need the in-use check */
 
 /*
  * Whether the operation can't harm a running guest. The storage grows a raw device, and takes its snapshots, without

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Image locks prove nothing: the QEMU of Proxmox VE takes none, and neither does a container. */
+/*
+ * Decides from the inventory of guests whether a volume is in use. Image locks can't show that, because neither the
+ * QEMU of Proxmox VE nor a container takes any.
+ */
 #include "modules/guest/in-use.h"
 
 #include "base/alloc.h"
@@ -105,7 +108,10 @@ static enum in_use_verdict judge_move(const Guest *g, const DiskRef *n, const ch
 {
         bool is_expected = g->is_running && g->owner == GUEST_PVE && n->is_drive && disk_ref_is_current(n);
 
-        /* A template is copied first. The old one stays until its clones have followed. */
+        /*
+         * A template may move while it has linked clones: it is copied first, and the old template stays until the
+         * clones have moved.
+         */
         if (n->is_readonly && !n->is_drive && str_skip(volid_get_file_name(volid), "base"))
                 return IN_USE_PASS;
         if (g->is_unasked)
@@ -172,7 +178,10 @@ static enum in_use_verdict judge_disk_ref(const Guest *g, const DiskRef *n, cons
                 return IN_USE_PASS;
         if (disk_ref_is_in_use(g, n) || (may_run_unseen && intent >= IN_USE_FREE))
                 return refuse_in_use(g, n, volid, err);
-        /* Only libvirt knows whether it has saved the guest's memory, or is about to start it. */
+        /*
+         * Refuse while the guest's state is unknown: only libvirt knows whether it has saved the guest's memory, or is
+         * about to start the guest.
+         */
         if (has_unknown_state && intent > IN_USE_CHANGE)
                 return refuse(g, n, volid, g->problem, err);
         switch (intent) {
@@ -273,7 +282,10 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
                         return -EBUSY;
                 is_mirrored |= intent == IN_USE_MOVE && n && n->is_drive && n->is_attached;
         }
-        /* libvirt's lock manager holds the disks of a running guest open for writing. */
+        /*
+         * Check the users that are not guests. They are ignored if a running guest's disk is mirrored, because
+         * libvirt's lock manager holds such a disk open for writing.
+         */
         INVENTORY_EACH (g, v)
                 if (g->owner == GUEST_NONE && !is_mirrored &&
                     in_use_judge(g, volid, intent, NULL, err) == IN_USE_REFUSE)
@@ -368,7 +380,10 @@ static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
         return fenced_load(&c->paths, nodes, err);
 }
 
-/* A node that is cut off the storage can't use the volume, whatever runs there. */
+/*
+ * Disregards the guests on nodes that are fenced from the volume's storage. Such a node can't use the volume, whatever
+ * runs there.
+ */
 static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged_error *err)
 {
         AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));

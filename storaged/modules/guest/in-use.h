@@ -12,16 +12,16 @@ enum in_use_intent {
         IN_USE_CHANGE,  /* the image changes, and its content stays: a snapshot, a resize */
         IN_USE_REWRITE, /* the volume's content changes: a rollback */
         IN_USE_FREE,
-        IN_USE_RENAME,  /* includes the conversion into a template */
+        IN_USE_RENAME,  /* the volume is renamed, or converted into a template */
         IN_USE_MOVE,    /* the move itself decides whether it can mirror a running guest's drive */
-        IN_USE_DISCARD, /* the old copy that a move has left: nobody may refer to it */
+        IN_USE_DISCARD, /* the old copy that a move has left is deleted; nothing may refer to it */
 };
 
 enum in_use_verdict {
         IN_USE_PASS,
-        IN_USE_WARN,   /* the guest is left without the volume */
+        IN_USE_WARN,   /* allowed with a warning, because the guest loses the volume */
         IN_USE_SWITCH, /* the guest's configuration has to change with the volume */
-        IN_USE_REFUSE, /* `err` names the guest and the slot */
+        IN_USE_REFUSE, /* the operation is refused; `err` names the guest and its drive */
 };
 
 /*
@@ -41,7 +41,10 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
 int in_use_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err);
 /* Fails with -EBUSY if the volume's snapshot is part of a snapshot that libvirt has made, and would go on listing. */
 int in_use_check_snapshot(const Inventory *v, const char *volid, const char *name, struct storaged_error *err);
-/* Pure. -EBUSY if a guest opens the volume by another path: QEMU would look for its snapshots beside that one. */
+/*
+ * Returns -EBUSY if a guest opens the volume by a path other than `path`, because QEMU would look for the volume's
+ * snapshots beside that other path. Does no I/O.
+ */
 int in_use_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err);
 
 /*

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Nothing shows when the damage is repaired, so an incident is a problem for an hour. The log keeps it for longer. */
+/*
+ * Records incidents that may have damaged a guest's data. storaged can't tell when the damage is repaired, so an
+ * incident is listed as a problem for one hour. The log keeps it for longer.
+ */
 #include "modules/guest/incidents.h"
 
 #include "base/clock.h"

@@ -140,15 +140,15 @@ int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct s
         return r;
 }
 
-/* --- other nodes */
+/* --- asking the other nodes for their guests */
 
 typedef struct Asking {
         const InventoryQuery *query;
-        StrList nodes;    /* still to be asked */
-        StrList answered; /* including this node */
+        StrList nodes;    /* the nodes that are still to be asked */
+        StrList answered; /* the nodes that have answered, including this node */
         StrList unsure; /* nodes whose cluster file system hangs or is down, and that know only their running guests */
         StrList absent; /* members that don't have the storage */
-        Inventory running; /* from the records of online nodes that are silent */
+        Inventory running; /* the running guests of online nodes that don't answer, from their records */
         bool is_shared;
 } Asking;
 
@@ -239,7 +239,10 @@ static int skip_late_nodes(Job *j, Asking *a, struct storaged_error *err)
         return 0;
 }
 
-/* 1 if the node's records stand in for its answer. An online node may run guests that are in no configuration. */
+/*
+ * Returns 1 if the node's published records can replace its missing answer. Configurations alone are not enough for an
+ * online node, which may run guests that have none.
+ */
 static int do_records_count(Job *j, Asking *a, const char *node, int error)
 {
         const Member *m = membership_find(job_get_core(j)->members, node);

@@ -57,13 +57,13 @@ typedef struct InventoryQuery {
         const char *name; /* only the guests with this name, id or UUID matter */
         const char *node; /* asks only this node */
         enum inventory_part part;
-        bool with_others;    /* also whoever has a volume open without being a guest: GUEST_NONE */
+        bool with_others;    /* also list the users of volumes that are not guests, as GUEST_NONE */
         bool trusts_configs; /* a node that is online and does not answer is treated like one that is offline */
         bool is_urgent;      /* this node's libvirtd gets only seconds to answer */
 } InventoryQuery;
 
 void inventory_deinit(Inventory *v);
-/* Takes over what `g` owns, and zeroes it, unless it fails. */
+/* Appends a guest to the inventory. On success, the inventory owns the guest's members, and `g` is zeroed. */
 int inventory_add(Inventory *v, Guest *g);
 int inventory_add_json(Inventory *v, json_object *guests);
 /* Whether a guest needs the volume. Mounts and other processes do not count. */

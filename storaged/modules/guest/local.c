@@ -66,7 +66,7 @@ static json_object *make_args(const Local *l)
         return TAKE(args);
 }
 
-/* --- libvirt */
+/* --- adding libvirt's guests, and matching them to their processes */
 
 /*
  * Merges libvirt's view of a guest into its process. Of the process, only the open files count: its command line is
@@ -174,7 +174,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         return r;
 }
 
-/* --- <vmid>.conf, of Proxmox VE and of plain QEMU */
+/* --- adding the guests in <vmid>.conf files, of both Proxmox VE and plain QEMU */
 
 static int take_location(DiskRef *found, DiskRef *n)
 {
@@ -257,7 +257,10 @@ static uint32_t vmid_of_process(const Local *l, const Guest *process)
         return vmid;
 }
 
-/* With `-snapshot`, the drive is a temporary file of QEMU, and the disk is the next layer. */
+/*
+ * Returns whether `live` is the layer directly below a temporary file of QEMU. With `-snapshot`, the drive is such a
+ * file, and the real disk is the next layer.
+ */
 static bool is_below_temporary(const Guest *process, const DiskRef *live)
 {
         const DiskRef *above = live > process->disk_refs.items ? live - 1 : NULL;
@@ -309,7 +312,10 @@ static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf
         return process->owner != GUEST_LIBVIRT && process->vmid == 0 && vmid == conf->vmid;
 }
 
-/* QEMU's own iSCSI client names a disk by its LUN number, so only the slot tells which volume that is. */
+/*
+ * Returns whether `live` is an iSCSI LUN in the drive slot of the configured disk `n`. QEMU's own iSCSI client names a
+ * disk by its LUN number, so only the slot tells which volume it is.
+ */
 static bool is_lun_in_slot(const DiskRef *live, const DiskRef *n)
 {
         return str_skip(live->path ?: "", "iscsi://") && !live->volid &&
@@ -333,7 +339,10 @@ static DiskRef *find_live(const Guest *process, const DiskRef *n)
         return NULL;
 }
 
-/* The configuration's slot replaces QEMU's name of the drive, also in the layers below it. */
+/*
+ * Merges the configured disk `n` into the running guest's disk `live`. The configuration's slot replaces QEMU's name of
+ * the drive, also in the layers below it.
+ */
 static int join_disk_ref(Guest *process, DiskRef *live, DiskRef *n)
 {
         if (live->role == DISK_REF_FILE) {
@@ -388,7 +397,7 @@ static int add_conf(Local *l, const uint32_t *vmids, size_t n_processes, Guest *
                         return join_conf(&l->found.guests.items[i], conf);
         for (size_t i = 0; conf->is_container && i < json_count_rows(containers); i++)
                 conf->is_running |= json_object_get_uint64(json_get_row(containers, i)) == conf->vmid;
-        conf->is_running |= conf->is_container && str_eq(conf->lock, "mounted"); /* by `pct mount` */
+        conf->is_running |= conf->is_container && str_eq(conf->lock, "mounted"); /* `pct mount` sets this lock */
         if (conf->is_running)
                 conf->problem = xasprintf("it is a running container: stop it first");
         return inventory_add(&l->found, conf);
@@ -441,7 +450,10 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
         if (r >= 0)
                 r = add_strays(j, l, &confs, err);
         if (r < 0) {
-                /* Only its configuration says which volumes a container has. */
+                /*
+                 * Fail if the configurations are essential. Only a container's configuration shows which volumes the
+                 * container has.
+                 */
                 if (l->query->depth == INVENTORY_ALL || (has_containers && l->query->volid))
                         return r;
                 TRY(job_check_stop(j, err));
@@ -457,7 +469,7 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
         return 0;
 }
 
-/* --- the layers of disks that no process has open */
+/* --- reading the backing files of disks that no process has open */
 
 static bool may_have_layers(const Core *c, const Local *l, const DiskRef *n, const char *storage)
 {
@@ -523,7 +535,7 @@ static int add_layer(const Image *image, json_object *row)
         free(layer.slot);
         layer.slot = strdup(disk->slot);
         layer.is_attached = disk->is_attached;
-        /* The layer of a disk that is not current is not current either. */
+        /* If the disk is unused or belongs to a snapshot's section, mark its backing layer in the same way. */
         if (r >= 0 && !disk_ref_is_current(disk))
                 r = str_printf(&layer.section, "%s", disk->section ?: "unused");
         if (r < 0)
@@ -617,7 +629,7 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
         return r;
 }
 
-/* --- a second way to the storage, such as a bind mount or a linked directory */
+/* --- finding disks that reach a storage indirectly, as through a bind mount or a linked directory */
 
 static bool is_shared(const Core *c, const char *volid)
 {
@@ -690,7 +702,7 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
         return 0;
 }
 
-/* --- all together */
+/* --- combining the steps above into this node's inventory */
 
 int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
 {

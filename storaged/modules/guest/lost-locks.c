@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The test is a read from the guest's own descriptors: see helpers/guest/reach.c. */
+/* Detects lost NFSv4 locks by reading from the guest's own file descriptors. helpers/guest/reach.c does the reading. */
 #include "modules/guest/lost-locks.h"
 
 #include "base/alloc.h"

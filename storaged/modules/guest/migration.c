@@ -22,7 +22,7 @@
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
-/* What job_preflight() has found for a storage. */
+/* The result of job_preflight()'s test whether both nodes reach the same storage. */
 typedef struct Proof {
         char storage[STORAGE_ID_MAX];
         const char *odd_node; /* the source or target, if it reaches another storage under that name; or NULL */
@@ -131,7 +131,10 @@ static int check_enabled(Job *j, Check *c, struct storaged_error *err)
                          c->storage, c->target);
 }
 
-/* Proxmox VE's own code activates a volume exclusively on the target, which the source's lock prevents. */
+/*
+ * Checks that the storage's locking allows the migration. Proxmox VE's own storage code activates a volume exclusively
+ * on the target, which the source node's lock prevents.
+ */
 static int check_locks(Job *j, Check *c, struct storaged_error *err)
 {
         const StorageConfig *s;
@@ -186,7 +189,10 @@ static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
                 return 0;
         strlist_append(&nodes, c->source);
         strlist_append(&nodes, c->target);
-        /* Only a difference counts; check_reachable() has asked the target for the disk itself. */
+        /*
+         * This test only looks for nodes that see different storages. check_reachable() has already asked the target
+         * for the disk.
+         */
         if (job_preflight(j, s, false, &nodes, &rows, err) < 0 && !rows)
                 return err->code;
         memcpy(ret->storage, c->storage, sizeof(ret->storage));
@@ -225,7 +231,7 @@ int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords
                 return 0;
         if (!volume_is_free(v))
                 return volume_check_migration(v, g->node, target, err);
-        /* Proxmox VE activates volumes by itself, without a lease. */
+        /* No lease is needed for a disk that is not attached, or for Proxmox VE, which activates volumes by itself. */
         if (!disk->is_attached || g->owner == GUEST_PVE)
                 return 0;
         return error_set(err, -ENOLCK, "it has no lease to hand over yet: try again, or see 'pvesm doctor' on node %s",
@@ -372,7 +378,9 @@ void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, 
         job_begin(c, &spec, fn, userdata);
 }
 
-/* --- the open tickets. They are read without a lock: each is replaced as a whole. */
+/*
+ * --- listing the tickets of unfinished migrations. They are read without a lock, because each is replaced atomically.
+ */
 
 typedef struct Listed {
         char *volume;

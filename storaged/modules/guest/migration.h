@@ -14,11 +14,14 @@ void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, 
  */
 int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const StrList *copied_slots,
                             struct storaged_error *err);
-/* Pure. Fails unless the disk's lease can be handed to `target`. */
+/* Fails unless the disk's lease can be handed to the node `target`. Does no I/O. */
 int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords *v, const char *target,
                         struct storaged_error *err);
 
-/* The open tickets. Reply: [{"volume", "state", "source", "target", "created", "expires", "vmid"?, "guest"?}]. */
+/*
+ * Lists the tickets that hand volumes over in unfinished migrations. The reply is [{"volume", "state", "source",
+ * "target", "created", "expires", "vmid"?, "guest"?}].
+ */
 void migrate_list(Core *c, reply_fn fn, void *userdata);
 /* Whether the drive is a read-only file of this node, such as an ISO image, of which another node may have a copy. */
 bool guest_is_local_medium(const Core *c, const DiskRef *drive);

@@ -15,7 +15,10 @@ int name_conflict_check(const Inventory *guests, const Guest *found, const char 
         INVENTORY_EACH (other, guests) {
                 if (!guest_has_name(other, name) || str_eq(other->node, found->node))
                         continue;
-                /* Several nodes may define one guest. The node on which it runs is then meant. */
+                /*
+                 * Several nodes may define the same guest. That is no conflict if it runs on one of them: the name
+                 * refers to that node.
+                 */
                 if (is_same_guest(found, other) && found->is_running != other->is_running)
                         continue;
                 return error_set(err, -ENOTUNIQ, "nodes %s and %s both have a guest '%s': choose one with --node",

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Storages protect only templates from being deleted under their clones, but qemu-img can build on any file. */
+/*
+ * Finds image files that use a volume as their backing file. Storages protect only templates from being deleted under
+ * their clones, but qemu-img can build an overlay on any file.
+ */
 #include "modules/guest/overlays.h"
 
 #include "base/alloc.h"
@@ -44,7 +47,10 @@ static int add_overlay(Inventory *v, json_object *row, DiskRef *location)
         return 0;
 }
 
-/* `storage` is the one whose volumes the images in `dir` may be built on. */
+/*
+ * Reads the image headers below `dir`, and adds their backing files to the inventory. `storage` is the storage whose
+ * volumes those images may be built on.
+ */
 static int read_directory(Job *j, const Places *places, const char *storage, const char *dir, uint64_t timeout_usec,
                           Inventory *v, struct storaged_error *err)
 {
@@ -77,7 +83,10 @@ static const StorageConfig *find_storage(Core *c, const Place *place)
         return place->is_flat || place->prefix ? NULL : core_find_usable(c, place->storage, NULL);
 }
 
-/* A storage other than `storage` is left out if it does not answer, so that it does not block work on the others. */
+/*
+ * Finds the overlays on all of this node's storages. A storage other than `storage` is skipped if it does not answer,
+ * so that it does not block work on the others.
+ */
 int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged_error *err)
 {
         Core *c = job_get_core(j);

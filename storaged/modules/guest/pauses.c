@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * This file only reports pauses; resume.c decides. A guest that fails whenever it is resumed counts as paused all the
- * time.
+ * Tracks and reports the guests that an I/O error has paused; resume.c decides when to resume them. A guest that fails
+ * again after each resume counts as continuously paused.
  */
 #include "modules/guest/pauses.h"
 
@@ -71,7 +71,10 @@ int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
 {
         Pause *p = find(c, g);
         const DiskRef *disk = guest_find_failed_disk(g);
-        /* The pause may end by itself: a thin disk is about to grow, and a migration brings a pause without a cause. */
+        /*
+         * The pause may be temporary: a full thin disk is about to grow, and a guest that was migrated while paused
+         * shows no failed disk.
+         */
         bool may_pass =
                 !why || !disk || (MODULE_CALL(grows_thin_disks, false, c) && str_eq(disk->io_status, "nospace"));
         const char *volname;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The places are derived from storage.cfg alone: disabled storages and those that hang may have running guests, too. */
+/*
+ * Finds the places where storages keep their volumes. They are derived from storage.cfg alone, because disabled and
+ * hung storages may have running guests, too.
+ */
 #include "modules/guest/places.h"
 
 #include "base/alloc.h"
@@ -90,7 +93,10 @@ static int list_servers(const StorageConfig *s, StrList *ret)
         return r == -ENOENT ? 0 : r;
 }
 
-/* Whether files without a volume's name get ids. The ids exist only for leases, which only a shared storage needs. */
+/*
+ * Returns whether the storage gives ids to files that are not named like volumes. Such ids exist only for leases, which
+ * only a shared storage needs.
+ */
 static bool has_loose_files(const StorageConfig *s)
 {
         return s->is_shared && storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES);
@@ -231,7 +237,10 @@ int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct st
         if (!s || s->type->traits || storage_get_traits(s)->location)
                 return 0;
         r = job_volume(j, &call, &answer, &why);
-        /* `path` may fail for a volume that is missing or inactive. That must not block its removal. */
+        /*
+         * The plugin's operation `path` may fail for a volume that is missing or inactive. That must not block the
+         * volume's removal.
+         */
         if (r < 0)
                 return r == -ENOMEM || r == -ETIMEDOUT ? error_set(err, r, "%s", why.text) : job_check_stop(j, err);
         str_assign(&dir, json_get_string(answer, "path") ?: "");
@@ -243,7 +252,7 @@ int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct st
         return add_place(places, s, dir, NULL, true) < 0 ? error_oom(err) : 0;
 }
 
-/* --- questions to storaged-guest */
+/* --- mapping file names to volumes, with the help of storaged-guest */
 
 void locations_deinit(Locations *l)
 {
@@ -356,7 +365,7 @@ int job_is_also_on(Job *j, const char *volid, const char *storage, struct storag
         TRY(job_agent(j, AGENT_QEMU, "compare", NULL, args, &answer, err));
         if (!json_get_bool(answer, "same", false))
                 return 0;
-        /* Storages of two types may share a volume group. */
+        /* Ask the storage whether it really has the volume, because storages of two types may share a volume group. */
         return job_volume(j, &call, NULL, &ignored) >= 0 ? 1 : job_check_stop(j, err);
 }
 
@@ -398,7 +407,10 @@ int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err)
         return 0;
 }
 
-/* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
+/*
+ * Looks up the volume id for a file name. Any file may lie in a storage's directory, but only a file with a valid name
+ * is a volume.
+ */
 static int locate_run(Job *j, void *name, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

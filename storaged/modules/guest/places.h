@@ -10,7 +10,7 @@ typedef struct Place {
         char *prefix;   /* the prefix of the volumes' names, such as "iso/"; NULL for images */
         StrList hints;  /* the servers that distinguish this place from another with the same `dir` */
         bool is_flat;   /* the place has no subdirectories for guests */
-        bool is_strict; /* a file without a valid name is left to the place for loose files */
+        bool is_strict; /* matches only valid volume names; a separate place covers the other files */
         bool is_remote; /* the place may hang, and so is never accessed */
         bool is_whole;  /* the place covers `dir` itself and everything below it, volume or not */
 } Place;
@@ -18,7 +18,7 @@ typedef struct Place {
 typedef struct Places {
         VEC(Place) all;
         char *volid;        /* the only volume that matters, or NULL */
-        bool with_watchers; /* also the storages that only watch LUNs */
+        bool with_watchers; /* includes the storages that list LUNs without offering them to guests */
 } Places;
 
 void places_deinit(Places *p);
@@ -29,7 +29,10 @@ void places_deinit(Places *p);
 int places_collect(const Core *c, const char *volid, Places *ret);
 /* Collects the places of all nodes, as `config` defines them. Returns 0 or -ENOMEM. */
 int places_collect_all(const Core *c, const struct Config *config, Places *ret);
-/* Adds the storage's whole directory, if it has one. Of an id found there, only the storage counts. 0 or -ENOMEM. */
+/*
+ * Adds a place that covers the storage's whole directory, if it has one. In a volume id from that place, only the
+ * storage's name is meaningful. Returns 0 or -ENOMEM.
+ */
 int places_add_whole(const Core *c, const struct StorageConfig *s, Places *places);
 /*
  * Adds the place of a storage whose plugin declares no traits, if its properties don't show one. That plugin is asked
@@ -49,7 +52,11 @@ typedef struct LocateQuery {
         const Places *places;
         const StrList *names; /* file names of QEMU */
         bool with_ids;        /* names that are not paths are volume ids */
-        const char *subject; /* a volume or storage: looks only for a second way to it, such as a bind mount; or NULL */
+        /*
+         * If set to a volume or storage, only indirect paths to it, such as through a bind mount, are searched for. May
+         * be NULL.
+         */
+        const char *subject;
 } LocateQuery;
 
 /* Appends one location for each name. */
@@ -63,7 +70,10 @@ int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_err
 int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err);
 /* Calls job_guest_choose_volume() for each disk reference of the guest. */
 int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err);
-/* Drops the ids on storages that only watch LUNs, unless the id has a lease. For references located `with_watchers`. */
+/*
+ * Drops the guest's volume ids on storages that list LUNs without offering them to guests, unless the id has a lease.
+ * Use this on references that were located with `with_watchers`.
+ */
 int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err);
 /* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);

@@ -6,7 +6,7 @@
 
 typedef struct ResumePolicy {
         bool is_auto;
-        char *order, *skip; /* guests, separated by commas */
+        char *order, *skip; /* comma-separated guests: those to resume first, and those to leave paused */
         uint64_t delay_s;   /* the delay between resuming two guests */
         json_object *rest;  /* JSON members that a newer release has written */
 } ResumePolicy;
@@ -24,7 +24,10 @@ void policy_deinit(ResumePolicy *p);
 bool policy_skips(const ResumePolicy *p, const Guest *g);
 /* Returns the guest's position in the policy's order, or UINT64_MAX if the guest is not named. */
 uint64_t policy_get_position(const ResumePolicy *p, const Guest *g);
-/* Pure. Less than 0 if `a` is resumed first: by the policy, then by the guests' own order, then by their ids. */
+/*
+ * Compares two guests for the order of resuming: by the policy, then by their own start order, then by their ids.
+ * Returns less than 0 if `a` is resumed first.
+ */
 int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b);
 
 /* Fills a zeroed policy; with the defaults if none is stored. */

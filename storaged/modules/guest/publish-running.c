@@ -28,7 +28,7 @@
 #include "wire/json-build.h"
 
 #define MOUNTS_MAX (16u << 20)
-#define START_USEC (500 * USEC_PER_MSEC) /* for a new QEMU to open its disks */
+#define START_USEC (500 * USEC_PER_MSEC) /* the time that a new QEMU gets to open its disks */
 /*
  * The delay before a running guest gets its missing leases. The record protects the guest meanwhile, and a QEMU that
  * only inspects a disk needs no lease.
@@ -58,7 +58,7 @@ void publish_running_end(Core *c)
         free(TAKE(guest_module_state(c)->running_publisher));
 }
 
-/* --- has anything changed? */
+/* --- detecting changes in the files that processes and the kernel have open */
 
 /* A text that changes when a guest starts, ends, or opens or closes a file. It is empty if nothing runs. */
 typedef struct Fingerprint {
@@ -163,7 +163,7 @@ static void watch_qemu(Core *c)
         guest_module_state(c)->running_publisher->watch = watch;
 }
 
-/* --- the record */
+/* --- publishing the shared volumes that are in use without a lease */
 
 static bool is_shared(const Core *c, const DiskRef *n)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A shared storage is listed by one node, any other by each node that has it. */
+/*
+ * Previews the removal of a storage. One node lists the volumes of a shared storage. For a local storage, each node
+ * that has it lists its own volumes.
+ */
 #include "modules/guest/removal-preview.h"
 
 #include <errno.h>
@@ -29,7 +32,7 @@ static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
                 if (!best || !best->is_online || m->is_local)
                         best = m;
         }
-        /* If no node has the storage, this node's error says why. */
+        /* If no node has the storage, ask the local node, whose error message then explains why. */
         return ret->n > 0 ? 0 : strlist_adds(ret, best ? best->name : c->node);
 }
 

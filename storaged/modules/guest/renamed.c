@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The storage chooses the new name. So the volume is recognized as the only one of its size and format that its new
- * owner has gained, and that no other guest has.
+ * Updates the guests' configurations after an interrupted rename. The storage chooses the new name, so the renamed
+ * volume must be searched for: it is the only volume of its size and format that the new owner has gained, and that no
+ * other guest has.
  */
 #include "modules/guest/renamed.h"
 

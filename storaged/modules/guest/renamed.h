@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A rename is noted on its node before it begins, so that the guests' configurations follow it after a crash. */
+/*
+ * Records a volume's rename on its node before it begins, so that the guests' configurations can still be updated after
+ * a crash.
+ */
 #include "core/job/background-task.h"
 
 /*
- * Records a rename. `vmid` is the new owner, or 0 if the owner stays. `guests` lists the guests that follow, each from
- * guest_to_json().
+ * Records a rename. `vmid` is the new owner, or 0 if the owner stays. `guests` lists the guests whose configurations
+ * must be updated, each from guest_to_json().
  */
 int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guests, struct storaged_error *err);
 /* Removes the record once all guests have followed the rename. */

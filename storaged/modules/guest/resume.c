@@ -51,7 +51,7 @@ typedef struct Round {
         enum resume_mode mode;
         bool only_flushes; /* automatic resuming is off */
         ResumePolicy policy;
-        const StrList *grown; /* see job_resume_grown(); or NULL */
+        const StrList *grown; /* the thin volumes that have free space again (job_resume_grown()); or NULL */
         Inventory guests;
         VEC(Paused) paused;
         VEC(ResumeStorage) storages;
@@ -65,7 +65,7 @@ static void round_deinit(Round *round)
         VEC_DEINIT(&round->storages);
 }
 
-/* --- whether a guest may continue */
+/* --- checking whether a paused guest may be resumed */
 
 int resume_check_storage(const ResumeStorage *s, const DiskRef *disk, struct storaged_error *err)
 {
@@ -82,7 +82,10 @@ static void on_refreshed(void *call)
         job_call_done(call, NULL, NULL);
 }
 
-/* Each storage is asked once a round: if it came back in the middle, later guests would overtake earlier ones. */
+/*
+ * Checks that the disk's storage works again. Each storage is queried only once per round: if it came back in
+ * mid-round, guests late in the order would be resumed before earlier ones.
+ */
 static int check_storage(Job *j, Round *round, const char *id, const DiskRef *disk, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -138,10 +141,15 @@ static int check_owner(Job *j, const Guest *g, const char *volid, struct storage
                 return storage ? 0 : error_oom(err);
         TRY(membership_check_quorum(c->members, err));
         TRY(job_read_records(j, volid, &v, err));
-        /* Until the migration is committed, its manager may still continue the source's copy. */
+        /*
+         * Wait until the migration is committed, because until then the guest may still be resumed on the source node.
+         */
         if (volume_get_place(v, c->node) == HELD_ARRIVING && !guest_find_failed_disk(g))
                 return error_set(err, -EBUSY, "its migration to this node is not committed yet");
-        /* Under Proxmox VE, a guest whose configuration is still on this node has run on no other. */
+        /*
+         * A guest of Proxmox VE needs no lease here: if its configuration is still on this node, it has run on no
+         * other.
+         */
         return volume_access_next(v, &(VolumeAccess) { TO_RESUME, c->node, .needs_lease = g->owner != GUEST_PVE }, err);
 }
 
@@ -190,7 +198,10 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
         VEC_EACH (v, &volumes)
                 if (v->lease == DISK_REF_LEASE_TAKE)
                         TRY(check_owner(j, g, v->volid, err));
-        /* After an unfinished hibernation, its next start would load the saved memory over newer disks. */
+        /*
+         * Don't resume a guest after an unfinished hibernation: its next start would load the saved memory over newer
+         * disks.
+         */
         if (guest_state_is_after_save(g->state) && g->lock && !str_eq(g->lock, "snapshot"))
                 return error_set(err, -EBUSY, "it is locked (%s): wait for that task, or clean up and run `qm unlock`",
                                  g->lock);
@@ -213,11 +224,11 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                 if (!round->grown && str_eq(disk->io_status, "nospace"))
                         TRY(check_device_size(j, g, disk, err));
         }
-        /* A migration brings the pause along, but not its cause. */
+        /* A guest that was migrated while paused arrives paused, but none of its disks shows the error. */
         return has_cause || round->grown ? 0 : error_set(err, -ENOENT, "none of its disks reports an error");
 }
 
-/* --- resuming */
+/* --- resuming the paused guests in the policy's order */
 
 /*
  * Flushes a guest that somebody else will resume without flushing (decision 0076). After a failure, the next round
@@ -347,10 +358,10 @@ void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata)
 }
 
 /*
- * --- when to look
+ * --- scheduling the checks for paused guests
  *
- * We can't listen for QEMU's events, because that would occupy its monitor. So we look when a storage or LUN changes
- * its state, and at intervals while guests run, since a short outage or a full storage may go unnoticed. A node without
+ * Listening for QEMU's events would occupy its monitor. So the guests are checked when a storage or LUN changes its
+ * state, and at intervals while guests run, since a short outage or a full storage may go unnoticed. A node without
  * guests stays idle.
  */
 
@@ -388,7 +399,10 @@ static int check_paused_guests(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* Only the doctor waits for the guests' monitors. If that fails, the results of the last round are reported. */
+/*
+ * Reports the paused guests as problems. Only the command `doctor` waits for fresh answers from the guests' monitors.
+ * If that query fails, the results of the last round are reported.
+ */
 void problems_of_paused_guests(Problems *list)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

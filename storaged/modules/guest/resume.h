@@ -16,7 +16,7 @@ enum resume_mode { RESUME_NOW, RESUME_DRY_RUN };
 void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata);
 /* Resumes guests whenever one may be able to continue, unless the policy forbids it. */
 extern const BackgroundTask resume_background_task;
-/* A check of problem/problem.h: the guests that stay paused. */
+/* Adds the guests that stay paused to the list of problems (problem/problem.h). */
 void problems_of_paused_guests(Problems *list);
 
 /*
@@ -32,7 +32,7 @@ typedef struct ResumeStorage {
         uint64_t avail_bytes, total_bytes;
 } ResumeStorage;
 
-/* Pure. Fails if the storage would fail that disk again. */
+/* Fails if the storage, in the state `s`, would cause another I/O error on that disk. Does no I/O. */
 int resume_check_storage(const ResumeStorage *s, const DiskRef *disk, struct storaged_error *err);
 /* -EAGAIN unless all storages of the guest are active. It asks each of them. */
 int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err);

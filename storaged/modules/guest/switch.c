@@ -139,7 +139,7 @@ int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *e
         return r;
 }
 
-/* --- libvirt */
+/* --- reading and changing the definition of a libvirt guest */
 
 int job_guest_domain(Job *j, const Guest *g, json_object **ret, struct storaged_error *err)
 {
@@ -162,7 +162,7 @@ static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_
                 JSON_SET(row, J_STRING("from", pairs[i].from), J_STRING("to", pairs[i].to),
                          J_STRING("path", pairs[i].to_path), J_STRING("format", pairs[i].format));
         }
-        /* libvirt only replaces whole definitions: two moves would undo each other's change. */
+        /* Take a lock, because libvirt only replaces whole definitions, so two moves would undo each other's change. */
         TRY(job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_BRIEF_USEC, &lock, err));
         TRY(job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err));
         /* Publish the definition at once, or a failover would start the guest from the old volume. */
@@ -198,7 +198,7 @@ static int which_in_domain(Job *j, const Guest *g, const char *from, const char 
         return 0;
 }
 
-/* --- any owner */
+/* --- switching volumes in the configuration of any kind of guest */
 
 int job_guest_switch_locked(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {

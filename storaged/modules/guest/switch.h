@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A guest's configuration: its <vmid>.conf, or its persistent definition in libvirt. */
+/* Replaces volumes in a guest's configuration, which is its <vmid>.conf or its persistent definition in libvirt. */
 #include "core/job/job.h"
 #include "wire/guest.h"
 
 typedef struct GuestSwitch {
-        const char *from, *to;        /* volume ids */
+        const char *from, *to;        /* the ids of the old and the new volume */
         const char *to_path, *format; /* the new path as `pvesm path` prints it, and "raw" or "qcow2" */
         bool with_snapshots;          /* the snapshots have moved, too; otherwise their sections keep `from` */
         uint64_t size; /* if not 0, only the size in a <vmid>.conf changes to this, and `to` equals `from` */
 } GuestSwitch;
 
-/* False for plain QEMU without a <vmid>.conf, and for a transient domain. */
+/*
+ * Returns whether the guest has a stored configuration. Plain QEMU without a <vmid>.conf has none, and neither has a
+ * transient domain.
+ */
 bool guest_has_config(const Guest *g);
 /*
  * Replaces all these volumes in one atomic write. Idempotent, and does nothing for a guest without a configuration.

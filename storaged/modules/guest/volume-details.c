@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * People remove orphans, so a volume is called an orphan only if that is certain: not while it has a lease, and not in
- * a cluster without any <vmid>.conf, where libvirt defines the guests.
+ * Adds details to lists of volumes. Administrators delete orphans, which are volumes without a guest, so a volume is
+ * reported as an orphan only if that is certain: not while it has a lease, and not in a cluster without any
+ * <vmid>.conf, where libvirt defines the guests.
  */
 #include "modules/guest/volume-details.h"
 
@@ -38,7 +39,7 @@ static bool is_disk(json_object *row)
         return str_eq(content, "images") || str_eq(content, "rootdir");
 }
 
-/* --- guests */
+/* --- finding the guest that each volume belongs to */
 
 /* An index of the guests' volumes, which keeps lists of thousands of volumes fast. */
 typedef struct Index {
@@ -64,7 +65,10 @@ static int index_words(const Index *x, const char *text)
         return 0;
 }
 
-/* A disk may also be named by its path, through another storage, or in a line that was commented out. */
+/*
+ * Indexes the volumes and the words in all guests' configurations. The words are needed because a disk may also be
+ * named by its path, through another storage, or in a line that was commented out.
+ */
 static int index_guests(const Index *x)
 {
         INVENTORY_EACH (g, &x->guests) {
@@ -122,7 +126,7 @@ static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
         return 0;
 }
 
-/* --- snapshots */
+/* --- counting each volume's snapshots */
 
 static int add_snapshots(Job *j, const Listing *l, json_object *row, struct storaged_error *err)
 {
@@ -160,7 +164,7 @@ int job_add_volume_details(Job *j, const char *storage, unsigned details, json_o
         return r;
 }
 
-/* --- uses */
+/* --- listing the guests' references to a storage's volumes */
 
 static const char *find_id_on(const DiskRef *n, const char *storage)
 {

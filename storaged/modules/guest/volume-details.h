@@ -7,9 +7,9 @@
 #include "core/job/job.h"
 
 enum volume_details {
-        DETAILS_GUEST = 1 << 0,     /* "guest", "orphan" */
+        DETAILS_GUEST = 1 << 0,     /* adds "guest", or "orphan" for a volume without a guest */
         DETAILS_HOLDERS = 1 << 1,   /* "holders": the nodes that hold the lease */
-        DETAILS_SNAPSHOTS = 1 << 2, /* "snapshots": how many */
+        DETAILS_SNAPSHOTS = 1 << 2, /* adds "snapshots": the number of the volume's snapshots */
 };
 
 /* Adds the requested details to rows of VOLUME_LIST. */

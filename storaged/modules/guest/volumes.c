@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* helpers/guest/place.c has given each file an id, and disk_ref_get_lease() is the rule. This adds what only the daemon
- * knows. */
+/*
+ * Lists the volumes for which a guest needs leases. helpers/guest/place.c has given each file a volume id, and
+ * disk_ref_get_lease() decides which lease a file needs. This file adds the facts that only the daemon knows.
+ */
 #include "modules/guest/volumes.h"
 
 #include <sys/param.h>
@@ -65,7 +67,10 @@ static bool is_golden_image(Job *j, const Guest *g, const DiskRef *n)
         return nodes.n > 0 || job_has_other_clone(j, g, n);
 }
 
-/* Any file may lie in a storage's directory. An overlay needs a lease only where another node could write to it. */
+/*
+ * Returns whether the volume can have this kind of lease. The name is checked, because any file may lie in a storage's
+ * directory. An overlay needs a lease only where another node could write to it.
+ */
 bool volume_can_have_lease(Core *c, const char *volid, enum disk_ref_lease lease)
 {
         struct storaged_volname name;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An activation writes its lease before it takes FENCEABLE_LOCK. So either the activation sees the guard's flag
- * `can_be_fenced`, or the job that sets the flag sees the lease.
+ * Keeps storaged-guard's flag `can_be_fenced` correct when a volume is activated. An activation writes its lease before
+ * it takes FENCEABLE_LOCK. So either the activation sees the flag, or the job that sets the flag sees the lease.
  */
 #include "modules/ha-state/fenceable.h"
 

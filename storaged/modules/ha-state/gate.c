@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node without quorum may have missed that a guest became a resource, but it can't get a lease either. */
+/*
+ * Checks whether an HA guest may start or resume on this node. A node without quorum may not know that a guest has
+ * become an HA resource. That is safe, because such a node can't get a lease either.
+ */
 #include "modules/ha-state/gate.h"
 
 #include "base/try.h"
@@ -93,7 +96,10 @@ static int check_entry(Job *j, const char *name, enum ha_entry entry, struct sto
                 return 0;
         r = job_guard_admit(j, entry == HA_ENTRY_RESUME ? NULL : s.policy.resources[i].section->id, NULL, asked_usec,
                             err);
-        /* A gap in the quorum checks is temporary, and a final refusal would cost the migrating guest its memory. */
+        /*
+         * Let an incoming migration retry. A gap in the quorum checks is temporary, and a final refusal would lose the
+         * migrating guest's memory.
+         */
         if (r == -EPERM && entry == HA_ENTRY_INCOMING)
                 r = err->code = -EAGAIN;
         return r;

@@ -117,8 +117,9 @@ int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes)
 }
 
 /*
- * A guest that HA has released is not replaced, because it may be moving between two nodes. A record without an owner
- * is exempt, because such a record stays released.
+ * Returns whether another domain of the same name may replace a missing HA guest. A guest that HA has released is not
+ * replaced, because it may be moving between two nodes. A record without an owner is exempt, because such a record
+ * stays released.
  */
 bool ha_may_be_reinstalled(const HaRecord *r, HaNodeSet answering, int n_nodes)
 {
@@ -163,7 +164,10 @@ int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *ow
 
         if (!local || !ours.text[0])
                 return HA_IDENTITY_UNKNOWN;
-        /* The cluster's definition follows the owner's, even if the guest was reinstalled on the owner. */
+        /*
+         * On the owner, the local domain is the HA guest even if it was reinstalled, because the cluster's definition
+         * is copied from the owner's.
+         */
         if (owned && (!owned->is_guarded || has_had_guest(job_get_core(j), id)))
                 return HA_IDENTITY_SAME;
         TRY(job_ha_definition_read(j, id, &published, err));

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A write wakes the manager, so an unchanged file is not written again. */
+/*
+ * Reads and writes the HA agents' reports and the guests' profiles. Every write wakes the HA manager, so an unchanged
+ * file is not written again.
+ */
 #include "modules/ha-state/report.h"
 
 #include "base/try.h"

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the agents tell the manager. Each file has one writer, and needs no lock. */
+/*
+ * The reports and guest profiles that each node's HA agent writes for the HA manager. Each file has only one writer,
+ * and so needs no lock.
+ */
 #include "core/job/job.h"
 #include "modules/ha-state/rules/cluster.h"
 
@@ -16,12 +19,16 @@
 /* A node's report about one resource. */
 typedef struct HaReportRow {
         char *id;
-        uint64_t order; /* the last order that the node has answered, or 0 */
+        uint64_t order; /* the number of the manager's last order that the node has answered, or 0 */
         enum ha_outcome outcome;
         uint64_t ran_usec; /* how long the guest ran, with HA_OUTCOME_ENDED */
         char *error;       /* why the order has failed or is blocked, or NULL */
         bool is_running, is_defined;
-        bool is_held_elsewhere; /* another node holds a volume of the guest; ignored once the guest is guarded */
+        /*
+         * Another node holds a volume of the guest. This is ignored once the guest's owner has confirmed that it has
+         * the guest (HaRecord.is_guarded).
+         */
+        bool is_held_elsewhere;
         bool has_name_conflict; /* another domain on the node has the guest's name */
         bool is_unfit;          /* the guest would not start on the node */
         char *why_unfit;        /* why the guest would not start, or NULL */
@@ -37,7 +44,11 @@ typedef struct HaNodeReport {
         char boot_id[40];      /* empty if there is no report */
         uint64_t memory;       /* the bytes available for HA guests */
         StrList storages;      /* the active storages */
-        bool has_other_guests; /* guests outside HA still work; known only while an HA guest has lost its disks */
+        /*
+         * The node has guests that HA does not manage, and that can still access their disks. This is determined only
+         * while an HA guest has lost its disks.
+         */
+        bool has_other_guests;
         VEC(HaReportRow) rows;
 } HaNodeReport;
 
@@ -51,8 +62,12 @@ typedef struct HaLastRun {
         bool has_idle_bases; /* no block job was a commit into a base image */
         bool is_taking_snapshot;
         bool has_ended_unseen; /* the last changes were not published, although the node was not lost */
-        StrList mirrors;       /* pairs of a disk and the image to which somebody else may have switched it */
-        char *node;            /* the node whose local definition shows whether a mirror was switched to */
+        /*
+         * Pairs of a disk and the target of its block job. A program other than storaged may have switched the disk to
+         * that target.
+         */
+        StrList mirrors;
+        char *node;            /* the node whose local definition shows whether a disk was switched to its mirror */
 } HaLastRun;
 
 /*
@@ -64,7 +79,7 @@ typedef struct HaProfile {
         StrList storages;    /* the storages of all disks */
         uint64_t n_optional; /* the number of storages at the list's end that matter for fencing, but not for a start */
         StrList volumes;     /* a domain's volumes; a unit's volumes are in resources.cfg */
-        uint64_t memory;     /* bytes */
+        uint64_t memory;     /* the guest's memory size in bytes */
         HaLastRun last;
         bool can_migrate;
         uint64_t order; /* the start order, as in Guest.order */
@@ -85,7 +100,7 @@ int ha_profile_load(const Paths *p, const char *id, HaProfile *ret, struct stora
 
 /* Runs ha_profile_load() in the I/O thread. */
 int job_ha_profile_read(Job *j, const char *id, HaProfile *ret, struct storaged_error *err);
-/* These functions write a file only if its content changes. */
+/* These functions write a report, profile or definition, unless the file already has that content. */
 int job_ha_report_write(Job *j, const HaNodeReport *report, struct storaged_error *err);
 int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, struct storaged_error *err);
 int job_ha_definition_write(Job *j, const char *id, const char *xml, struct storaged_error *err);

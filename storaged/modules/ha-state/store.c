@@ -107,7 +107,7 @@ void ha_store_deinit(HaStore *s)
         *s = (HaStore) { 0 };
 }
 
-/* --- reading */
+/* --- loading HA's configuration and records from the cluster directory */
 
 typedef struct Loading {
         HaStore *store;
@@ -254,7 +254,10 @@ static int load_nodes(const Paths *p, HaStore *s, struct storaged_error *err)
         return 0;
 }
 
-/* Keeps a guarded resource's domain name, whatever resources.cfg says. Otherwise a typo would lose a running guest. */
+/*
+ * Keeps the domain name of a resource whose owner has confirmed the guest, whatever resources.cfg says now. Otherwise a
+ * typo in that file would make HA lose track of a running guest.
+ */
 static int pin_domain(const Paths *p, HaStore *s, HaSection *resource, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -321,7 +324,10 @@ static int load(Core *c, void *data, struct storaged_error *err)
                 TRY(load_text(&c->paths, s, HA_FILE_GROUPS, err));
                 TRY(load_text(&c->paths, s, HA_FILE_RULES, err));
         }
-        /* The limit on nodes must not keep a cluster without HA from starting its guests. */
+        /*
+         * Skip the policy if there are too many nodes but no resources: HA's limit on nodes must not keep a cluster
+         * without HA from starting its guests.
+         */
         if (s->names.n <= HA_NODES_MAX || s->config.files[HA_FILE_RESOURCES].n > 0)
                 TRY(ha_policy_init(&s->policy, &s->config, (const char *const *) s->names.items, s->names.n, err));
         TRY(pin_domains(&c->paths, l, err));
@@ -389,7 +395,7 @@ int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resou
         return 0;
 }
 
-/* --- writing */
+/* --- writing and removing the records of nodes and resources */
 
 static int write_struct(Job *j, const HaStore *s, const RecordKind *kind, const char *name, const JsonField *fields,
                         const void *data, struct storaged_error *err)
@@ -481,7 +487,7 @@ int job_ha_store_reconcile_orphans(Job *j, const HaStore *s, struct storaged_err
         return 0;
 }
 
-/* --- queries */
+/* --- looking up resources in a loaded store */
 
 const char *ha_resource_get_name(const HaSection *resource)
 {
@@ -537,7 +543,7 @@ bool ha_store_has_same_policy(const HaStore *a, const HaStore *b)
         return is_same;
 }
 
-/* --- whether HA is used */
+/* --- tracking whether the cluster has any HA resources */
 
 bool ha_is_used(const Core *c)
 {

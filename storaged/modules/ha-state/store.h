@@ -57,7 +57,7 @@ int job_ha_store_lock(Job *j, HaStore *ret, struct storaged_error *err);
  */
 int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resource, struct storaged_error *err);
 
-/* These writes need a locked store. The caller must have raised the record's number. */
+/* These functions write to the store, which must be locked. The caller must have raised the record's version number. */
 int job_ha_store_write_node(Job *j, const HaStore *s, int node, const HaNodeRecord *record, struct storaged_error *err);
 int job_ha_store_write_record(Job *j, const HaStore *s, int resource, const HaRecord *record,
                               struct storaged_error *err);
@@ -74,7 +74,7 @@ int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrL
 /* Reads the store, and calls ha_store_list_owned(). Without HA, nothing is read. */
 int job_ha_store_list_owned(Job *j, const char *node, StrList *ret, struct storaged_error *err);
 
-/* --- queries that do not wait */
+/* --- looking up resources in a loaded store; these functions never block */
 
 /* The name of a resource's libvirt domain or systemd unit. Borrowed. */
 const char *ha_resource_get_name(const HaSection *resource);

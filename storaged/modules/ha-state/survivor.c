@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node's record lists a storage before the guard relies on its fence. So with an unlisted storage, the node resets.
+ * Decides whether a lost node may still be running. A node's guard relies on a storage's fence only after the node's
+ * record lists that storage. So a node that holds a volume on an unlisted storage is certain to reset itself.
  */
 #include "modules/ha-state/survivor.h"
 

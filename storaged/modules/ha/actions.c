@@ -78,7 +78,10 @@ static int note_off(Job *j, const Action *a, struct storaged_error *err)
         return record.number == s.nodes[node].number ? 0 : job_ha_store_write_node(j, &s, node, &record, err);
 }
 
-/* Switches the node off and on. It is switched on even if `off` can't be recorded, as a reboot is a proof too. */
+/*
+ * Switches the node off and on. The node is switched on even if the power-off can't be recorded, because a reboot also
+ * proves that its guests have ended.
+ */
 static int cycle_power(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Action *a = data;

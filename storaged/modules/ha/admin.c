@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each change is made by the node that gets the request, under HA_LOCK. None waits for the manager. */
+/*
+ * Applies administrators' changes to HA. The node that gets a request makes the change itself, under HA_LOCK, and does
+ * not wait for the manager.
+ */
 #include "modules/ha/admin.h"
 
 #include "base/alloc.h"
@@ -190,7 +193,10 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         if (is_new || get_pair(edit, "volumes"))
                 TRY(adopt(j, edit, &xml, err));
         r = is_removal ? lock_for_removal(j, &s, err) : job_ha_store_lock(j, &s, err);
-        /* A damaged record must not keep a resource under HA. The files are read before the records. */
+        /*
+         * Ignore a damaged record, which must not prevent the resource's removal. The configuration files are loaded
+         * before the records, so they are available.
+         */
         if (r == -EBADMSG && is_removal && s.policy.n_resources > 0) {
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;
                 r = 0;
@@ -238,7 +244,7 @@ int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_
         return write_texts(j, &s, &t, err);
 }
 
-/* --- commands */
+/* --- administrators' commands, such as moving a resource or confirming that a node is off */
 
 int ha_locate_node(const HaPolicy *p, const char *param, const char *name, struct storaged_error *err)
 {

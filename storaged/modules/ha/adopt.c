@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* An adoption begins with a dry run on all nodes, so a refusal changes nothing. */
+/*
+ * Adopts a guest, that is, prepares it to become an HA resource. A dry run on all nodes comes first, so a refusal
+ * changes nothing.
+ */
 #include "modules/ha/adopt.h"
 
 #include "base/alloc.h"
@@ -116,7 +119,7 @@ void ha_give_back(Core *c, const char *id, const char *name)
                   on_given_back, NULL);
 }
 
-/* --- on the node that adds the resource */
+/* --- asking all nodes about the guest, from the node that adds the resource */
 
 static int ask(Job *j, const HaSection *s, const StrList *nodes, bool is_dry_run, Answers *ret,
                struct storaged_error *err)

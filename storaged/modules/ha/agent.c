@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A round reads the store, begins a job for each resource that needs one, and writes the report. It never waits for
- * libvirt or a storage, so one guest that hangs delays no other.
+ * The main loop of the HA agent. Each round reads HA's configuration and records, begins a job for each resource that
+ * needs one, and writes the node's report. A round never waits for libvirt or a storage, so one hung guest delays no
+ * other.
  */
 #include "modules/ha/agent.h"
 
@@ -35,11 +36,12 @@
 #define MIGRATION_POLL_USEC (500 * USEC_PER_MSEC)
 #define RESUME_PATIENCE_USEC (15 * USEC_PER_SEC)
 #define REMOVAL_PATIENCE_USEC (5 * USEC_PER_SEC)
-#define EXPLAINED_ROWS_MAX 500 /* the report must fit into one file */
+#define EXPLAINED_ROWS_MAX 500 /* limits the rows with an explanation, so that the report fits into one file */
 #define STARTS_AT_ONCE 8
 #define START_TURN_USEC (30 * USEC_PER_SEC) /* a start that hangs for longer leaves its turn to another */
 #define MEASURE_USEC (60 * USEC_PER_SEC)
-#define HOST_MEMORY_MAX (UINT64_C(2) << 30) /* the host's reserve, or an eighth of all memory if that is less */
+/* The memory that is reserved for the host. An eighth of all memory is reserved instead if that is less. */
+#define HOST_MEMORY_MAX (UINT64_C(2) << 30)
 #define MEMORY_STEP (UINT64_C(64) << 20)    /* rounding keeps the report from changing all the time */
 
 HaAgent *ha_agent_get(Core *c)
@@ -71,7 +73,7 @@ void ha_agent_end(Core *c)
         free(a);
 }
 
-/* --- the resources */
+/* --- tracking this node's resources, and starting their jobs */
 
 static int on_definition(sd_event_source *source, const struct inotify_event *event, void *core)
 {
@@ -240,7 +242,7 @@ static HaLocal describe(LocalResource *r)
                 r->migration.orphan_usec = now_usec();
         r->inspection.is_stale |= r->migration.is_active && role == MIGRATION_NONE;
         r->migration.is_active = role != MIGRATION_NONE;
-        local.is_busy |= r->gate.n_requests > 0; /* the gate may admit the guest by an older record */
+        local.is_busy |= r->gate.n_requests > 0; /* a pending start may still be admitted by an older record */
         /* The manager may return the guest to a source that waits for a dead target. Discard that migration, too. */
         if (role == MIGRATION_TARGET || (r->migration.orphan_usec > 0 && stays_here))
                 local.copy = HA_COPY_INCOMING;
@@ -304,7 +306,7 @@ static void drive_all(Core *c, HaAgent *a, const HaStore *s)
         background_task_schedule(c, &ha_agent_background_task, next);
 }
 
-/* --- the report */
+/* --- writing this node's report for the manager */
 
 bool ha_agent_is_behind(const Core *c)
 {
@@ -421,7 +423,7 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
         return job_ha_report_write(j, &report, err);
 }
 
-/* --- a round */
+/* --- running one round of the agent, and scheduling the next */
 
 /* Whether the agent or the guard has state left from a time when HA was used, perhaps before storaged started. */
 static bool has_leftover_state(const Core *c)
@@ -519,7 +521,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
 
         if (!ha_is_used(c) && !a && e->trigger != WAKE_ON_READY)
                 return;
-        /* Most refreshes of a status change nothing. */
+        /* Ignore a storage whose state has not just changed, as after most refreshes of its status. */
         if (s && has_reported && storage_get_status(c, s)->since_usec + USEC_PER_SEC < now_usec())
                 return;
         if (e->trigger == WAKE_ON_VOLUME && a && !invalidate_unguarded(a))

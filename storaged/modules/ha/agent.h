@@ -6,7 +6,10 @@
 
 extern const BackgroundTask ha_agent_background_task;
 
-/* Registers the agent's callbacks, which tell migrations about HA guests, and heartbeats about unpublished disks. */
+/*
+ * Registers the agent's callbacks. Migrations use them to learn about HA guests, and the heartbeats to learn whether a
+ * guest has unpublished disks.
+ */
 void ha_agent_open(void);
 /* Frees the agent. Call this after all jobs have ended. */
 void ha_agent_end(Core *c);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* This node's record lists a storage before the guard relies on its fence, and for as long as the guard does. */
+/*
+ * Maintains the list of storages that can fence this node. A storage is added to the node's record before the guard
+ * relies on its fence, and stays there for as long as the guard does.
+ */
 #include "modules/ha/can-fence.h"
 
 #include "base/alloc.h"
@@ -144,7 +147,10 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
 static bool is_relevant_action(const HaAgent *a, const char *action)
 {
-        /* An activation shows that its storage is back, and the next retry may be minutes away. */
+        /*
+         * An activation also triggers a pending check: it shows that its storage is back, and the next retry may be
+         * minutes away.
+         */
         return str_eq(action, "deactivate_volume") || (str_eq(action, "activate_volume") && a->ask_storages_usec == 0);
 }
 

@@ -3,5 +3,5 @@
 /* Updates the list of storages that can fence this node, and the guard's flag (modules/ha-state/fenceable.h). */
 #include "core/job/background-task.h"
 
-/* The agent also schedules this task after each join. */
+/* The background task that updates the list and the flag. The agent also schedules it each time the node joins HA. */
 extern const BackgroundTask ha_can_fence_background_task;

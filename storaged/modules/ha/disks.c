@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each lease's holder is checked separately. An order to start proves nothing about it: it need not be the last owner.
+ * Takes over and releases the volumes of HA guests. The holder of each lease is checked separately: the manager's order
+ * to start proves nothing about that node, which need not be the guest's last owner.
  */
 #include "modules/ha/disks.h"
 
@@ -56,7 +57,10 @@ static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *activ
                 int node = ha_policy_find_node(&s->policy, holders[i]);
                 enum ha_holder verdict;
 
-                /* A node that was removed can't be asked. The takeover knows whether it is gone. */
+                /*
+                 * A holder that was removed from the cluster can't be asked. The takeover itself checks whether that
+                 * node is gone.
+                 */
                 verdict = node == HA_NONE ? HA_HOLDER_FENCED
                                           : ha_judge_holder(&s->nodes[node], strlist_has(&s->can_fence[node], storage));
                 job_log(j, "node '%s' holds volume '%s': %s", holders[i], v->volid,

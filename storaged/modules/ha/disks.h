@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The volumes of an HA guest that this node is about to start, or has stopped. */
+/*
+ * Acquires the volumes of an HA guest that this node is about to start, and releases them after the guest has stopped.
+ */
 #include "core/job/background-task.h"
 #include "modules/ha-state/store.h"
 

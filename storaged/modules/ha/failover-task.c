@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Times count from Corosync's report of the loss. A new manager begins a task of its own for what is left. */
+/*
+ * Logs the progress of a failover in a task. Times are measured from Corosync's report of the node's loss. If the
+ * manager changes, the new manager begins its own task for the remaining guests.
+ */
 #include "modules/ha/failover-task.h"
 
 #include <sys/param.h>
@@ -98,7 +101,7 @@ void ha_failover_tasks_end(const char *why)
         VEC_DEINIT(&failover_tasks);
 }
 
-/* --- starting a task */
+/* --- starting the task that logs a lost node's failover */
 
 static FailoverTask *begin(Core *c, const HaView *v, int node)
 {
@@ -149,7 +152,7 @@ static Fate *get_fate(FailoverTask *s, const char *id)
         return NULL;
 }
 
-/* --- logging the progress */
+/* --- logging each resource's progress in the failover */
 
 static const char *describe_proof(const HaNodeRecord *n, enum ha_proof proof)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `ha-manager plan` and doctor show the same answer. */
+/* Predicts the effects of a node's failure. Both `ha-manager plan` and the doctor show this prediction. */
 #include "modules/ha/failure-plan.h"
 
 #include "base/macro.h"
@@ -11,7 +11,7 @@
 #include "modules/ha/setup.h"
 #include "wire/json-rows.h"
 
-#define START_S 3u /* an estimate, for activating the volumes and starting the guest */
+#define START_S 3u /* the estimated time to activate the volumes and start a guest */
 
 typedef struct FailurePlan {
         const HaView *view;

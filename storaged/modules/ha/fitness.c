@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A new definition, a failed start, a failover and a change of the node each cause a check. */
+/*
+ * Checks whether each HA guest could start on this node. The check is repeated after a new definition, a failed start,
+ * a failover, or a change of the node's setup.
+ */
 #include "modules/ha/fitness.h"
 
 #include <errno.h>

@@ -20,7 +20,7 @@ static void gate(Request *r)
 {
         const char *domain = request_get(r, "domain"), *unit = request_get(r, "unit");
 
-        if (domain) /* the libvirt hook of an earlier release relies on this */
+        if (domain) /* an earlier release's libvirt hook relies on this call to update the leases */
                 background_task_schedule(r->core, &follow_background_task, 0);
         if (!domain == !unit)
                 request_fail_status(r, 400, "domain", "give either domain or unit");

@@ -15,7 +15,10 @@
 #include "modules/ha/status.h"
 #include "wire/json.h"
 
-/* Refuses a request that names a hidden guest, because a privilege on / does not override a guest's NoAccess. */
+/*
+ * Refuses a request that names a guest on which the caller has NoAccess, because a privilege on / does not override
+ * that.
+ */
 static int check_resources(const Request *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
@@ -71,7 +74,7 @@ static int get_id(const Request *r, enum ha_file file, char **ret, struct storag
         return 0;
 }
 
-/* --- resources, groups and rules; `op` is the file */
+/* --- reading and editing resources, groups and rules; the route's `op` selects the configuration file */
 
 static int run_read(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -146,7 +149,7 @@ static void on_sections(Request *r)
         begin(r, str_eq(r->route->method, "GET") ? run_read : run_edit);
 }
 
-/* --- status and commands; the route's `op` is an enum op */
+/* --- showing HA's status and running its commands; the route's `op` is an enum op */
 
 enum op { STATUS, MANAGER_STATUS, PLAN, MIGRATE, RELOCATE, STOP, MAINTENANCE, CONFIRM_OFF, DISARM, ARM };
 
@@ -214,7 +217,7 @@ static void list_index(Request *r)
         request_reply_index(r, r->route->op ? "name" : "id", r->route->op ? status : top);
 }
 
-/* --- parameters; those with `arg` are keys of the file */
+/* --- the routes' parameters; those with `arg` are also keys in the configuration file */
 
 #define WORDS(...) ((const char *const[]) { __VA_ARGS__, NULL })
 #define KEY(name_, text, ...) { .name = name_, .arg = name_, .description = text, __VA_ARGS__ }

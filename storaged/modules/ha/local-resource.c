@@ -34,7 +34,8 @@
 #define FIRMWARE_POLL_USEC USEC_PER_SEC /* a booting guest writes its firmware state hundreds of times */
 #define WATCH_USEC USEC_PER_SEC
 #define STOP_TIMEOUT_S 60
-#define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
+/* The interval for repeating a shutdown request, because a guest that is still booting misses the power button. */
+#define ASK_AGAIN_USEC (5 * USEC_PER_SEC)
 #define DEFINE_AGAIN_USEC (8 * USEC_PER_SEC)
 #define BLOCKED_USEC (30 * USEC_PER_SEC)   /* a start that is blocked for longer is left to another node */
 #define RESTORE_USEC (3600 * USEC_PER_SEC) /* the wait for `virsh restore`; a script may be copying the disks */
@@ -142,7 +143,7 @@ bool local_resource_is_unpublished(const LocalResource *r)
                !r->migration.is_active && differs(ha_domain_query_live(r->core, r->guest.name), &r->sync.status);
 }
 
-/* --- the guest's UEFI variables and TPM state */
+/* --- publishing the guest's UEFI variables and TPM state */
 
 static uint64_t hash_firmware_files(const LocalResource *r)
 {
@@ -207,7 +208,7 @@ static int save_firmware(Job *j, LocalResource *r, struct storaged_error *err)
         return n;
 }
 
-/* --- the guest's process */
+/* --- finding and watching the guest's process */
 
 static int on_end(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
@@ -255,7 +256,10 @@ static int track(LocalResource *r, pid_t pid, struct storaged_error *err)
         return 0;
 }
 
-/* Updates the guard's entry for the guest. The entry stays if a start has passed the gate since the search began. */
+/*
+ * Updates storaged-guard's entry for the guest. The entry is kept if a start was admitted after the search for the
+ * guest's process began.
+ */
 static int update_guard(Job *j, const LocalResource *r, const HaSighting *seen, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
@@ -315,7 +319,10 @@ static int identify(Job *j, LocalResource *r, struct storaged_error *err)
         return 0;
 }
 
-/* A guarded guest can't be starting unless the gate has named it to the guard. */
+/*
+ * Returns whether a start of the guest may be under way. A guest under storaged-guard's control can be starting only if
+ * the admission check has registered that start with the guard.
+ */
 static bool may_be_starting(const LocalResource *r)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
@@ -365,7 +372,7 @@ static int wait_for_end(Job *j, const LocalResource *r, uint64_t deadline, struc
         return 0;
 }
 
-/* --- steps */
+/* --- carrying out the manager's orders to start, stop, move or report the guest */
 
 static int answer(LocalResource *r, enum ha_outcome outcome, const struct storaged_error *why)
 {
@@ -462,7 +469,10 @@ static int report(Job *j, LocalResource *r, struct storaged_error *err)
         bool is_optional = r->record.is_guarded;
         int n = 0;
 
-        /* Once the cluster has the definition, a libvirtd that is down must not keep the guest here. */
+        /*
+         * Before a move, synchronize only if the definition has changed, so that a libvirtd that is down does not keep
+         * the guest here.
+         */
         if (!is_moving || local_resource_needs_sync(r))
                 n = synchronize(j, r, err);
         if (n < 0 && (!is_optional || n == -ECANCELED))
@@ -529,7 +539,10 @@ static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error
                 return domain_may_start_later(why->code) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
         if (prepare_start(j, r, &volumes, &active, why) < 0)
                 return HA_OUTCOME_BLOCKED;
-        /* The guest starts without the volumes in `kept`, but needs them to merge an overlay. */
+        /*
+         * A failure is only a warning: the guest can start without the volumes in `kept`, and needs them only to merge
+         * an overlay.
+         */
         if (job_ha_disks_take(j, &kept, &active, why) < 0)
                 job_log(j, "warning: %s", why->text);
         r->start.refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
@@ -776,7 +789,7 @@ static int evict(Job *j, LocalResource *r, struct storaged_error *err)
         return 0;
 }
 
-/* --- inspecting the guest */
+/* --- inspecting the guest, and reacting to starts and stops that HA has not ordered */
 
 static int request_stopped(Job *j, const char *id, struct storaged_error *err)
 {
@@ -884,7 +897,7 @@ static int inspect_guest(Job *j, LocalResource *r, struct storaged_error *err)
         return job_manual_start_follow(j, r, err);
 }
 
-/* --- the job */
+/* --- running a resource's next step as a job */
 
 static const struct {
         const char *name;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The agent's state: what this node has of each resource, and the one job that works on it. */
+/*
+ * The state of this node's HA agent. For each resource, it has the guest's local state and the one job that works on
+ * the resource.
+ */
 #include "base/strmap.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/rules/agent.h"
@@ -10,7 +13,7 @@
 /* How far HA has followed a start that it has not ordered; see manual-start.c. */
 enum manual_start {
         MANUAL_START_NONE,
-        MANUAL_START_ADMITTED, /* the gate has allowed the start */
+        MANUAL_START_ADMITTED, /* HA's admission check has allowed the start */
         MANUAL_START_PAUSED,   /* the guest has a process, but has not run yet */
         MANUAL_START_FOLLOWED, /* the state `started` was requested for the present process */
 };
@@ -87,7 +90,7 @@ typedef struct ResourceFitness {
 /* The reasons that delay the guest's start. */
 typedef struct ResourceStart {
         int refusal;             /* the error with which storaged itself has refused the current start, or 0 */
-        uint64_t blocked_usec;   /* since when starts have waited for something that another node may have */
+        uint64_t blocked_usec;   /* since when the start has been blocked by a problem that another node may not have */
         uint64_t restore_usec;   /* after `virsh save`, the guest is not booted before this time */
         uint64_t checked_lost_s; /* the record's lost_s for which the disks were found to be the newest */
         bool is_held_back;       /* the last start has found an image that may be newer */
@@ -185,7 +188,7 @@ bool local_resource_needs_sync(const LocalResource *r);
 bool local_resource_is_unpublished(const LocalResource *r);
 bool local_resource_has_new_firmware(const LocalResource *r);
 
-/* --- manual-start.c: a domain that somebody else than HA starts here, by `virsh start`, a revert or a backup */
+/* --- handling a domain that is started outside HA, by `virsh start`, a revert or a backup (manual-start.c) */
 
 /* Records that the gate has admitted a start that the agent did not initiate. */
 void manual_start_note(LocalResource *r);
@@ -200,7 +203,7 @@ int job_manual_start_follow(Job *j, LocalResource *r, struct storaged_error *err
 /* Whether the order to stop the guest was meant for its previous process. */
 bool job_manual_start_is_newer_than_stop(Job *j, const LocalResource *r);
 
-/* --- rename.c */
+/* --- updating a resource after its domain was renamed (rename.c) */
 
 /* Returns the name from a `virsh domrename` that HA has not followed yet, or NULL. The caller frees the name. */
 char *local_resource_find_new_name(const LocalResource *r);

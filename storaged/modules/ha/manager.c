@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The manager keeps nothing between rounds. It decides without the lock, and drops the result if a record changed. */
+/*
+ * The main loop of the HA manager, which keeps no state between rounds. It decides without holding HA_LOCK, and
+ * discards the decision if a record has changed meanwhile.
+ */
 #include "modules/ha/manager.h"
 
 #include "base/fault.h"
@@ -34,7 +37,10 @@ static int commit(Job *j, const HaView *read, const HaDecision *d, struct storag
                 return r;
         (void) fault_point("ha.manager.locked");
         TRY(job_ha_view_write_nodes(j, &now, d, err));
-        /* A fence depends only on its node's record, and need not wait for those of many guests. */
+        /*
+         * Start the fences now. A fence depends only on its node's record, and need not wait until the records of many
+         * guests are written.
+         */
         VEC_EACH (a, &d->actions)
                 if (a->kind == HA_ACTION_FENCE)
                         ha_action_begin(job_get_core(j), read, a);
@@ -68,7 +74,7 @@ static int manage(Job *j, void *data, struct storaged_error *err)
                 return 0;
         if (ha_decide(&v.cluster, &d) < 0)
                 return error_oom(err);
-        /* Without a recent quorum check, the decision has no news for the failover tasks. */
+        /* A decision made without a recent quorum check has no progress to report to the failover tasks. */
         is_blind = v.store.policy.n_resources > 0 && d.statuses[0].reason == HA_REASON_NO_QUORUM;
         if (has_changes(&v.store, &d)) {
                 r = commit(j, &v, &d, err);

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The manager: decides after each event and at the times that the decision names, writes, and acts. */
+/*
+ * The HA manager decides where guests run, writes its decision to the records, and starts actions such as fencing. It
+ * runs after each event, and at the time that its last decision has set.
+ */
 #include "core/job/background-task.h"
 
 extern const BackgroundTask ha_manager_background_task;

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt neither repeats nor undoes a start that its hook refuses; after a revert it has already changed the guest's
- * definition. So the start passes, and HA follows it: a start requests `started`, as `virsh destroy` requests
- * `stopped`.
+ * Handles HA guests that are started by hand. libvirt neither repeats nor undoes a start that its hook refuses, and
+ * after a revert it has already changed the guest's definition. So such a start is allowed, and sets the requested
+ * state to `started`, just as `virsh destroy` sets it to `stopped`.
  *
- * The hook is not told whether the guest will stay paused, as for a backup or to delete a snapshot. So the request is
- * changed only once the guest runs. Until then the node reports it as stopped, or the manager would have it stopped.
- * That is safe: the guard knows the process, and a stopped guest leaves its node only by a new report or by a proof.
+ * The hook is not told whether the guest will stay paused, as for a backup or to delete a snapshot. So the requested
+ * state is changed only once the guest runs. Until then the node reports the guest as stopped, or the manager would
+ * have it stopped. That is safe: storaged-guard knows the process, and a stopped guest is assigned to another node only
+ * after a new report from this node, or a proof that it does not run here.
  */
 #include "base/try.h"
 #include "modules/ha/module-state.h"
@@ -75,14 +76,17 @@ static int follow(Job *j, LocalResource *r, struct storaged_error *err)
                 return 0;
         }
         r->gate.manual_start = MANUAL_START_ADMITTED;
-        /* Only `disabled` clears the state `error`. This function runs again after the manager's next order. */
+        /*
+         * Request `disabled` first, because only that clears the state `error`. This function runs again after the
+         * manager's next order.
+         */
         if (is_error)
                 return request == HA_REQUEST_DISABLED ? 0 : request_state(j, r, "disabled", err);
         if (request != HA_REQUEST_STARTED)
                 TRY(request_state(j, r, "started", err));
         r->gate.manual_start = MANUAL_START_FOLLOWED;
         if (r->answer.outcome == HA_OUTCOME_ENDED || r->answer.outcome == HA_OUTCOME_STOPPED)
-                r->answer.order = 0; /* the agent reports again */
+                r->answer.order = 0; /* makes the agent answer the current order again */
         return 0;
 }
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Only a command announces a shutdown. The end of storaged never does, so a restart or an upgrade moves nothing. */
+/*
+ * Handles this node's joining and leaving of HA. Only an explicit command announces a shutdown of the node. Stopping
+ * storaged never does, so a restart or an upgrade moves no guests.
+ */
 #include "modules/ha/own-node.h"
 
 #include "base/alloc.h"
@@ -29,7 +32,8 @@
 
 #define REBOOT_TIMEOUT_S 30
 #define LINGER_USEC (120 * USEC_PER_SEC)
-#define LINGER_MAX_USEC (HA_STOP_TIMEOUT_MAX_S * USEC_PER_SEC) /* less than storaged-ha-leave.service allows */
+/* The longest delay of this node's shutdown. It is less than the timeout of storaged-ha-leave.service. */
+#define LINGER_MAX_USEC (HA_STOP_TIMEOUT_MAX_S * USEC_PER_SEC)
 #define STANDBY_CHECK_USEC (5 * USEC_PER_SEC)
 #define POLL_USEC (200 * USEC_PER_MSEC)
 
@@ -167,7 +171,10 @@ int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_err
 
         for (int i = 0; i < s->policy.n_nodes; i++)
                 membership_set_confirmed_off(c->members, s->policy.nodes[i], ha_node_is_confirmed_off(&s->nodes[i]));
-        /* Neither of two nodes can recover the other's guests, so each may keep its own running. */
+        /*
+         * With Corosync's two_node, the guard requires no majority: neither node can recover the other's guests, so
+         * each may keep its own guests running.
+         */
         if (!str_eq(membership_get_split_option(c->members), "two_node"))
                 q.majority = membership_get_majority(c->members);
         if (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.majority != q.majority)
@@ -179,7 +186,7 @@ int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_err
                 "this quorum is no majority: switch the missing nodes off, and run ha-manager confirm-off for each");
 }
 
-/* --- the standby */
+/* --- standby: disarming the watchdog while this node runs no HA guest */
 
 /* Returns 1 if this node holds a volume of an HA guest, else 0. */
 static int holds_ha_volume(Job *j, struct storaged_error *err)
@@ -224,15 +231,23 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
 
                 if (ha_needs_watchdog(&s->records[i], s->self, &local))
                         return true;
-                /* A manual start waits at the gate until the watchdog is armed. */
+                /*
+                 * A pending manual start needs the watchdog, because its admission waits until the watchdog is armed.
+                 */
                 if (r && has_start_at_gate(r))
                         return true;
         }
-        /* A manager of an old release does not know the standby, and would assume that this node was reset. */
+        /*
+         * Stay armed while a node runs an old release. Its manager does not know about standby, and would assume that
+         * this node was reset.
+         */
         return !releases_are_announced(c) || guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
 }
 
-/* Goes on standby, unless this node holds an HA guest's lease. If the node were lost, only a reset would free that. */
+/*
+ * Goes on standby, unless this node holds an HA guest's lease. If the node were lost, only a reset by the watchdog
+ * would free that lease.
+ */
 static int enter_standby(Job *j, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -335,7 +350,10 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, "the cluster has marked this node as down", err) : 0;
 }
 
-/* Retires the guard. Its flag `can_be_fenced` is cleared first, because nothing would clear it without HA. */
+/*
+ * Takes the watchdog back from storaged-guard when HA is no longer used. The guard's flag `can_be_fenced` is cleared
+ * first, because nothing would clear it later.
+ */
 static int retire(Job *j, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
@@ -345,7 +363,10 @@ static int retire(Job *j, struct storaged_error *err)
         return job_guard_retire(j, err);
 }
 
-/* dlm_controld ends with Corosync, and does not start again while the kernel has the lockspaces that it left. */
+/*
+ * Returns whether the kernel has DLM lockspaces although dlm_controld is not running. dlm_controld exits with Corosync,
+ * and does not start again while those lockspaces exist.
+ */
 static bool has_abandoned_lockspaces(const Core *c)
 {
         AUTO(strlist_deinit) StrList spaces = STRLIST_INIT;
@@ -355,7 +376,10 @@ static bool has_abandoned_lockspaces(const Core *c)
         return fs_list_dir(dir, &spaces) >= 0 && spaces.n > 0 && fs_exists(pid_file) == 0;
 }
 
-/* When a lost node returns, the other nodes' DLM kills its Corosync before the node can read that it is marked down. */
+/*
+ * Reboots this node if DLM keeps it from rejoining the cluster. When a lost node returns, the other nodes' DLM kills
+ * its Corosync before the node can read that it is marked down.
+ */
 int job_ha_own_node_check_stranded(Job *j, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
@@ -391,7 +415,7 @@ int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
         return s->policy.n_resources == 0 && guard.is_in_charge ? retire(j, err) : 0;
 }
 
-/* --- shutdown */
+/* --- stopping or moving the HA guests when this node shuts down */
 
 /* Returns the shutdown policy. An invalid policy is ignored here, because it was reported when the file was read. */
 static enum ha_shutdown_policy get_policy(json_object *options)

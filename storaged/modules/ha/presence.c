@@ -25,7 +25,11 @@
 #define SILENCE_USEC (10 * USEC_PER_SEC)
 
 typedef struct HaPresence {
-        json_object *heartbeats; /* {NODE: {"usec", "boot", "manager", "behind", "heard": our monotonic time}} */
+        /*
+         * Each node's latest heartbeat: {NODE: {"usec", "boot", "manager", "behind", "heard": the local monotonic time
+         * at which it arrived}}.
+         */
+        json_object *heartbeats;
         json_object *times;      /* {NODE: {"published", "member"}}: the times of ha_presence_get_times() */
         json_object *files;      /* {NODE: the last heartbeat in its file} */
         int fd;                  /* the connection for job_heartbeats_exchange() */
@@ -34,7 +38,7 @@ typedef struct HaPresence {
         bool may_have_missed; /* some heartbeats may have been missed */
         json_object *seen;    /* {SUBJECT: {"value", "usec"}}, for ha_presence_note() */
         json_object *fenced;  /* the fenced nodes, as in fenced.h */
-        uint64_t alive;       /* a bit for each member, to notice changes */
+        uint64_t alive;       /* a bit for each member that is alive; kept to detect changes */
         uint64_t read_usec, members_usec, manager_usec, cold_start_usec;
 } HaPresence;
 
@@ -65,7 +69,11 @@ static json_object *get_heartbeat(const Core *c, const char *node)
         return ha_module_state(c)->presence ? json_get(ha_module_state(c)->presence->heartbeats, node) : NULL;
 }
 
-/* Silence counts from the last membership change, during which nobody can write, up to this node's last reading. */
+/*
+ * Returns whether the node has sent a heartbeat recently. The time without a heartbeat is counted from the last
+ * membership change at the earliest, because no node can write during that change. It is counted only up to this node's
+ * last reading of the heartbeats.
+ */
 bool ha_presence_is_alive(const Core *c, const char *node)
 {
         const HaPresence *p = ha_module_state(c)->presence;
@@ -243,7 +251,10 @@ static int send_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
         json_object_object_foreach (heard, node, theirs)
                 if (record_heartbeat(p, node, theirs) < 0)
                         return error_oom(err);
-        /* A storaged that starts learns from the files who the manager is. */
+        /*
+         * The heartbeat file must show whether this node is the manager, because a starting storaged learns that from
+         * the files.
+         */
         is_file_current = json_get_bool(json_get(p->files, c->node), "manager", false) == (p->manager_usec > 0);
         do_messages_work = was_hearing && p->is_hearing && can_all_hear(c, p);
         if (do_messages_work && is_file_current)

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Nearly all problems follow from the records, so every node reports the same problems, whichever is the manager. */
+/*
+ * Reports HA's problems. Nearly all are derived from the shared records, so every node reports the same problems,
+ * whichever node is the manager.
+ */
 #include "modules/ha/problems.h"
 
 #include <inttypes.h>
@@ -201,7 +204,10 @@ void problems_of_ha(Problems *list)
         r = job_ha_view_load(list->job, &v, &why);
         if (r == -EBADMSG)
                 problem_add(list, &damaged, "HA stands still: %s", why.text);
-        /* Without a manager, this node has no quorum, or has not heard of the others yet. */
+        /*
+         * Skip the checks if there is no manager: this node then has no quorum, or has not received the other nodes'
+         * heartbeats yet.
+         */
         if (r >= 0 && v.manager != HA_NONE)
                 check_cluster(list, &v);
         else

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The state of a storage only raises the suspicion: guests keep working while a lock daemon is down, and stay cut off
- * after sanlock has lost its lease. So their disks are read until both the storage and the disks are back.
+ * Detects HA guests that have lost access to their disks. The storage's state alone does not show that: guests can
+ * still do I/O while a lock daemon is down, and stay cut off after sanlock has lost its lease. So once a storage fails,
+ * the guests' disks get test reads until both the storage and the disks are back.
  */
 #include "modules/ha/reach.h"
 

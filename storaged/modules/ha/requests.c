@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What libvirt, systemd and their users ask of the agent. */
+/*
+ * Handles the requests that libvirt, systemd and their users send to the HA agent, such as for permission to start a
+ * guest.
+ */
 #include "base/alloc.h"
 #include <assert.h>
 
@@ -62,7 +65,7 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         n = job_ha_gate(j, name, entry, err);
         assert(r->gate.n_requests > 0);
         r->gate.n_requests--;
-        if (n < 0) /* a start by the agent may be retried, because it passed the gate a moment ago */
+        if (n < 0) /* the agent may retry its own start, which was admitted a moment ago */
                 r->start.refusal = -EAGAIN;
         r->inspection.is_stale = r->gate.is_admitted = true;
         if (!r->job.is_running) /* a busy resource wakes the agent when its job ends */
@@ -125,7 +128,10 @@ static LocalResource *find_renamed(const Core *c, const char *name)
         return NULL;
 }
 
-/* The gate goes by names, so a start right after `virsh domrename` waits until the agent has followed. */
+/*
+ * Waits until the agent has processed a `virsh domrename` of the domain. A start right after the rename needs that,
+ * because the admission check identifies guests by name.
+ */
 static int await_rename(Job *j, const char *name, struct storaged_error *err)
 {
         const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
@@ -160,7 +166,10 @@ int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
         r = admit(j, name, choose_entry(c, name), err);
         if (r >= 0 || r == -EPERM)
                 return r;
-        /* Guests outside HA must start while the cluster directory is down. Shared disks get no lease then. */
+        /*
+         * Ignore the error for a guest that HA does not manage, which must be able to start while the cluster directory
+         * is down. Disks on shared storages get no lease in that case anyway.
+         */
         return !ha_is_used(c) || (is_agent_ready(c) && !find(c, name)) ? job_check_stop(j, err) : r;
 }
 
@@ -178,7 +187,10 @@ static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_e
         return job_ha_admit_domain(j, name, err);
 }
 
-/* systemd knows `web` and `web.service` as one unit, so the resource may have either name. */
+/*
+ * Checks whether a systemd unit may start on this node. systemd treats `web` and `web.service` as one unit, so the
+ * resource may have either name.
+ */
 static int admit_unit(Job *j, void *name, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *id = xasprintf("unit:%s", (char *) name), *other = NULL;
@@ -200,7 +212,7 @@ void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, v
                   fn, userdata);
 }
 
-/* --- migrations */
+/* --- callbacks for the live migration of HA guests */
 
 static int has_guest(Job *j, const char *name, struct storaged_error *err)
 {

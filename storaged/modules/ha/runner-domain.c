@@ -44,7 +44,7 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
         TRY(domain_read_pid(job_get_core(j), g->name, &ret->pid, err));
         if (ret->pid > 0 || !is_thorough)
                 return 0;
-        /* This waits for the hook, which may be starting the guest or releasing its disks. */
+        /* This call waits for libvirt's hook, which may be starting the guest or releasing its disks. */
         r = job_domain_get(j, g->name, &d, err);
         is_absent = r == -ESRCH || r == -ECONNREFUSED || r == -ENOPKG;
         if (r < 0 && !is_absent)
@@ -115,7 +115,11 @@ static int check_fit(Job *j, const char *id, const char *name, struct storaged_e
         TRY(ping(j, err));
         if (job_ha_definition_read(j, id, &xml, err) < 0)
                 return -ENODATA;
-        if (!xml) /* success is needed here: an adoption waits while libvirtd counts as silent */
+        /*
+         * Succeed if no definition is published yet. Otherwise libvirtd would still count as unresponsive, and the
+         * guest's adoption would keep waiting.
+         */
+        if (!xml)
                 return 0;
         JSON_SET(args, J_STRING("xml", xml));
         for (size_t i = 0; i < c->config->n_storages; i++) {

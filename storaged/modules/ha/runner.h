@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What differs between the types of resources: libvirt runs a domain, and systemd runs a unit. */
+/* The operations that depend on a resource's type: libvirt runs a domain, and systemd runs a unit. */
 #include <sys/types.h>
 
 #include "base/macro.h"
@@ -38,7 +38,10 @@ struct HaRunner {
          * Returns -ENODATA if the definition can't be read.
          */
         int (*check_fit)(Job *j, const char *id, const char *name, struct storaged_error *err);
-        /* Appends the volumes that need a lease. `ret_kept`, unless it is NULL, gets those of DISK_REF_LEASE_KEEP. */
+        /*
+         * Appends the volumes that need a lease. `ret_kept`, unless it is NULL, gets the volumes that a start does not
+         * need, but merging an overlay does (DISK_REF_LEASE_KEEP).
+         */
         int (*list_volumes)(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err);
         /*
          * Makes this node and the cluster agree on the guest's definition and profile. `is_guarded` is from the record.

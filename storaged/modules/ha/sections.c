@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Only what the file sets is shown, because clients compare the answer with what they have sent. */
+/*
+ * Converts the sections of HA's configuration files to JSON. Defaults are left out, because clients compare the answer
+ * with what they have sent.
+ */
 #include "modules/ha/sections.h"
 
 #include "base/digest.h"

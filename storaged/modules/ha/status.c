@@ -179,7 +179,7 @@ int ha_status_write(const Core *c, const HaView *v, StrBuf *b)
         return 0;
 }
 
-/* --- manager_status */
+/* --- writing the answer of the route status/manager_status */
 
 static void begin_member(StrBuf *b, const char *key)
 {

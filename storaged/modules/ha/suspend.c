@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * QEMU's clock runs on while its process is frozen, so the guest's watchdog would fire at the thaw. A pause stops that
- * clock. No proof depends on this. The guard's state remembers the pause, for as long as the process lives.
+ * Pauses guests that have a virtual watchdog before storaged-guard freezes them. QEMU's clock keeps running while its
+ * process is frozen, so that watchdog would fire at the thaw. A pause stops the clock. The safety of a failover does
+ * not depend on this. The guard's state remembers the pause for as long as the guest's process lives.
  */
 #include "modules/ha/suspend.h"
 

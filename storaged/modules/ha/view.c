@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A view reads the files first. This node's observations are then added without a wait, so they are consistent. */
+/*
+ * Builds a view, which is the input for HA's decisions. The files are read first. This node's observations are then
+ * added without waiting in between, so that they are consistent.
+ */
 #include "modules/ha/view.h"
 
 #include "base/alloc.h"
@@ -217,7 +220,10 @@ static int add_storage(HaView *v, const char *id, HaNodeSet nodes)
         return (int) v->storage_ids.n - 1;
 }
 
-/* A guest without a profile may write to any storage that can fence its node. */
+/*
+ * Returns the storages that resource `i` may write to. Without a profile of the guest, these are all storages that can
+ * fence its node.
+ */
 static const StrList *get_storages(const HaView *v, int i)
 {
         int owner = v->store.records[i].owner;
@@ -293,7 +299,10 @@ static bool has_shared_group(const Core *c)
         return dlm_wait_is_possible(c);
 }
 
-/* A node on standby is not reset, so marking it down frees only the volumes on storages that can fence it. */
+/*
+ * Returns whether marking the node down would free any of its volumes. A node on standby is not reset, so only its
+ * volumes on storages that can fence it would be freed.
+ */
 static bool would_free_volumes(Job *j, const HaStore *s, int node)
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;

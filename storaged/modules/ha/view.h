@@ -36,7 +36,7 @@ int job_ha_view_load(Job *j, HaView *ret, struct storaged_error *err);
 int job_ha_view_lock(Job *j, HaView *ret, struct storaged_error *err);
 /* Writes the records whose number the decision has raised, those of the nodes first. Needs the lock. */
 int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err);
-/* The two halves of job_ha_view_write(). */
+/* Like job_ha_view_write(), but these write only the records of the nodes, or only those of the resources. */
 int job_ha_view_write_nodes(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err);
 int job_ha_view_write_resources(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err);
 

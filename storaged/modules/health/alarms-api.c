@@ -212,7 +212,7 @@ const Route alarms_routes[] = {
         { "GET", "/cluster/monitor", .op = OP_SETTINGS, AUDIT, .description = "Settings of monitoring." },
         { "PUT", "/cluster/monitor", settings_params, .op = NOTIFY_SETTINGS, MODIFY,
           .description = "Change settings of monitoring." },
-        /* The URL of a webhook often is its secret, so auditors don't see targets. */
+        /* Listing the targets needs more than audit privileges, because a webhook's URL often contains its secret. */
         { "GET", "/cluster/monitor/targets", .op = OP_TARGETS, MODIFY, .description = "Notification targets." },
         { "POST", "/cluster/monitor/targets", add_params, .op = NOTIFY_ADD, MODIFY,
           .description = "Add a notification target. Only root@pam may add a script." },

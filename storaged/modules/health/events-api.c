@@ -188,7 +188,7 @@ static void greet(EventStream *s)
                 add_own(s, "reset", ",\"reason\":\"unknown-id\"");
 }
 
-/* A token, USER@REALM!NAME, counts as its user. */
+/* Returns the length of the user's name in `caller`. An API token, USER@REALM!NAME, counts as its user. */
 static size_t user_length(const char *caller)
 {
         const char *realm = strrchr(caller, '@');

@@ -101,7 +101,10 @@ static int act(virDomain *domain, const char *op, json_object *args)
         return virDomainBlockJobAbort(domain, disk, str_eq(op, "pivot") ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
 }
 
-/* A refused operation is not an error: libvirt refuses while the job is on standby, or is already ending. */
+/*
+ * Runs `op` on the disk's block job, and returns the job's status. If libvirt refuses the operation, the status has
+ * "refused". That is not an error, because libvirt refuses while the job is on standby or is already ending.
+ */
 int block_job_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                             struct storaged_error *err)
 {

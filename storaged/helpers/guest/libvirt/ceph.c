@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A definition has copies of the storage's monitors and user, and a secret has a copy of its key. */
+/*
+ * Keeps libvirt's Ceph logins up to date. A guest's definition has copies of the storage's monitor addresses and user
+ * name, and a libvirt secret has a copy of the storage's key.
+ */
 #include "helpers/guest/libvirt/ceph.h"
 
 #include <sys/stat.h>
@@ -49,7 +52,10 @@ int ceph_check_storage(virConnect *connection, json_object *args, struct storage
                 return error_set(err, -EOPNOTSUPP,
                                  "storage '%s' has a bare key: pass %s as --keyring, which converts it for libvirt", id,
                                  json_get_string(options, "keyfile"));
-        /* libvirt names a user only together with a secret. Without one, QEMU looks for the administrator's key. */
+        /*
+         * libvirt passes a Ceph user to QEMU only together with a secret. Without a secret, QEMU looks for the key of
+         * client.admin.
+         */
         if (!has_own_login && (uid != 0 || !str_eq(user, "admin")))
                 return error_set(err, -EOPNOTSUPP,
                                  "libvirt gets the key of client.%s only if storage '%s' has a --keyring of its own "
@@ -65,7 +71,7 @@ static void describe_login(const xmlNode *source, const xmlNode *auth, StrBuf *t
                 strbuf_addf(to, " %s:%s", xml_get(host, "name") ?: "", xml_get(host, "port") ?: "");
 }
 
-/* The login that a storage has now. */
+/* The current settings for logging in to a storage's Ceph cluster. */
 typedef struct Login {
         const char *storage, *user, *secret;
         const char *monitors; /* the addresses of Ceph's monitors, or NULL */

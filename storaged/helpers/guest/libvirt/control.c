@@ -48,7 +48,7 @@ bool control_freeze(virDomain *domain)
 {
         if (virDomainFSFreeze(domain, NULL, 0, 0) >= 0)
                 return true;
-        if (virGetLastErrorCode() == VIR_ERR_AGENT_UNRESPONSIVE) /* the agent may still freeze them later */
+        if (virGetLastErrorCode() == VIR_ERR_AGENT_UNRESPONSIVE) /* the agent may still freeze the file systems later */
                 (void) virDomainFSThaw(domain, NULL, 0, 0);
         return false;
 }

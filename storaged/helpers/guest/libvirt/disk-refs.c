@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt's XML has paths in many places, and gains more with each release. So every attribute and text is looked at.
- * The nearest element with a row in the table gives the role; a volume that is named anywhere else is not understood.
+ * Finds the files and volumes that a guest's XML refers to. libvirt's XML has paths in many places, and gains more with
+ * each release, so every attribute and text is examined. The nearest enclosing element that is in the table below gives
+ * a reference its role. A volume that is named anywhere else gets the role "unknown".
  */
 #include "helpers/guest/libvirt/disk-refs.h"
 
@@ -17,7 +18,8 @@
 #include "wire/json-rows.h"
 
 static const struct {
-        const char *element, *role; /* an element without a role is skipped: it has text of the user or of libvirt */
+        /* An element without a role is skipped, because it holds free text from the user or from libvirt. */
+        const char *element, *role;
 } elements[] = {
         { "disk", "disk" },
         { "backingStore", "backing" },

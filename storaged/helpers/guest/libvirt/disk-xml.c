@@ -254,7 +254,10 @@ int disk_xml_describe_new(virConnect *connection, json_object *args, json_object
         return 0;
 }
 
-/* The cache is sized to fit, because QEMU allocates all of it. The spare part is for the reference counts. */
+/*
+ * Sets the size of a qcow2 image's metadata cache. The cache is only as large as the tables need, because QEMU
+ * allocates all of it. `spare` leaves space for the reference counts.
+ */
 bool disk_xml_cache_tables(xmlNode *format, uint64_t disk_bytes)
 {
         const unsigned long long tables = disk_bytes / 8192, by_default = 32 << 20, spare = 1 << 20;

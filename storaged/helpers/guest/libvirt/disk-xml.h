@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The <disk> elements of libvirt's domain XML. */
+/* Reads and edits the <disk> elements of libvirt's domain XML. */
 #include <libvirt/libvirt.h>
 #include <libxml/tree.h>
 #include <storaged/error.h>

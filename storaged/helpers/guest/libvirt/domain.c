@@ -56,7 +56,8 @@ static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
         if (str_eq(xml_get(disk, "device"), "lun") || (slice && !may_be_our_slice))
                 return "the disk is passed through or sliced: detach it first";
         if (is_live &&
-            str_eq(xml_get(xml_child(disk, "driver"), "copy_on_read"), "on")) /* a pivot leaves that filter behind */
+            /* QEMU's copy-on-read filter does not follow a pivot to the new image. */
+            str_eq(xml_get(xml_child(disk, "driver"), "copy_on_read"), "on"))
                 return "libvirt can't safely switch a disk with copy_on_read: stop the guest first";
         if (is_live && xml_child(disk, "transient"))
                 return "the disk is transient: stop the guest first";
@@ -84,7 +85,10 @@ static bool can_unmap(virConnect *connection, const xmlNode *driver)
                (connection && virConnectGetVersion(connection, &version) >= 0 && version < 9001000);
 }
 
-/* With shareBacking, QEMU never opens a transient disk's own file for writing. */
+/*
+ * Returns whether QEMU only reads the disk's file. That includes a transient disk with shareBacking, whose own file
+ * QEMU never opens for writing.
+ */
 static bool is_only_read(const xmlNode *disk)
 {
         return xml_child(disk, "readonly") || str_eq(xml_get(xml_child(disk, "transient"), "shareBacking"), "yes");
@@ -167,7 +171,10 @@ static int add_errors(virDomain *domain, json_object *disks)
         return r;
 }
 
-/* A text result counts as a failure, because QEMU's human monitor reports errors as output. */
+/*
+ * Sends a QMP command through libvirt. A text result counts as a failure, because QEMU's human monitor reports errors
+ * as output.
+ */
 int domain_run_qmp(virDomain *domain, const char *command, json_object *args, json_object **ret,
                    struct storaged_error *err)
 {
@@ -209,7 +216,10 @@ int domain_flush(virDomain *domain, struct storaged_error *err)
         return r;
 }
 
-/* QEMU's `stop` flushes all images, but libvirt does not send it to a guest that is already paused. */
+/*
+ * Resumes the guest, after flushing its images if a disk has failed. QEMU's `stop` would flush all images, but libvirt
+ * does not send that command to a guest that is already paused.
+ */
 int domain_resume(virDomain *domain, struct storaged_error *err)
 {
         virDomainDiskError first = { 0 };
@@ -316,10 +326,16 @@ static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *place
                 TRY(disk_xml_locate(connection, node, places, disk));
                 is_new = guestconf_disk_is(disk, to);
                 is_found |= is_new;
-                /* A pivot leaves an empty <backingStore>, which would hide the data below a later snapshot. */
+                /*
+                 * Remove the empty <backingStore> that a pivot leaves, because it would hide the data below a later
+                 * snapshot.
+                 */
                 if (is_new && !xml_child(xml_child(node, "backingStore"), "source"))
                         xml_remove(xml_child(node, "backingStore"));
-                /* This also drops the slice that a copy needed, which would hide any later growth of the volume. */
+                /*
+                 * Point the disk to the new volume. This also drops the <slices> that the block copy needed, which
+                 * would hide any later growth of the volume.
+                 */
                 if (guestconf_disk_is(disk, from) || (is_new && xml_child(xml_child(node, "source"), "slices"))) {
                         TRY(disk_xml_set_source(connection, node, pair, err));
                         is_found = true;
@@ -362,7 +378,10 @@ static bool has_io_thread(const xmlNode *disk)
         return xml_get(xml_child(device, "driver"), "iothread");
 }
 
-/* QEMU before 9.0 closes an NBD client in the disk's I/O thread, which trips an assertion added for CVE-2024-7409. */
+/*
+ * Fails if QEMU would crash when an NBD client of the disk disconnects. QEMU before 9.0 closes the client in the disk's
+ * I/O thread, which trips an assertion added for CVE-2024-7409.
+ */
 int domain_check_nbd(virConnect *connection, const xmlNode *disk, struct storaged_error *err)
 {
         unsigned long version = 0;

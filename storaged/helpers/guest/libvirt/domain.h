@@ -17,7 +17,7 @@ int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct stor
  */
 int domain_run_qmp(virDomain *domain, const char *command, json_object *args, json_object **ret,
                    struct storaged_error *err);
-/* The answer to query-named-block-nodes. */
+/* Lists the guest's block nodes. *ret is QEMU's answer to query-named-block-nodes. */
 int domain_list_nodes(virDomain *domain, json_object **ret, struct storaged_error *err);
 /* Flushes the guest's qcow2 images, whether the guest is running or paused. */
 int domain_flush(virDomain *domain, struct storaged_error *err);
@@ -26,8 +26,9 @@ int domain_resume(virDomain *domain, struct storaged_error *err);
 /* Translates libvirt's state of a domain into QEMU's name for that state. */
 const char *domain_state_to_string(int state, int reason);
 /*
- * The domain as a guest (wire/guest.h), with "persistent". Its disks also have "configured": the persistent
- * definition has it, and "mirror"?: {"volume"?, "aliases"?, "ready"?: "yes", "pivot" or "abort"}.
+ * Describes the domain as a guest (wire/guest.h), with the extra member "persistent". A disk also has "configured" if
+ * it is in the persistent definition, and may have "mirror": {"volume"?, "aliases"?, "ready"?: "yes", "pivot" or
+ * "abort"}.
  */
 int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err);
 /* Appends the disks of a definition. `flag` is "attached" or "configured". */

@@ -78,7 +78,8 @@ int event_read(const char *root, json_object *args, json_object **ret, struct st
         DISK_EACH (disk, doc) {
                 is_changed |= TRY(rewrite_disk(disk, args, answer)) > 0;
                 if (json_get_bool(args, "protect", false))
-                        (void) stack_protect(disk, &unprotected); /* a failure must not cost the guest its leases */
+                        /* A failure is ignored, so that the guest still gets the leases on its volumes. */
+                        (void) stack_protect(disk, &unprotected);
         }
         if (is_changed && !(xml = xml_to_text(doc)))
                 return -ENOMEM;

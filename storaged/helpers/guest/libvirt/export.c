@@ -38,7 +38,7 @@ typedef struct Export {
         struct storaged_error *err;
 } Export;
 
-/* --- the export directory */
+/* --- creating and removing the files in the export directory */
 
 static int add_file(const Export *x, const char *name, const char *data, size_t len)
 {
@@ -189,7 +189,7 @@ static int op_commit(const Export *x)
                        : error_set(x->err, -EIO, "can't write %s: %m", x->directory);
 }
 
-/* --- libvirt's backup */
+/* --- starting and ending libvirt's backup job */
 
 static int op_check(const Export *x)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt calls the highest offset that QEMU has written to a block device its "allocation". */
+/*
+ * Measures how far libvirt's guests have filled their block devices. libvirt reports the highest offset that QEMU has
+ * written to a block device as its "allocation".
+ */
 #include "helpers/guest/libvirt/fill.h"
 
 #include <fcntl.h>
@@ -171,7 +174,7 @@ int fill_ask_domain(virDomain *domain, json_object *disks, json_object **ret, st
         return r;
 }
 
-/* --- listening for events */
+/* --- listening for libvirt's write threshold and I/O error events */
 
 static virConnect *connection;
 static json_object *events; /* the events that the current call has collected */
@@ -184,7 +187,7 @@ static void on_threshold(virConnect *c, virDomain *domain, const char *drive, co
 
         (void) c, (void) path, (void) userdata;
         (void) virDomainGetUUIDString(domain, uuid);
-        if (row) /* a lost event only costs time */
+        if (row) /* an event that is dropped for lack of memory only causes a delay */
                 JSON_SET(row, J_STRING("source", uuid), J_STRING("alert", drive), J_UINT("end", threshold + excess));
 }
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Only firmware files in libvirt's default directories are copied. Any other may be a volume, which needs no copy. */
+/*
+ * Copies a guest's UEFI variables and TPM state. Only files in libvirt's default directories are copied. A file
+ * elsewhere may be a volume, which needs no copy.
+ */
 #include "helpers/guest/libvirt/firmware.h"
 
 #include <errno.h>
@@ -57,7 +60,8 @@ static bool is_cluster_file_system(const struct statfs *st)
 }
 
 /*
- * Whether a mount or a link shares the file, or a directory above it, between nodes. A copy could then only be older.
+ * Returns whether the nodes share the file, or a directory above it, through a mount or a link. A shared file needs no
+ * copy, because the copy could only be older than the file.
  */
 static bool is_shared(const char *path)
 {
@@ -240,8 +244,8 @@ int firmware_write(const char *root, json_object *args, struct storaged_error *e
 }
 
 /*
- * The copy's name has a timestamp. The usual name may belong to the original of a restored guest, or to a renamed
- * guest.
+ * Copies a guest's UEFI variables to libvirt's directory. The copy's name has a timestamp, because the usual name may
+ * belong to the original of a restored guest, or to a renamed guest.
  */
 int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, json_object **ret,
                         struct storaged_error *err)

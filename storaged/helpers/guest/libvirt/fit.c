@@ -54,7 +54,7 @@ static Machine machine_of(const xmlNode *root)
                            xml_get(os, "arch"), xml_get(os, "machine") };
 }
 
-/* --- on the source node */
+/* --- describing the guest's requirements on the source node */
 
 static int add_element(json_object *o, const char *key, xmlNode *node)
 {
@@ -81,7 +81,7 @@ static int add_host_cpu(virConnect *connection, const xmlNode *root, json_object
         xmlNodeSetName(mode, BAD_CAST "cpu");
         xml_remove(xml_child(mode, "maxphysaddr"));
         for (xmlNode *f = xml_child(mode, "feature"); f; f = xml_next(f->next, "feature"))
-                if (str_eq(xml_get(f, "name"), "invtsc")) /* QEMU hides it from guests that can migrate */
+                if (str_eq(xml_get(f, "name"), "invtsc")) /* QEMU hides this feature from guests that can migrate */
                         (void) xmlSetProp(f, BAD_CAST "policy", BAD_CAST "disable");
         return add_element(o, "cpu", mode);
 }
@@ -115,7 +115,7 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
         return xml_child(cpu, "model") ? add_element(*ret, "cpu", cpu) : 0;
 }
 
-/* --- on the target node */
+/* --- checking the guest's requirements on the target node */
 
 /* Returns 1 if the guest is defined on this node, else 0. Fails if another guest has its UUID. */
 static int check_uuid(virConnect *connection, const xmlNode *root, struct storaged_error *err)
@@ -181,7 +181,7 @@ static int check_cpu(virConnect *connection, const xmlNode *root, json_object *n
         return 0;
 }
 
-/* libvirt calls a network active even if the bridge that it stands for is missing. */
+/* Checks that the network's bridge exists. libvirt reports a network as active even if its bridge is missing. */
 static int check_bridge_of(virNetwork *network, struct storaged_error *err)
 {
         AUTO(freep) char *bridge = virNetworkGetBridgeName(network);
@@ -274,7 +274,9 @@ static const xmlNode *find_huge_pages(const xmlNode *root)
         return xml_child(xml_child(root, "memoryBacking"), "hugepages");
 }
 
-/* QEMU allocates all huge pages when it starts, and fails if they are not free. */
+/*
+ * Checks that enough huge pages are free for the guest. QEMU allocates all of them when it starts, and fails otherwise.
+ */
 static int check_huge_pages(const xmlNode *root, json_object *needs, struct storaged_error *err)
 {
         const xmlNode *pages = find_huge_pages(root);
@@ -282,7 +284,10 @@ static int check_huge_pages(const xmlNode *root, json_object *needs, struct stor
         return pages ? check_memory(needs, count_free_huge_pages(pages), err) : 0;
 }
 
-/* A lack of ordinary memory is only a warning, because the guest may never touch most of its memory. */
+/*
+ * Adds a warning to `answer` if this node lacks ordinary memory for the guest. That is not an error, because the guest
+ * may never touch most of its memory.
+ */
 static int warn_of_memory(const xmlNode *root, json_object *needs, json_object *answer)
 {
         const unsigned long long available = procfs_get_memory("MemAvailable:");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Whether a guest of another node can run here. */
+/* Checks whether a guest of another node can run on this node. */
 #include "helpers/guest/libvirt/domain.h"
 
 /* Describes a guest on its current node: {"xml"}, and for an active guest also "memory" in bytes and "cpu" as XML. */

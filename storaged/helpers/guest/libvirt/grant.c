@@ -98,7 +98,10 @@ int grant_disk(virDomain *domain, const char *root, json_object *args, struct st
         TRY(find_user(virDomainGetConnect(domain), xmlDocGetRootElement(doc), &user, err));
         disk = disk_xml_find(doc, json_get_string(args, "disk"));
         writes = !xml_child(disk, "readonly");
-        /* A new device may reuse the number of a former layer, which AppArmor still protects from writes. */
+        /*
+         * Remove AppArmor's denial of writes. A new device may reuse the number of a former backing layer, which
+         * AppArmor still protects.
+         */
         TRY(apparmor_remove_denial(domain, root, path, err));
         if (user.uid == 0 || stat(path, &st) < 0 || !layers_is_denied(path, user.uid, user.gid, writes))
                 return 0;

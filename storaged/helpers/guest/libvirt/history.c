@@ -106,7 +106,7 @@ static int prune_one(virDomain *domain, virDomainCheckpoint *checkpoint, struct 
                 return 0;
         if (domain_parse(xml, &doc, err) < 0)
                 return err->code;
-        /* A guest that is still arriving has not loaded its bitmaps. */
+        /* Wait until the guest runs: during an incoming migration, QEMU has not loaded the dirty bitmaps yet. */
         if (virDomainGetState(domain, &state, NULL, 0) < 0 || state != VIR_DOMAIN_RUNNING)
                 return 0;
         valid = redefine(domain, doc, VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE_VALIDATE);
@@ -166,7 +166,7 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
         return json_add_int(o, "deleted", n_deleted);
 }
 
-/* --- snapshots */
+/* --- reading and replacing libvirt's snapshot records */
 
 /* Adds a compressed copy of a long list of snapshots. Each snapshot repeats the guest's definition once or twice. */
 static int pack_snapshots(json_object *o)

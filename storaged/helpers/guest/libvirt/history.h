@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * libvirt keeps the records of a guest's snapshots and of its backups' checkpoints on its node, and their data in the
- * disks. A guest that moves needs both: a snapshot without its record is lost, and a dirty bitmap can be neither used
- * nor replaced.
+ * Transfers libvirt's records of snapshots and backup checkpoints between nodes. libvirt keeps these records on the
+ * guest's node, and their data in the disks. A guest that moves needs both: without its record, a snapshot is lost, and
+ * a dirty bitmap can be neither used nor replaced.
  */
 #include "helpers/guest/libvirt/domain.h"
 

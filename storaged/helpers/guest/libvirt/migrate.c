@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt's call returns only when the migration has ended, so it runs in a thread, and storaged keeps this process to
- * ask for news. If the process is lost, libvirtd continues, and any other process can still see its job.
+ * Runs live migrations. libvirt's migration call returns only when the migration has ended, so it runs in a thread, and
+ * storaged keeps this process alive to poll the progress. If this process dies, libvirtd continues, and any other
+ * process can still see the migration job.
  */
 #include "helpers/guest/libvirt/migrate.h"
 
@@ -28,8 +29,8 @@
 #define UNLIMITED_MIB (INT64_MAX >> 20)
 
 /*
- * storaged defines, undefines and resumes the guest itself. UNSAFE skips libvirt's guess at whether a disk is shared,
- * which storaged has proved.
+ * The flags for a migration. They leave defining, undefining and resuming the guest to storaged. UNSAFE skips libvirt's
+ * guess at whether a disk is shared, because storaged has already verified that.
  */
 #define FLAGS \
         (VIR_MIGRATE_PEER2PEER | VIR_MIGRATE_LIVE | VIR_MIGRATE_AUTO_CONVERGE | VIR_MIGRATE_PAUSED | VIR_MIGRATE_UNSAFE)
@@ -90,7 +91,10 @@ static int describe_for_target(virDomain *domain, json_object *disks, char **ret
                 if (!row)
                         continue;
                 xml_remove(xml_child(disk, "backingStore")); /* the copy gets the data of all layers */
-                /* Since 9.1, QEMU allocates what the mirror zeroes unless it may discard. */
+                /*
+                 * Allow discards on a sparse target. Otherwise QEMU 9.1 and later allocates the ranges that the mirror
+                 * zeroes.
+                 */
                 if (json_get(row, "sparse") &&
                     !(xml_set(driver, "discard", "unmap") && xml_set(driver, "detect_zeroes", "unmap")))
                         return error_oom(err);
@@ -256,8 +260,8 @@ int migrate_run(virConnect *connection, const char *op, json_object *args, json_
 }
 
 /*
- * Hashing the head is usually enough: it holds an ISO image's name, creation time and directories, and all of a
- * cloud-init seed.
+ * Computes a fingerprint of a file. Hashing the start of the file is usually enough: it holds an ISO image's name,
+ * creation time and directories, and all of a cloud-init seed.
  */
 int migrate_fingerprint(json_object *args, json_object **ret, struct storaged_error *err)
 {

@@ -195,7 +195,10 @@ static xmlNode *find_for_same_storage(xmlDoc *doc, const xmlNode *secret)
         return NULL;
 }
 
-/* The target of a migration can't get the key of a former user, because the storage's keyring no longer has it. */
+/*
+ * Copies the Ceph users of the stored definition into the running guest's XML. The target of a migration can't get the
+ * key of a former user, because the storage's keyring no longer has that key.
+ */
 int secrets_follow_definition(virDomain *domain, xmlDoc *running, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *stored = NULL;

@@ -20,9 +20,12 @@ int secrets_follow_definition(virDomain *domain, xmlDoc *running, struct storage
 /* Copies the key of client.USER from a keyring file into libvirt's secret `usage`. */
 int secret_store_ceph_key(virConnect *connection, const char *usage, const char *keyring, const char *user,
                           struct storaged_error *err);
-/* Stores those of our secrets that a domain refers to. `keyrings`: the directory with STORAGE.keyring. */
+/*
+ * Stores in libvirt each of storaged's secrets that the domain refers to. The keys come from the files STORAGE.keyring
+ * in the directory `keyrings`.
+ */
 int secrets_store_ours(virConnect *connection, xmlDoc *domain, const char *keyrings, struct storaged_error *err);
-/* Removes the storage's secrets, except those that guests refer to. Answers their names. */
+/* Removes the storage's secrets, except those that guests refer to. Returns the names of those guests. */
 int secret_remove_ours(virConnect *connection, const char *storage, json_object **ret, struct storaged_error *err);
 /* -ENOKEY if the domain refers to a secret that libvirt does not have. */
 int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error *err);

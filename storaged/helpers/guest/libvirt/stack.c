@@ -62,7 +62,7 @@ static int check_call(const Stack *s, int r, const char *action)
         return r < 0 ? domain_fail(action, s->err) : 0;
 }
 
-/* --- reading the disk's state */
+/* --- reading the disk's XML and block job from libvirt */
 
 static const char *get_target(const xmlNode *disk)
 {
@@ -151,7 +151,7 @@ static int op_show(Stack *s)
         return 0;
 }
 
-/* --- QEMU's nodes */
+/* --- changing QEMU's block nodes directly by QMP */
 
 /*
  * Writes libvirt's name for a layer's QEMU node to `buf`, and returns `buf`. `kind` is "format" or "storage", for
@@ -330,7 +330,7 @@ static int op_thin_copy(Stack *s)
                                                                            : reopen_node(s, mirror, false);
 }
 
-/* --- overlays */
+/* --- adding overlays and internal snapshots to disks */
 
 /* Returns the disk's virtual size, or 0 if it is unknown. */
 static uint64_t read_size(const Stack *s, const char *disk)
@@ -430,7 +430,7 @@ static int op_resize(Stack *s)
                           "resize the disk");
 }
 
-/* --- merging */
+/* --- merging a layer into its backing image */
 
 /* Turns on zero detection in a merge's base. Otherwise committing a lower layer writes all trimmed areas as data. */
 static int prepare_base(Stack *s)
@@ -439,7 +439,8 @@ static int prepare_base(Stack *s)
 
         LAYER_EACH (layer, s->top)
                 if (str_eq(get_path(layer), json_get_string(s->args, "base")))
-                        (void) reopen_node(s, layer, true); /* a failure is ignored: most merges fit anyway */
+                        /* A failure is ignored, because most merges fit into the base without zero detection. */
+                        (void) reopen_node(s, layer, true);
         return r;
 }
 

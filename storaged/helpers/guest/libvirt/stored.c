@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* While libvirt does not answer, its files still tell which volumes its guests need, and which they don't. */
+/*
+ * Reads the guests from libvirt's files. While libvirt does not answer, these files still show which volumes its guests
+ * need.
+ */
 #include "helpers/guest/libvirt/stored.h"
 
 #include <fcntl.h>

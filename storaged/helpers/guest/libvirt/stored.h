@@ -5,7 +5,10 @@
 
 #include "wire/json.h"
 
-/* The guests (wire/guest.h) in libvirt's files below `root`. They count as stopped, and have a "problem". */
+/*
+ * Lists the guests (wire/guest.h) that libvirt's files below `root` define. Each guest is reported as stopped, and has
+ * the member "problem".
+ */
 int stored_list(const char *root, json_object *places, json_object **ret, struct storaged_error *err);
 /*
  * Reads the running guest args["name"] from its status file. "state" is left out while libvirt pauses or migrates it.

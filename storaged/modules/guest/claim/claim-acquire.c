@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Gets a volume that has obstacles. Each round clears one obstacle (claim_next()) and then reads the records again, so
- * a round that is interrupted, or overtaken by another node, does no harm.
+ * Acquires a volume that is blocked, for example by another node's lease or by a migration's ticket. Each round clears
+ * one obstacle (claim_next()) and then reads the volume's records again, so a round that is interrupted, or overtaken
+ * by another node, does no harm.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -32,7 +33,7 @@
 #define RETRY_USEC (30 * USEC_PER_SEC) /* the longest pause between attempts at a takeover */
 #define CLEARINGS_MAX 8                /* limits the rounds, as another node may take the volume again and again */
 
-/* Results of a round. */
+/* The result of one attempt to acquire the volume: it has succeeded, cleared an obstacle, or only waited. */
 enum { ROUND_DONE, ROUND_CLEARED, ROUND_WAITED };
 
 static bool is_online(const Core *c, const char *node)
@@ -74,7 +75,10 @@ static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_erro
         return err->code = -EBUSY;
 }
 
-/* Whether another attempt could end differently. It only reads, so waiting starts leave the cluster directory alone. */
+/*
+ * Returns whether another attempt at the takeover could end differently. The check only reads, so that guests that wait
+ * to start cause no writes to the cluster directory.
+ */
 static bool is_worth_retrying(Job *j, const Claim *c, const char *holder)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -87,7 +91,10 @@ static bool is_worth_retrying(Job *j, const Claim *c, const char *holder)
                fenced_has(json_get(fences, "nodes"), holder);
 }
 
-/* Unless HA has fenced the holders, the takeover has its own rules, and refuses until they count as gone. */
+/*
+ * Takes the volume over from the nodes that hold its lease. Unless Proxmox VE's HA has fenced those nodes, the takeover
+ * applies its own rules, and refuses until they count as gone.
+ */
 static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
 {
         const char *holders[2];
@@ -239,15 +246,19 @@ static int acquire(Job *j, const Claim *c, struct storaged_error *err)
         r = claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
         if (r != -EBUSY || job_read_records(j, c->volid, &records, &ignored) < 0 || !volume_is_free(records))
                 return r;
-        /* No lease is in the way, so it is the storage that refuses: LVM, if a volume was activated without us. */
+        /*
+         * No lease blocks the volume, so the storage itself has refused. LVM does that if another node has activated
+         * the volume without storaged. Have the other nodes deactivate it, and try again.
+         */
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         TRY(release_elsewhere(j, c, err));
         return claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
 }
 
 /*
- * Asks the source of a migration for a ticket, and returns 1. Returns 0 if the volume does not come from there: it was
- * allocated here for a local disk, or the source is in another cluster.
+ * Asks the source node of a migration for a ticket, which hands the volume's lease over to this node, and returns 1.
+ * Returns 0 if the volume does not come from that node: it was allocated here for a local disk, or the source is in
+ * another cluster.
  */
 static int ask_source(Job *j, const Claim *c, struct storaged_error *err)
 {
@@ -290,7 +301,10 @@ int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *
         int r = job_read_records(j, c->volid, &records, err);
 
         (void) ret;
-        /* A guest that was started before its storage became managed has no lease yet. */
+        /*
+         * Acquire the volume first if necessary. A guest that was started before storaged managed its storage has no
+         * lease yet.
+         */
         if (r >= 0 && (volume_get_place(records, c->core->node) != HELD_HERE || records->ticket.state != TICKET_NONE))
                 r = acquire(j, c, err);
         if (r < 0)
@@ -318,8 +332,8 @@ static const char *find_lost_partner(const Claim *c, const VolumeRecords *v)
 }
 
 /*
- * Refuses unless the lost partner could be taken over. The takeover itself comes after the guest's stop, since its
- * fence could hit the guest.
+ * Fails unless the volume could be taken over from `node`, an offline node that holds it together with this one. The
+ * takeover itself happens after the guest has stopped, since its fence could also block the guest.
  */
 static int check_lost_partner(Job *j, const Claim *c, const char *node, struct storaged_error *err)
 {
@@ -353,8 +367,8 @@ int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storage
 }
 
 /*
- * Tells whether a lost partner can be taken over under a running guest. That needs a storage whose takeover sets no
- * fence.
+ * Returns whether the volume can be taken over from an offline second holder while the guest runs. That is possible
+ * only on a storage whose takeover sets no fence.
  */
 static bool may_drop_partner(Job *j, const Claim *c, const VolumeRecords *v)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What nodes ask each other to get a volume (modules/guest/claim/claim.h), and the routes for shared disks. */
+/*
+ * The routes by which nodes request volumes from each other (modules/guest/claim/claim.h), and the routes for shared
+ * disks.
+ */
 #include <errno.h>
 
 #include "api/routes/volume-api.h"

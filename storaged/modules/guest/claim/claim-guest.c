@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Refuses a guest the disk of another guest that runs on the same node. A lease can't do that, because it belongs to
- * the node. Processes are examined only if a second configuration on this node names the volume.
+ * Keeps a guest from starting on a disk that another guest on the same node is using. A lease can't do that, because it
+ * belongs to the whole node. Processes are examined only if a second configuration on this node names the volume.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -90,6 +90,6 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
         if (records->is_shared_disk)
                 return 0;
         TRY(check_conflicts(j, c, &conflicts, err));
-        /* The next guest must find this start as soon as it has the lock. */
+        /* Record this start now, so that the check for the next guest sees it as soon as that check gets the lock. */
         return claim_note_activation(c) < 0 ? error_oom(err) : 0;
 }

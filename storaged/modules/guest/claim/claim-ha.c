@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Proxmox VE's HA as proof that a node is gone (claim_judge_ha()). DLM needs that proof as well: it grants no lock
- * until it is told that the node was fenced, and HA does not tell it. That can't wait for the guest's activation,
- * because until then the storage is unresponsive, and Proxmox VE does not get that far.
+ * Uses Proxmox VE's HA as proof that a node is gone (claim_judge_ha()), and passes that proof to DLM. DLM grants no
+ * lock until it is told that the node was fenced, and HA does not tell it. DLM must be told before a guest's volumes
+ * are activated: until then the storage is unresponsive, and Proxmox VE never reaches the activation.
  */
 #include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
@@ -69,7 +69,7 @@ enum ha_verdict job_claim_judge_ha(Job *j, const char *node)
         return verdict;
 }
 
-/* --- DLM */
+/* --- telling DLM when Proxmox VE's HA has fenced a lost node */
 
 static int watch_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -117,7 +117,10 @@ static bool has_ha(const Core *c)
         return str_printf(&path, "%s/ha/manager_status", c->paths.cluster) >= 0 && fs_glance_exists(path) != 0;
 }
 
-/* Several jobs may watch one node, if the members change again meanwhile. DLM ignores all but the first report. */
+/*
+ * Starts a job that watches each lost node after a membership change. Several jobs may watch one node if the membership
+ * changes again meanwhile. That is harmless, as DLM ignores all but the first report.
+ */
 static void on_members(Core *c, const BackgroundEvent *e)
 {
         size_t n = 0;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Shared by the files of a claim: its request, and what it knows while it holds the volume's lock. */
+/*
+ * Internal declarations for the claim-*.c files. A claim is a request to acquire or release a volume for a guest. Its
+ * view is the state that it has read while it holds the volume's lock.
+ */
 #include "base/clock.h"
 #include "core/volume/records.h"
 #include "modules/guest/claim/claim-rules.h"
@@ -11,7 +14,7 @@
 
 typedef struct Claim {
         Core *core;
-        VolumeCall call; /* its texts and args are owned */
+        VolumeCall call; /* the requested call; the claim owns its strings and arguments */
         ClaimOptions options;
         char *storage, *volid, *user, *peer;
         bool is_shared;   /* the volume's storage is shared */
@@ -28,13 +31,15 @@ typedef struct ClaimView {
         Inventory configs;
 } ClaimView;
 
-/* claim-view.c */
+/* --- reading a volume's state under its lock, and acting on that state (claim-view.c) */
 void claim_view_deinit(ClaimView *v);
 /* Takes the volume's lock, then reads the records and the guests' configurations. */
 int claim_view_open(Job *j, const Claim *c, ClaimView *ret, struct storaged_error *err);
 /* Runs an operation on the volume, with borrowed `args`. If there is a view `v`, the operation takes over its lock. */
 int claim_run(Job *j, const Claim *c, ClaimView *v, enum volume_op op, json_object *args, struct storaged_error *err);
-/* A step of VOLUME_HANDOVER without further arguments. */
+/*
+ * Runs the named step of VOLUME_HANDOVER, the operation that passes a volume between nodes, without further arguments.
+ */
 int claim_run_step(Job *j, const Claim *c, ClaimView *v, const char *step, struct storaged_error *err);
 /*
  * Posts to a route of the volume's storage on another node. `target` may be NULL. Returns -EBUSY if the node refuses,
@@ -48,22 +53,22 @@ enum ticket_guest claim_locate(const Inventory *configs, const Ticket *t);
 /* Commits or aborts the prepared ticket, unless a guest is running on the node that would have to leave. */
 int claim_decide_ticket(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err);
 
-/* claim-acquire.c; `data` is the claim. */
+/* --- acquiring a volume (claim-acquire.c); `data` is the Claim */
 int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
-/* claim-guest.c */
+/* --- keeping two guests of one node off the same disk (claim-guest.c) */
 
 /* -EBUSY if another guest than the one that the claim names is running on the volume on this node. */
 int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
-/* claim-recent.c; the caller is the process that the claim's argument "pid" names. */
+/* --- tracking recent activations (claim-recent.c). "The caller" below is the process in the claim's argument "pid". */
 
 /* Notes that the caller is about to open the volume. 0 or -ENOMEM. */
 int claim_note_activation(const Claim *c);
-/* The caller is done with the volume. */
+/* Forgets the caller's recent activations of the volume, because the caller no longer needs it. */
 void claim_forget_activations(const Claim *c);
 /* Whether another process than the caller is starting that guest on the volume. */
 bool claim_is_starting(const Claim *c, uint64_t guest);
@@ -72,14 +77,14 @@ bool claim_must_postpone(const Claim *c);
 /* Deactivates the volume once no process is about to open it any more. 0 or -ENOMEM. */
 int claim_postpone_deactivation(const Claim *c);
 
-/* claim-release.c */
+/* --- releasing a volume (claim-release.c) */
 
 int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err);
 /* Deactivates a volume in a claim of its own, and waits for the result. */
 int job_claim_deactivate(Job *j, const char *volid, const ClaimOptions *options, struct storaged_error *err);
 int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
-/* claim-share.c */
+/* --- turning a volume into a shared disk, and back (claim-share.c) */
 int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_unshare(Job *j, void *data, json_object **ret, struct storaged_error *err);
 

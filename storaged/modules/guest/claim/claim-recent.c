@@ -96,7 +96,10 @@ void claim_forget_activations(const Claim *c)
                         a->end_usec = 0;
 }
 
-/* One task may start several guests in turn, as a backup does. So the caller's own task does not count. */
+/*
+ * Returns whether another process is starting `guest` on the volume. The caller's own task is ignored, because one task
+ * may start several guests in turn, as a backup does.
+ */
 bool claim_is_starting(const Claim *c, uint64_t guest)
 {
         if (guest == 0)
@@ -107,7 +110,10 @@ bool claim_is_starting(const Claim *c, uint64_t guest)
         return false;
 }
 
-/* If a guest has started on the volume meanwhile, the deactivation is refused like any other. */
+/*
+ * Carries out a postponed deactivation. If a guest has started on the volume meanwhile, the deactivation is refused
+ * like any other.
+ */
 static int run_postponed(Job *j, void *volid, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

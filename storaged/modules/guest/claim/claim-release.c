@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Giving a volume up: because its guest is done with it here, or because another node asks for it. */
+/* Releases a volume, either because its guest no longer uses it on this node, or because another node asks for it. */
 #include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
@@ -15,13 +15,17 @@
 #include "wire/volname.h"
 
 /*
- * How long a deactivation is retried. QEMU may still be ending, and after a migration the other node has a step, too.
+ * How long a deactivation is retried. QEMU may still be exiting, and after a migration the other node must also finish
+ * its part of the handover.
  */
 #define ENDING_WAIT_USEC (3 * USEC_PER_SEC)
 #define MIGRATION_WAIT_USEC (10 * USEC_PER_SEC)
 #define PAUSE_USEC (100 * USEC_PER_MSEC)
 
-/* Tells whether a ticket's step has taken this node out of the lease, and so has deactivated the volume already. */
+/*
+ * Returns whether a step of a migration's handover has removed this node from the lease, and so has already deactivated
+ * the volume.
+ */
 static bool has_left(Job *j, const Claim *c, const VolumeRecords *before)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -31,7 +35,10 @@ static bool has_left(Job *j, const Claim *c, const VolumeRecords *before)
                !volume_is_held_by(now, c->core->node);
 }
 
-/* While storaged itself works on the volume, as in a merge, the deactivation is refused as usual. */
+/*
+ * Postpones the volume's deactivation. While storaged itself is changing the volume, as in a merge, the deactivation is
+ * refused as usual instead.
+ */
 static int postpone(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
 {
         TRY(volume_access_check_op_locks(&v->holds, c->volid, &(VolumeAccess) { TO_CHANGE, c->core->node }, err));
@@ -103,7 +110,10 @@ static int check_lapsed(const Claim *c, const VolumeRecords *v, struct storaged_
         char boot[BOOT_ID_SIZE] = "", pid[32];
         AUTO(freep) char *status = NULL;
 
-        /* After QEMU's end, libvirt keeps its status file until the hook has said whether the memory was saved. */
+        /*
+         * Refuse while a status file of libvirt names the process that activated the volume. After QEMU has exited,
+         * libvirt keeps that file until the hook has reported whether the guest's memory was saved.
+         */
         (void) snprintf(pid, sizeof(pid), " pid='%u'>", volume_get_activator(v));
         if (volume_get_activator(v) > 0 && (status = domain_find_status(c->core, pid)))
                 return volume_refuse(v, err);

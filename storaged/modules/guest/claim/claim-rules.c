@@ -4,7 +4,11 @@
 #include <errno.h>
 
 #define HA_STATUS_AGE_S 60 /* an agent writes its status every 10 s, and Corosync needs some time to miss a node */
-#define HA_LOCK_LIFE_S 100 /* 120 s from its last renewal, which comes up to a round before the status */
+/*
+ * The lifetime of an HA agent's lock after the agent's last status. The lock lasts 120 s from its last renewal, which
+ * may be up to one of the agent's rounds before that status.
+ */
+#define HA_LOCK_LIFE_S 100
 
 #define HELD "volume '%s' is active on node '%s', "
 
@@ -30,7 +34,10 @@ int claim_check_release(const ReleaseFacts *f, const char *volid, const char *he
         return 0;
 }
 
-/* A volume that was activated by hand stays active for as long as possible, because somebody may be about to use it. */
+/*
+ * Returns whether an unused lease is released on this occasion. A volume that was activated by hand stays active for as
+ * long as possible, because somebody may be about to use it.
+ */
 bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion)
 {
         if (occasion == IDLE_SHUTDOWN)

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The decisions of a claim, apart from those in obstacles.h. Pure. */
+/*
+ * Decides when a volume may be released, and whether HA has fenced a node. These functions do no I/O. The other
+ * decisions of a claim are in obstacles.h.
+ */
 #include "core/volume/obstacles.h"
 #include "wire/json.h"
 
-/* --- releasing a volume */
+/* --- deciding whether this node may give a volume up */
 
 typedef struct ReleaseFacts {
         const char *user;       /* the guest that runs on the volume on this node, or NULL */
@@ -16,7 +19,7 @@ typedef struct ReleaseFacts {
 /* -EBUSY if node `here` needs the volume. */
 int claim_check_release(const ReleaseFacts *f, const char *volid, const char *here, struct storaged_error *err);
 
-/* --- releasing an idle volume */
+/* --- deciding when to release a lease that nothing uses */
 
 enum idle_occasion {
         IDLE_ROUTINE,
@@ -32,13 +35,13 @@ typedef struct IdleFacts {
 /* Whether the holder releases a lease that nothing uses. */
 bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion);
 
-/* --- Proxmox VE's HA; times are in seconds since 1970 */
+/* --- deciding whether Proxmox VE's HA has fenced a node; times are in seconds since 1970 */
 
 typedef struct HaFacts {
         const char *node;
         uint64_t left_s;      /* when the node left the cluster */
-        json_object *agent;   /* nodes/NODE/lrm_status; or NULL */
-        json_object *manager; /* ha/manager_status; or NULL */
+        json_object *agent;   /* the status of the node's HA agent, from nodes/NODE/lrm_status; or NULL */
+        json_object *manager; /* the status of the HA manager, from ha/manager_status; or NULL */
         uint64_t lock_s;      /* when priv/lock/ha_agent_NODE_lock was taken or renewed; 0: there is none */
 } HaFacts;
 

@@ -27,7 +27,7 @@ int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *er
         TRY(job_read_records(j, c->volid, &records, err));
         if (volume_get_place(records, c->core->node) == HELD_ELSEWHERE)
                 return claim_ask(j, c, volume_get_holder(records), "share", NULL, err);
-        /* No plugin examines a disk that was named by hand. */
+        /* Check that the volume exists, unless it was named by hand: no plugin examines such a disk. */
         if (!volume_is_lease_only(c->core, c->volid))
                 TRY(claim_run(j, c, NULL, VOLUME_STAT, NULL, err));
         return claim_run_step(j, c, NULL, "share", err);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One round of a claim: take the volume's lock, look, decide, and pass the lock on to the one call that carries the
- * decision out. A node never asks another one to change something while it holds the lock, because that one needs it.
+ * Runs one round of a claim: takes the volume's lock, reads its state, decides, and passes the lock on to the call that
+ * carries the decision out. While a node holds the lock, it never asks another node for a change, because the other
+ * node would need the same lock.
  */
 #include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"

@@ -83,7 +83,10 @@ static void on_first_attempt(void *userdata, const Reply *reply, const struct st
                 begin_job(c, "deactivate", claim_deactivate, on_end);
 }
 
-/* Runs the change after its obstacles were cleared. If one is left, the change refuses by itself. */
+/*
+ * Runs the requested change after the blocking leases and tickets were cleared. If one is left, the change itself
+ * fails.
+ */
 static void on_cleared(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Claim *c = userdata;

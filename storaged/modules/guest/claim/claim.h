@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A claim gets or releases a volume for a guest, and clears the leases and tickets that are in the way. Guest managers
- * leave those behind: Proxmox VE often does not deactivate, tells only the target of a migration, and never says how
- * that ended. A claim works the truth out from the guests' configurations.
+ * A claim acquires or releases a volume for a guest, and clears the leases and migration tickets that block it. Guest
+ * managers leave those behind: Proxmox VE often does not deactivate a volume, reports a migration only to the target
+ * node, and never reports the outcome. A claim derives the real state from the guests' configurations.
  */
 #include "core/job/background-task.h"
 #include "core/job/job.h"
@@ -22,19 +22,19 @@ enum claim_kind {
 typedef struct ClaimOptions {
         enum claim_kind kind;
         bool reclaim;            /* clear leases that are in the way; templates and other content take none */
-        bool if_lapsed;          /* CLAIM_RELEASE: only if volume_may_have_lapsed() */
+        bool if_lapsed;          /* for CLAIM_RELEASE: only if the holder may no longer need the lease */
         bool even_if_configured; /* CLAIM_RELEASE: also if a stopped guest of this node has the volume */
-        bool settle;             /* VOLUME_DEACTIVATE: decide the ticket first */
+        bool settle;             /* for VOLUME_DEACTIVATE: first commit or abort the migration's ticket */
         const char *peer;        /* VOLUME_ACTIVATE: the source of the guest's migration; or NULL */
         uint64_t guest; /* VOLUME_ACTIVATE: the VMID that is about to use the volume; 0: not known to be a start */
 } ClaimOptions;
 
 /* Like volume_call(), but first clears what is in the way of the volume. Copies all arguments. */
 void claim_call(Core *c, const VolumeCall *call, const ClaimOptions *options, reply_fn fn, void *userdata);
-/* Reply: [{"volume"}], the shared disks of a storage. */
+/* Lists the shared disks of a storage. The reply is [{"volume"}]. */
 void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata);
 
-/* Where the guest of a ticket is, by the configurations that name its volume. */
+/* Finds out where the guest of a migration ticket is now, from the configurations that name the ticket's volume. */
 int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
 /* Tells DLM when Proxmox VE's HA has fenced a node that was lost. */
 extern const BackgroundTask claim_ha_background_task;

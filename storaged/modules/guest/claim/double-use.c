@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node's record is {"version": 1, "volumes": {VOLID: [VMID, ...]}}. It is written once, and counts on all nodes, so
- * that the guests may move. It also covers the nodes that have no record yet, because they may run the older release.
- * Any node removes a guest from it whose configuration no longer names the disk, because that VMID may be used again.
+ * Records which guests already shared a disk at the upgrade. A node's record is {"version": 1, "volumes": {VOLID:
+ * [VMID, ...]}}. It is written once, and is valid on all nodes, so that the guests may migrate. It also covers the
+ * nodes that have no record yet, because they may still run the older release. If a guest's configuration no longer
+ * names the disk, any node removes the guest from the record, because its VMID may be reused.
  */
 #include "modules/guest/claim/double-use.h"
 
@@ -132,7 +133,10 @@ static int find_outdated(Job *j, json_object *volumes, Inventory *configs, json_
         return 1;
 }
 
-/* A guest must be missing twice, because one listing can overlook a configuration that is moving to another node. */
+/*
+ * Removes the guests that no longer have the disk from the node's record. A guest must be missing from two listings,
+ * because one listing can overlook a configuration that is moving to another node.
+ */
 static int prune_record(Job *j, const char *node, json_object *volumes, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };

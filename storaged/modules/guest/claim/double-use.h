@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Disks that two guests of Proxmox VE on one node have. Up to release 0.4.0 both could run, so each node records those
- * that it finds when this release first runs there. These guests may still run together.
+ * Tracks disks that are configured in two Proxmox VE guests on the same node. Up to release 0.4.0 both guests could run
+ * at once. So each node records the cases that it finds when this release first runs there, and those guests may still
+ * run together.
  */
 #include "modules/guest/inventory.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The other side of these calls is helpers/guest/libvirt/ceph.c. */
+/* Manages libvirt's Ceph logins by calls to storaged-libvirt, which handles them in helpers/guest/libvirt/ceph.c. */
 #include "modules/guest/domain/ceph-login.h"
 
 #include "base/alloc.h"
@@ -109,7 +109,10 @@ static bool has_secrets(const Core *c)
                secrets.n > 0;
 }
 
-/* A secret is defined first, as UUID.xml. Its value follows in a second file. */
+/*
+ * Returns whether a libvirt secret has a value. libvirt stores the definition first, as UUID.xml, and the value later
+ * in a second file.
+ */
 static bool has_value(const StrList *files, const char *definition)
 {
         VEC_EACH (file, files)
@@ -118,7 +121,10 @@ static bool has_value(const StrList *files, const char *definition)
         return false;
 }
 
-/* Reads libvirt's files, so that an ordinary start does not call libvirtd back from its hook. */
+/*
+ * Returns whether libvirt has the secret `usage`. Reads libvirt's files, so that an ordinary start does not call
+ * libvirtd from within libvirt's own hook.
+ */
 static bool has_secret(const Core *c, const char *usage)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
@@ -153,7 +159,10 @@ static int provide(Job *j, const char *user, const char *usage, struct storaged_
         return args ? job_libvirt_within(j, PROVIDE_USEC, "ceph-provide", args, NULL, err) : error_oom(err);
 }
 
-/* libvirt has written that XML, so its form is known. */
+/*
+ * Defines the Ceph secrets that `xml` names and libvirt lacks. libvirt has written the XML, so its formatting can be
+ * relied on.
+ */
 int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err)
 {
         int r = 0;

@@ -4,9 +4,15 @@
 #include "core/config/config.h"
 #include "core/job/background-task.h"
 
-/* -EOPNOTSUPP: libvirt's guests on this node could not open the storage's volumes. Other types pass. */
+/*
+ * Returns -EOPNOTSUPP if libvirt's guests on this node could not open the volumes of an RBD storage. Succeeds for other
+ * storage types.
+ */
 int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err);
-/* -EBUSY if the storage is to lose krbd while a guest of libvirt names one of its devices. */
+/*
+ * Returns -EBUSY if the new definition `next` turns off the kernel's RBD client (krbd) while a libvirt guest refers to
+ * one of the storage's devices.
+ */
 int job_ceph_login_check_change(Job *j, const StorageConfig *next, struct storaged_error *err);
 /* Gives libvirt the missing Ceph secrets that a definition names, before the guest starts. */
 int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err);

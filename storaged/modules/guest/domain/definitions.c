@@ -60,7 +60,7 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
         return false;
 }
 
-/* --- this node's record */
+/* --- publishing the volumes that this node's libvirt guests use */
 
 static int add_row(json_object *rows, const Guest *g)
 {
@@ -284,7 +284,7 @@ const BackgroundTask definitions_background_task = {
         .failure = "can't publish the volumes of libvirt's guests",
 };
 
-/* --- the records of others */
+/* --- reading the libvirt guests that other nodes have published */
 
 /* Appends a node's published domains, apart from those whose UUIDs are in `except`. */
 static int add_domains(json_object *rows, const char *node, const StrList *except, Inventory *v)

@@ -22,7 +22,10 @@ int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct
  * the query.
  */
 int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);
-/* Removes the nodes whose record lacks that UUID. It parses none of them, so it is cheap among thousands of guests. */
+/*
+ * Removes from `nodes` those that have published no guest with this UUID. The records are not parsed, so this is cheap
+ * even with thousands of guests.
+ */
 int job_keep_nodes_that_define(Job *j, const char *uuid, StrList *nodes, struct storaged_error *err);
 /* Appends the domains that the other members have published, and `with_own` also those that this node has. */
 int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The other side of these calls is helpers/guest/libvirt/lifecycle.c. */
+/* Controls libvirt's domains by calls to storaged-libvirt, which handles them in helpers/guest/libvirt/lifecycle.c. */
 #include "modules/guest/domain/domain.h"
 
 #include <fcntl.h>
@@ -128,7 +128,10 @@ bool domain_has_hook(const Core *c)
         return has_hook_file(c, "qemu") || has_hook_file(c, "qemu.d/storaged");
 }
 
-/* QEMU inherits a lock on its pid file, so a stale file can't name the wrong process. */
+/*
+ * Reads the process id of the domain's QEMU from its pid file. QEMU inherits a lock on that file, so a stale file is
+ * recognized and can't name the wrong process.
+ */
 int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err)
 {
         struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };

@@ -33,7 +33,7 @@ typedef struct Domain {
         bool is_active, is_running; /* a paused domain is active, but not running */
         bool is_persistent, has_autostart;
         enum domain_end end;
-        uint64_t memory; /* bytes */
+        uint64_t memory; /* the guest's memory size in bytes */
 } Domain;
 
 void domain_deinit(Domain *d);
@@ -57,7 +57,10 @@ bool domain_has_hook(const Core *c);
 /* Sets *ret to the process id of the domain's QEMU, or to 0, without asking libvirt. */
 int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err);
 
-/* Whether this refusal of a start says nothing about the guest: a busy lock, a slow storage, a gap in the quorum. */
+/*
+ * Returns whether a start that failed with `code` may succeed later, because the cause is not the guest: a busy lock, a
+ * slow storage, or a brief loss of quorum.
+ */
 bool domain_may_start_later(int code);
 
 /* These ask libvirt for a domain's state, and the second also for its XML. *ret must be zeroed or an earlier result. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record is written when the guest starts, so its file already has a block when the disk fills up. */
+/*
+ * Stores the record of a guest's last run. The record is first written when the guest starts, so its file already has a
+ * block and can be updated when the disk is full.
+ */
 #include "modules/guest/domain/last-run.h"
 
 #include <fcntl.h>

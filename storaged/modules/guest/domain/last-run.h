@@ -10,7 +10,7 @@ typedef struct LastRun {
         uint64_t suspected_ns; /* the time of the definition's file when a start was first refused, or 0 */
         /* Two versions of the guest's disks. Where they differ, the guest must not start on the outdated image. */
         DomainDisks outdated, current;
-        uint64_t revert; /* the hook's clock at the refused revert that has chosen `outdated`; or 0 */
+        uint64_t revert; /* the hook's timestamp of the refused snapshot revert that selected `outdated`; or 0 */
 } LastRun;
 
 void last_run_deinit(LastRun *run);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Nothing polls a healthy libvirtd: the lists that others ask for show its state. A background task runs while it is
- * silent. */
+/*
+ * Tracks whether libvirtd responds. A healthy libvirtd is not polled, because ordinary requests for its guests show its
+ * state. A background task runs only while libvirtd does not answer.
+ */
 #include "modules/guest/domain/libvirtd.h"
 
 #include "base/macro.h"

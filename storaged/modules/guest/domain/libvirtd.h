@@ -10,7 +10,10 @@ enum libvirtd_patience {
         LIBVIRTD_PATIENT,
 };
 
-/* The operation "list" of storaged-libvirt. */
+/*
+ * Lists libvirt's guests with the operation "list" of storaged-libvirt. `patience` says whether to wait for a slow
+ * libvirtd.
+ */
 int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience, json_object **ret,
                       struct storaged_error *err);
 void problems_of_libvirtd(Problems *list);

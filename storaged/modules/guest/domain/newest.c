@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt calls no hook for a snapshot or a pivot, so a node may always die before it has published one. */
+/*
+ * Searches for disk images that are newer than a guest's published definition. libvirt calls no hook for a snapshot or
+ * a pivot, so a node may always die before it has published such a change.
+ */
 #include "modules/guest/domain/newest.h"
 
 #include <sys/param.h>
@@ -21,7 +24,8 @@
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
-#define PUBLISH_S 10 /* covers a publication, the pause between two signs of life, and clocks that differ */
+/* A margin that covers the time to publish a change, the interval between two heartbeats, and clock skew. */
+#define PUBLISH_S 10
 #define LINGER_S 60  /* for how long the guests of a lost node may run on */
 #define QUICK_USEC (10 * USEC_PER_SEC)
 #define PATIENT_USEC (80 * USEC_PER_SEC)
@@ -97,7 +101,10 @@ static uint64_t get_size(Job *j, const char *volid)
         return json_get_uint(row, "size", 0);
 }
 
-/* Any file of the same size looks like a copy, such as a backup. So that guess serves only without better evidence. */
+/*
+ * Returns whether to search for an unrecorded block copy of the disk. Any file of the same size, such as a backup,
+ * looks like a copy, so that search is used only if there is no better evidence.
+ */
 static bool may_have_unknown_copy(const KnownLayers *known)
 {
         if (known->is_vouched_for)
@@ -124,7 +131,10 @@ static int find_newer(Job *j, const DiskRef *disk, const KnownLayers *known, jso
                 return 0;
         json_object_object_del(args, "born-after"); /* the file may have been made in advance */
         JSON_SET(args, J_BOOL01("patient", true));
-        /* A search by size needs a time, too. Otherwise each backup of a device would count as its copy. */
+        /*
+         * Search for copies of a device by size only if a time limits the search. Otherwise each backup of the device
+         * would count as its copy.
+         */
         if (!json_get_uint(*ret, "written", 0) && known->published_s > 0)
                 JSON_SET(args, J_UINT("size", get_size(j, disk->volid)));
         json_object_put(TAKE(*ret));

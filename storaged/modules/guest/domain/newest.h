@@ -14,8 +14,13 @@ typedef struct KnownLayers {
         uint64_t lost_s;        /* when the guest's node was lost; with 0, there is no search for unknown copies */
         const char *override;   /* how an administrator says that the definition is right */
         bool was_taking_snapshot;
-        bool has_guards_note; /* the guard's note is known, so `mirrors` also covers the node's last seconds */
-        bool is_vouched_for;  /* only an overlay or a newer base still speaks against the definition */
+        /*
+         * storaged-guard has left a note of the guest's last state, so `mirrors` also covers the last seconds before
+         * the node was lost.
+         */
+        bool has_guards_note;
+        /* The definition was confirmed as correct. Only an overlay or a newer backing file can still disprove that. */
+        bool is_vouched_for;
 } KnownLayers;
 
 /*

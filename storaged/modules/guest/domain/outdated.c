@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The notes name both images, so they work on every storage, whatever the images' names and times are. */
+/*
+ * Records which disk images of a guest are outdated. A record names both the outdated and the current image, so the
+ * check does not depend on the storage, or on the images' names and timestamps.
+ */
 #include "modules/guest/domain/outdated.h"
 
 #include "base/fs.h"
@@ -10,7 +13,7 @@
 #include "modules/guest/domain/last-run.h"
 #include "modules/guest/record-kinds.h"
 
-/* --- checking */
+/* --- checking whether a definition names an outdated image */
 
 /* The current version of a disk for which `xml` names the outdated image. Borrowed, or NULL. */
 static const DomainDisk *find_newer_disk(const LastRun *run, const char *xml)
@@ -46,7 +49,10 @@ static int check(const Core *c, const char *uuid, const LastRun *run, const char
                          newer->slot, newer->image, c->node, note);
 }
 
-/* Drops the note, unless a further revert has replaced it. A note that stays is dropped at the guest's next start. */
+/*
+ * Forgets the guest's outdated images, unless a later snapshot revert than `revert` has recorded them. A record that
+ * stays is dropped at the guest's next start.
+ */
 static void forget_images(const Core *c, const char *uuid, uint64_t revert)
 {
         AUTO(last_run_deinit) LastRun run = { 0 };
@@ -65,7 +71,10 @@ static int undo_revert(Job *j, const char *name, const char *stored, Domain *ret
         return job_domain_read(j, name, ret, err);
 }
 
-/* libvirt answers only after its hook has returned, so the note of a refusal is there by the end of the read. */
+/*
+ * Reads a domain, and checks that it names no outdated image. libvirt answers only after its hook has returned, so any
+ * refusal by the hook has been recorded by the end of the read.
+ */
 int job_outdated_read_checked(Job *j, const char *name, Domain *ret, struct storaged_error *err)
 {
         AUTO(last_run_deinit) LastRun run = { 0 };
@@ -127,7 +136,7 @@ int outdated_check_start(Core *c, const StartAttempt *start, struct storaged_err
         return check(c, start->uuid, &run, start->xml, err);
 }
 
-/* --- noting */
+/* --- recording that an image has become outdated */
 
 static int set_images(LastRun *run, const char *outdated, const char *current)
 {
@@ -180,7 +189,10 @@ void outdated_note_refusal(Core *c, const StartAttempt *start, const char *store
         if (!stored || domain_xml_has_switched(stored, start->xml) == 0)
                 return;
         last_run_load(c, start->uuid, &run);
-        /* An earlier note stays if it has caused this refusal, or if it says that the file is the outdated version. */
+        /*
+         * Keep the earlier record if it has caused this refusal, or if it says that the stored definition is the
+         * outdated one.
+         */
         if (find_newer_disk(&run, start->xml) || find_newer_disk(&run, stored))
                 return;
         if (set_images(&run, start->xml, stored) < 0 || !is_in_snapshot(c, start->name, &run))

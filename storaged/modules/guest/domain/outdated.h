@@ -9,7 +9,7 @@
 /* A start, as libvirt's hook has reported it. */
 typedef struct StartAttempt {
         const char *name, *uuid, *xml;
-        uint64_t clock; /* stays the same when the hook repeats its request */
+        uint64_t clock; /* the hook's timestamp, which stays the same when the hook repeats its request */
 } StartAttempt;
 
 /* Notes that the guest has switched to the images in `d`, while its file still has the text `stored`. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The owner keeps the text that it and the cluster last agreed on. That tells a local edit, which has to be published,
- * from a definition that is left from an earlier time as the owner, which must not be.
+ * Keeps an HA guest's local definition in sync with the cluster's copy. The node that owns the guest remembers the XML
+ * of the last synchronization. That distinguishes a local edit, which must be published, from a stale definition left
+ * from an earlier time as the owner, which must not.
  */
 #include "modules/guest/domain/portable.h"
 
@@ -31,7 +32,7 @@
 #include "wire/traits.h"
 #include "wire/volname.h"
 
-#define SNAPSHOTS_PER_FILE_BYTES (2u << 20) /* half a record */
+#define SNAPSHOTS_PER_FILE_BYTES (2u << 20) /* half the maximum size of a record */
 
 void portable_deinit(Portable *p)
 {
@@ -40,7 +41,7 @@ void portable_deinit(Portable *p)
         strlist_deinit(&p->shared);
 }
 
-/* Fills in all but the domain, from the description of its guest. */
+/* Fills in all members of *ret except `domain`, from the helper's description of the guest in `answer`. */
 static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -83,7 +84,7 @@ int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret,
         return complete(j, answer, ret, err);
 }
 
-/* --- what ties a domain to its node */
+/* --- finding local files and devices that keep a domain from starting on another node */
 
 static bool is_shared(const DiskRef *n, const StrList *shared)
 {
@@ -168,7 +169,10 @@ static bool has_local_tpm(const Portable *p)
         return strstr(p->domain.xml ?: "", "<tpm ") && !has_shared(&p->guest, DISK_REF_TPM, &p->shared);
 }
 
-/* Searching the XML as text is safe, because libvirt has formatted it and has escaped the user's texts. */
+/*
+ * Checks that the domain could start on another node. Searching the XML as text is safe, because libvirt has formatted
+ * it and has escaped the user's texts.
+ */
 int portable_check(const Portable *p, struct storaged_error *err)
 {
         const char *xml = p->domain.xml ?: "";
@@ -251,7 +255,7 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
         return 0;
 }
 
-/* --- the copy in the cluster */
+/* --- synchronizing the local definition with the cluster's copy */
 
 int definition_set_aside(const Core *c, const char *id, const char *suffix, const char *xml, struct storaged_error *err)
 {
@@ -311,7 +315,10 @@ static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLas
         return i != HA_NONE && s.records[i].lost_s == 0;
 }
 
-/* Once this node has replaced its own definition, it no longer knows more of the last run than the others. */
+/*
+ * Replaces the local definition by `xml`. First updates the cluster's record of the guest's last run, because
+ * afterwards this node knows no more about that run than the other nodes do.
+ */
 static int replace_definition(Job *j, const char *id, const char *name, const char *xml, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
@@ -391,7 +398,10 @@ static bool is_silent(Core *c, const DiskRef *n)
         return n->is_unresolved;
 }
 
-/* libvirt skips an optional medium that is missing, but waits for one on a mount that hangs. So that is ejected. */
+/*
+ * Makes the guest's local media optional, so that libvirt skips those that are missing. A medium on a hung mount is
+ * ejected instead, because libvirt would wait for it.
+ */
 int job_portable_make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
@@ -471,7 +481,10 @@ static int note_mirror(Job *j, const DiskRef *disk, const char *from, const char
         return 0;
 }
 
-/* With these notes, the next owner can tell the traces of known work from a change that was not published. */
+/*
+ * Records the guest's running backups and block jobs, so that the next owner can tell their files from a change that
+ * was not published.
+ */
 static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun *before, HaLastRun *ret,
                      struct storaged_error *err)
 {
@@ -547,8 +560,9 @@ static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed,
 }
 
 /*
- * The profile comes first, because the proofs must cover every storage that the copy names. But what it says of the
- * last run, such as a job that was about to pivot, has to stay for as long as the old copy does.
+ * Writes the guest's HA profile and the cluster's copy of its definition. The profile is written first, because the
+ * proofs of a fence must cover every storage that the copy names. But the profile's data on the last run, such as a job
+ * that was about to pivot, must stay for as long as the old copy does.
  */
 static int write_copy(Job *j, const char *id, const Portable *p, bool is_changed, const HaProfile *profile,
                       const HaLastRun *before, struct storaged_error *err)
@@ -669,7 +683,10 @@ int job_definition_check_takeover(Job *j, const char *id, const char *name, stru
 
         if (r >= 0 && agreed)
                 r = job_ha_definition_read(j, id, &copy, err);
-        /* If the cluster's copy has other images by now, the new owner may well have found the right ones. */
+        /*
+         * Report nothing if the cluster's copy names other images by now, because the new owner may have found the
+         * right ones.
+         */
         if (r >= 0 && copy && domain_xml_has_switched(agreed, copy) == 0)
                 incidents_check_takeover(c, name, copy);
         return r;

@@ -38,7 +38,10 @@ int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
 /* When the guest is last known to have run with the cluster's copy, in seconds since 1970; 0: there is no copy. */
 int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret,
                             struct storaged_error *err);
-/* job_domain_publish_firmware() for the owner of the HA resource `id`. */
+/*
+ * Publishes the UEFI variables and TPM state of the HA resource `id`, on the node that owns it. See
+ * job_domain_publish_firmware().
+ */
 int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,
                                     struct storaged_error *err);
 /* Keeps a definition that is about to be deleted or replaced on this node, as ID.SUFFIX.xml. */
@@ -46,7 +49,10 @@ int definition_set_aside(const Core *c, const char *id, const char *suffix, cons
                          struct storaged_error *err);
 /* Keeps a copy of the local domain's definition, if there is one, with the UUID as the suffix. */
 int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err);
-/* A migration has brought the cluster's copy here, so whatever differs from now on is a local edit. */
+/*
+ * Records that a migration has brought the cluster's copy of the definition to this node, so that any later difference
+ * counts as a local edit.
+ */
 int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err);
 /* Forgets the last synchronized definition, when this node no longer has the resource. */
 void definition_forget(const Core *c, const char *id);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?, "firmware"?, "lacks-history"?,
- * "autostart"?}: see history.h and firmware.h in helpers/guest/libvirt.
+ * Publishes each libvirt guest's definition and history in the cluster directory. A record is {"node", "name", "xml",
+ * "snapshots"?, "current"?, "checkpoints"?, "firmware"?, "lacks-history"?, "autostart"?}. history.h and firmware.h in
+ * helpers/guest/libvirt describe the members.
  */
 #include "modules/guest/domain/published-domain.h"
 
@@ -27,7 +28,10 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-/* The cluster file system takes 1 MiB for a file and 128 MiB in all, and the leases must always fit. */
+/*
+ * The size limit of one record. The cluster file system allows 1 MiB per file and 128 MiB in total, and must always
+ * have space for the leases.
+ */
 #define RECORD_BYTES_MAX (900u << 10)
 #define CLUSTER_BYTES_MAX (48u << 20)
 #define HA_BYTES_MAX (96u << 20) /* the total size of all records up to which HA guests' records may grow */
@@ -36,7 +40,7 @@
 /* A periodic check is needed, because libvirt does not touch the definition for a snapshot or a checkpoint. */
 #define PERIOD_USEC (60 * USEC_PER_SEC)
 
-/* --- one guest */
+/* --- publishing and restoring the record of one guest */
 
 static const char *const history[] = { "snapshots", "current", "checkpoints", NULL };
 
@@ -62,7 +66,10 @@ static void make_fit(json_object *record)
         drop_history(record);
 }
 
-/* Adds the snapshots that a migration has taken off the guest, so that they outlive this node meanwhile. */
+/*
+ * Adds the snapshots that a running migration has temporarily removed from the guest, so that they survive if this node
+ * dies meanwhile.
+ */
 static int add_migrating_snapshots(const Core *c, const char *uuid, json_object *record)
 {
         AUTO(record_list_deinit) RecordList journals = { 0 };
@@ -150,7 +157,10 @@ static int write_firmware(Job *j, const char *xml, json_object *record, bool rep
         return job_domain_call(j, "write-firmware", NULL, args, NULL, err);
 }
 
-/* An administrator resets the firmware of a stopped guest by deleting its files. `virsh undefine` deletes them, too. */
+/*
+ * Returns whether missing firmware files may mean that an administrator has deleted them to reset the firmware. That
+ * requires a guest that is stopped and still defined, because `virsh undefine` deletes the files, too.
+ */
 static bool may_be_reset(const Core *c, const char *name)
 {
         return name && domain_query(c, "etc", name).inode != 0 && domain_query(c, "run", name).inode == 0;
@@ -294,7 +304,10 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
         return job_record_remove(j, &domain_record_kind, uuid, NULL, err);
 }
 
-/* The guest runs as well without its snapshots, so a libvirt that refuses them does not keep it down. */
+/*
+ * Restores the guest's published firmware state, snapshots and checkpoints. If libvirt refuses the snapshots, the guest
+ * may still start, because it runs as well without them.
+ */
 int job_domain_restore_history(Job *j, const char *name, const char *xml, bool is_new, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -309,7 +322,9 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
                 TRY(write_firmware(j, xml, record, !is_ours(j, record) && !is_outdated(j, d.uuid, record), err));
         if (!is_ours(j, record)) /* the cluster may lack the space for this node's own version */
                 note_outdated(j, d.uuid, record);
-        /* A node that is too old publishes only the definition, so the record may be older than the guest's time there.
+        /*
+         * Skip the history if it may be stale. A node of an old release publishes only the definition, so the record
+         * may date from before the guest ran on that node.
          */
         if (!str_eq(json_get_string(record, "xml"), xml) && !releases_are_announced(job_get_core(j)))
                 return 0;
@@ -343,8 +358,8 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
 }
 
 /*
- * --- all guests. To read only changes, the module's `published_domains` remembers {NAME: {"seen", "beside", "paths"?,
- * "uuid"?, "restored"?, "active", "bytes"}}.
+ * --- publishing all guests of this node. So that only changed guests are read, the module's `published_domains` caches
+ * {NAME: {"seen", "beside", "paths"?, "uuid"?, "restored"?, "active", "bytes"}}.
  */
 
 void publish_domains_end(Core *c)
@@ -391,7 +406,7 @@ static int add_for_recovery(Job *j, json_object *record, json_object *domain, js
                 r = read_firmware(j, record, &answer, err);
         if (json_copy_members(row, answer, (const char *[]) { "paths", NULL }) < 0)
                 return error_oom(err);
-        if (r == -EAGAIN) /* the guest is writing, so its files have changed by the next round */
+        if (r == -EAGAIN) /* the guest is writing its firmware files; the next round sees that change */
                 return set_firmware(record, is_ours(j, old) ? old : NULL, err);
         if (r >= 0 && get_size(record) + get_size(answer) <= free_bytes)
                 return set_firmware(record, answer, err);
@@ -447,9 +462,10 @@ static int is_restored_copy(Job *j, const char *uuid, const char *owner, struct 
 }
 
 /*
- * 1 if this node may write the guest's record, else 0. Many nodes may define a guest, also the target of a migration
- * that then fails, so a mere definition takes nothing over. A start does, and so does a new layer of the same disks:
- * the hook learns from the record which node has changed them last. A restored copy never does.
+ * Returns 1 if this node may write the guest's record, else 0. Merely defining the guest does not take the record over
+ * from another node, because many nodes may define it, including the target of a migration that then fails. Starting
+ * the guest does, and so does adding a layer to its disks: libvirt's hook learns from the record which node has changed
+ * the disks last. A restored copy of the guest never takes the record over.
  */
 static int may_write(Job *j, const Round *round, json_object *old, json_object *record, json_object *domain,
                      struct storaged_error *err)
@@ -457,7 +473,10 @@ static int may_write(Job *j, const Round *round, json_object *old, json_object *
         const char *name = json_get_string(record, "name"), *owner = json_get_string(old, "node");
         int r;
 
-        /* The record is missing for a moment when the real guest migrates. */
+        /*
+         * A restored copy must not claim a missing record, which may be missing only because the original guest is
+         * migrating.
+         */
         if (is_ours(j, old) || (!old && !json_get(json_get(round->before, name), "restored")))
                 return 1;
         if (old && !membership_find(job_get_core(j)->members, owner))

@@ -17,12 +17,15 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
 bool job_domain_lacks_history(Job *j, const char *name, const char *uuid);
 /* Adds the guest's UEFI variables and TPM state to its published record, and appends the paths of their files. */
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);
-/* Removes the record of a guest that this node no longer has. */
+/* Removes the published record of a guest that this node no longer has. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
 /*
  * Gives a guest that comes from another node its firmware's state, and the snapshots and checkpoints published with
  * this definition. `is_new`: it was just defined, so it lacks them even if this node was the last to publish them.
  */
 int job_domain_restore_history(Job *j, const char *name, const char *xml, bool is_new, struct storaged_error *err);
-/* A guest that was defined by hand gets the firmware state and snapshots that it lacks from its dead node's copy. */
+/*
+ * Gives a guest that was defined here by hand the firmware state and snapshots that it lacks. They come from the record
+ * that the guest's dead node has published.
+ */
 int job_domain_inherit(Job *j, const char *name, struct storaged_error *err);

@@ -129,7 +129,7 @@ int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, str
         return 0;
 }
 
-/* --- changes of a volume that keeps its lease */
+/* --- tracking writes and snapshots of a volume while its lease stays the same */
 
 typedef struct VolumeChange {
         const char *volid, *except;
@@ -205,7 +205,7 @@ int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, 
         return note_change(c, &(VolumeChange) { volid, .snapshot = name, .writes = is_rollback }, err);
 }
 
-/* --- events */
+/* --- recording that a guest was saved or started */
 
 int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec)
 {
@@ -240,13 +240,16 @@ int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted)
         is_outdated = !s->is_restored || s->has_run || s->is_superseded;
         s->has_run = true;
         strlist_deinit(&s->old_save);
-        /* A guest that was restored paused may save the same bytes again, so then only the time counts. */
+        /*
+         * Remember the managed save's time, and its hash only if the save is outdated. A guest that was restored paused
+         * may save the same bytes again.
+         */
         for (size_t i = 0; i < fingerprint->n && (i == 0 || is_outdated); i++)
                 strlist_append(&s->old_save, fingerprint->items[i]);
         return 0;
 }
 
-/* --- decisions */
+/* --- deciding whether saved memory still matches a volume, and keeps the volume on this node */
 
 bool saved_keeps(const Saved *s, bool is_managed, const VolumeRecords *v, const char *node)
 {
@@ -254,7 +257,7 @@ bool saved_keeps(const Saved *s, bool is_managed, const VolumeRecords *v, const 
                 return false;
         if (covers(s, v))
                 return is_unchanged(s, v, node);
-        return is_managed && volume_get_place(v, node) == HELD_HERE; /* the note may have been lost */
+        return is_managed && volume_get_place(v, node) == HELD_HERE; /* the record of the save may have been lost */
 }
 
 enum saved_verdict saved_judge(const Saved *s, bool is_managed, const VolumeRecords *v, const char *node)

@@ -42,7 +42,10 @@ int saved_note_change(const Core *c, const char *volid, const char *except, stru
 int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, bool is_rollback,
                         struct storaged_error *err);
 
-/* --- pure functions. `fingerprint` has the time and hash of libvirt's managed save, or is empty without one. */
+/*
+ * --- updating and evaluating a loaded record, without I/O. `fingerprint` has the time and hash of libvirt's managed
+ * save, or is empty if there is no such save.
+ */
 
 /* Records a save. `time_usec` is 0 if the caller then calls saved_add_lease() for each volume. */
 int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec);

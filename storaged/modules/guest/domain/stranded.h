@@ -5,5 +5,5 @@
 
 /* Appends the stranded guests to *ret. */
 int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err);
-/* Replies with rows like those of guests_list_here(). */
+/* Lists the stranded guests for the API, in the same format as guests_list_here(). */
 void stranded_list(Core *c, reply_fn fn, void *userdata);

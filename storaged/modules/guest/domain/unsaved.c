@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * This file reserves the space for saving a definition: a node with a full disk may be rebooted before anybody frees
- * space.
+ * Makes libvirt save definitions that it failed to write on a full disk. A reserve file keeps space free for that,
+ * because the node may be rebooted before anybody frees space.
  */
 #include "modules/guest/domain/unsaved.h"
 
@@ -138,8 +138,8 @@ static const BackgroundTask save_background_task = {
 };
 
 /*
- * Notes on the disk that the guest runs. While a block job writes to a backing file, that file may be newer than the
- * disk, although the guest has not switched to it.
+ * Records in the guest's last-run file that the guest is running, and whether a block job writes to a backing file.
+ * Such a file may be newer than the disk, although the guest has not switched to it.
  */
 static void note_run(const Core *c, const char *name, const char *status, const SeenRun *seen)
 {
@@ -202,11 +202,17 @@ int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct sto
         if (!last.has_run)
                 return 0;
         saved_ns = last.suspected_ns ?: domain_query(c, "etc", name).mtime_ns;
-        /* libvirt closes an overlay that it has merged in the second in which it saves the definition. */
+        /*
+         * Search only from the second after the definition was saved. Within that second, libvirt still closes an
+         * overlay that it has merged.
+         */
         r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1, last.commit_ns != saved_ns, err);
         if (r != -ENOTUNIQ)
                 return r;
-        /* An edit that corrects one disk must not end the check of the others. */
+        /*
+         * Keep checking against this time, so that an edit that corrects one disk does not end the check of the other
+         * disks.
+         */
         last.suspected_ns = saved_ns;
         (void) last_run_store(c, g->uuid, &last, NULL);
         return r;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * On a full disk, libvirt completes a snapshot or a pivot, but fails to save the definition and never tries again.
- * After its next restart the guest would boot the image that it has left.
+ * Detects and repairs definitions that libvirt has failed to save. On a full disk, libvirt completes a snapshot or a
+ * pivot, but fails to save the definition and never tries again. After libvirt's next restart, the guest would boot
+ * from its previous image.
  */
 #include "core/job/job.h"
 #include "core/problem/problem.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node carries out each order once, and never decides by itself to try again: the manager counts the tries. */
+/*
+ * The rules of a node's HA agent. The agent carries out each order of the manager once, and never retries by itself,
+ * because the manager counts the attempts.
+ */
 #include "modules/ha-state/rules/agent.h"
 
 enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdog_s)
@@ -16,7 +19,10 @@ enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdo
         } else if (n->state == HA_NODE_DOWN) {
                 return n->proof == HA_PROOF_REBOOT ? HA_JOIN_WAIT : HA_JOIN_REBOOT;
         }
-        /* Always raise the number, so that a manager that is about to mark the node down has to decide again. */
+        /*
+         * Always raise the record's version number, so that a manager that is about to mark the node down has to decide
+         * again.
+         */
         n->number++;
         n->watchdog_s = watchdog_s;
         n->is_on_standby = false;
@@ -78,7 +84,7 @@ bool ha_needs_watchdog(const HaRecord *r, int self, const HaLocal *local)
         return r->owner == self && (!r->is_guarded || r->state == HA_STATE_STARTED);
 }
 
-/* Whether the guest neither changes its node nor waits for a proof. */
+/* Returns whether the guest stays on its node: it is neither moving nor waiting for a failover. */
 static bool stays_on_owner(const HaRecord *r)
 {
         return r->state == HA_STATE_STOPPED || r->state == HA_STATE_STARTED || r->state == HA_STATE_REQUEST_STOP ||
@@ -136,7 +142,10 @@ enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, c
         /* Keep the local definition: it may name unpublished layers, so the guest may be sent back here. */
         if (has_failed_over_from_here && r->state == HA_STATE_STARTED && local->copy == HA_COPY_NONE)
                 return HA_STEP_WAIT;
-        /* Until the owner has confirmed it, the record may be wrong about where the guest is. */
+        /*
+         * Evict another node's guest only after that node has confirmed that it has the guest. Until then, the record
+         * may name the wrong owner.
+         */
         if (r->owner != self)
                 return r->is_guarded && (local->copy != HA_COPY_NONE || local->is_defined) ? HA_STEP_EVICT
                                                                                            : HA_STEP_WAIT;
@@ -152,10 +161,14 @@ enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f)
         if (r->state == HA_STATE_NEW || r->is_released)
                 return HA_ORPHAN_KEEP;
         /*
-         * The guest is being recovered by hand. The old record would get it killed once it is in resources.cfg again.
+         * Release a guest that is being recovered here by hand. Otherwise the old record would get the guest killed
+         * once it is in resources.cfg again.
          */
         if (f->is_defined_here)
                 return HA_ORPHAN_RELEASE;
-        /* A lost node's guard still knows the guest, so the failover can continue once the file is corrected. */
+        /*
+         * Keep the record if the owner is lost. That node's guard still knows the guest, so the failover can continue
+         * once resources.cfg is corrected.
+         */
         return f->is_owner_lost && r->target == HA_NONE ? HA_ORPHAN_KEEP : HA_ORPHAN_RELEASE;
 }

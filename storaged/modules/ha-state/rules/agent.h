@@ -6,7 +6,10 @@
  */
 #include "modules/ha-state/rules/cluster.h"
 
-/* --- the node's own record. Under HA_LOCK, read it, call a function below, and write it if its number changed. */
+/*
+ * --- changing the node's own record. Under HA_LOCK, read the record, call a function below, and write the record if
+ * its version number has changed.
+ */
 
 enum ha_join {
         HA_JOIN_RESUME, /* write the record, and then call ha_guard_resume() */
@@ -19,7 +22,10 @@ enum ha_join {
  * Arm the watchdog before the call, and disarm it (`watchdog_s` 0) only after HA_JOIN_RESUME.
  */
 enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdog_s);
-/* Puts the node on standby. The locked records must show no need for its watchdog. Disarm that after the write. */
+/*
+ * Puts the node on standby, where its watchdog is off. The records, read under the lock, must show that no guest needs
+ * the watchdog. Disarm the watchdog only after writing the record.
+ */
 void ha_node_stand_by(HaNodeRecord *n);
 /* Records a shutdown. The node stops its guests once ha_node_is_stopping() holds, or when it has no quorum. */
 void ha_node_begin_shutdown(HaNodeRecord *n, enum ha_shutdown_policy policy, bool is_reboot);
@@ -37,7 +43,7 @@ void ha_node_note_off(HaNodeRecord *n, uint64_t fences);
  */
 bool ha_node_is_confirmed_off(const HaNodeRecord *n);
 
-/* --- a resource */
+/* --- deciding the agent's next step for a resource, and whether its guest may run here */
 
 enum ha_copy {
         HA_COPY_NONE,
@@ -59,11 +65,11 @@ typedef struct HaLocal {
 enum ha_step {
         HA_STEP_WAIT,
         HA_STEP_RELEASE, /* make the guard forget the guest */
-        HA_STEP_REPORT,  /* answer RUNNING or STOPPED */
-        HA_STEP_START,   /* answer RUNNING, FAILED or BLOCKED, and ENDED if the guest ends later */
-        HA_STEP_STOP,    /* answer STOPPED or FAILED */
-        HA_STEP_MIGRATE, /* answer MOVED, or FAILED if the guest still runs here, or else STOPPED */
-        HA_STEP_DISCARD, /* kill the incoming copy */
+        HA_STEP_REPORT,  /* only report the guest's state, as RUNNING or STOPPED */
+        HA_STEP_START,   /* start the guest; report RUNNING, FAILED or BLOCKED, and ENDED if it ends later */
+        HA_STEP_STOP,    /* stop the guest; report STOPPED or FAILED */
+        HA_STEP_MIGRATE, /* migrate the guest; report MOVED, or FAILED if it still runs here, or else STOPPED */
+        HA_STEP_DISCARD, /* kill the QEMU process of an incoming migration */
         HA_STEP_EVICT,   /* kill and undefine a guest that belongs to another node */
 };
 
@@ -82,7 +88,7 @@ enum ha_entry {
 /* Whether the records let the guest run on node `self`. A guest under HA's control also needs ha_guard_consents(). */
 bool ha_gate_admits(const HaRecord *r, const HaNodeRecord *n, int self, enum ha_entry entry);
 
-/* --- a record whose resource is missing in resources.cfg, although no command has removed it */
+/* --- deciding about orphans: records whose resource is missing in resources.cfg, although no command has removed it */
 
 enum ha_orphan_fate {
         HA_ORPHAN_KEEP,

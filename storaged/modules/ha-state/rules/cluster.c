@@ -106,7 +106,7 @@ const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status
                 status.reason == HA_REASON_MAY_WRITE ||
                 (status.reason == HA_REASON_NODE_SHUT_DOWN && c->nodes[status.subject].state == HA_NODE_LEFT);
 
-        /* A node that is still a member gets this reason in a failure plan, for example. */
+        /* Use another text if the node is still a member, as it is in a predicted failure. */
         if (status.reason == HA_REASON_UNGUARDED && c->node_facts[status.subject].is_member)
                 (void) snprintf(buf, size, "node '%s' does not guard it yet", get_subject(c, resource, status));
         else if (may_confirm && (size_t) n < size)
@@ -144,8 +144,8 @@ bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f)
 }
 
 /*
- * The current manager is preferred, because a new manager restarts every wait. A fenced node is the last resort: it can
- * switch the power and raise alarms, but can neither fence nor unfence.
+ * Elects the HA manager. The current manager is preferred, because a new manager restarts every wait. A fenced node is
+ * the last resort: it can switch the power and raise alarms, but can neither fence nor unfence.
  */
 int ha_elect(HaNodeSet alive, HaNodeSet fenced, HaNodeSet claiming)
 {

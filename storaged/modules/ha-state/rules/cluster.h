@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What the decisions of high availability see of a cluster. Records are in the cluster directory: all are written under
- * one lock, and each write raises the record's number. Facts are what the deciding node has observed. Nodes, resources
- * and storages are indexes; times are those of that node's monotonic clock, unless they say otherwise.
+ * The model of the cluster from which HA makes its decisions. It consists of records and facts. Records are stored in
+ * the cluster directory: all are written under one lock, and each write raises the record's version number. Facts are
+ * what the deciding node has observed. Nodes, resources and storages are referred to by index. Times are on the
+ * deciding node's monotonic clock, unless stated otherwise.
  */
 #include "base/clock.h"
 #include "modules/ha-state/rules/policy.h"
@@ -19,7 +20,7 @@ enum ha_mode {
         HA_DISARMED_IGNORE, /* resources may be started, stopped and moved by hand */
 };
 
-/* --- nodes */
+/* --- the stored record and the observed facts of each node */
 
 enum ha_node_state {
         HA_NODE_NEW, /* the node has no record */
@@ -35,7 +36,7 @@ enum ha_shutdown {
         HA_SHUTDOWN_MIGRATE,
 };
 
-/* Why the old copy of a guest does not run, or can't write. */
+/* The kinds of proof that a guest no longer runs on its previous node, or can't write from there. */
 enum ha_proof {
         HA_PROOF_NONE,
         HA_PROOF_WATCHDOG, /* the node has been lost for so long that it is paused or reset, or it was on standby */
@@ -67,7 +68,7 @@ typedef struct HaNodeFacts {
         bool is_member;
         bool is_answering;      /* the node's storaged has joined in this boot, tried its storages, and reports */
         uint64_t lost_usec;     /* when the node last left the membership */
-        uint64_t record_usec;   /* when the node's record was first read with its present number */
+        uint64_t record_usec;   /* when the current version of the node's record was first read */
         bool is_fenced;         /* some storage has fenced the node, or a fence is under way */
         bool is_fence_complete; /* every storage that can fence the node has done so */
         bool is_fenced_by_hand; /* only an administrator may unfence the node */
@@ -87,11 +88,15 @@ typedef struct HaNodeFacts {
 typedef struct HaStorage {
         const char *id;
         HaNodeSet active;
-        HaNodeSet can_fence; /* the nodes that the storage can fence, by their records, which their guards also use */
+        /*
+         * The nodes that the storage can fence, according to the nodes' records. Each node's guard relies on the same
+         * list.
+         */
+        HaNodeSet can_fence;
         HaNodeSet fenced;    /* the nodes that the storage is proven to reject */
 } HaStorage;
 
-/* --- resources */
+/* --- the stored record and the observed facts of each HA resource */
 
 /* The states of a resource, named as in Proxmox VE. */
 enum ha_state {
@@ -111,10 +116,18 @@ enum ha_state {
 
 typedef struct HaRecord {
         uint64_t number;
-        uint64_t order; /* changes whenever the owner has something new to do; its report repeats it */
+        /*
+         * Identifies the manager's current order. It changes whenever the owner has something new to do, and the
+         * owner's report repeats the number.
+         */
+        uint64_t order;
         enum ha_state state;
         int owner;              /* the guest's node; any node index here is HA_NONE if that node was removed */
-        int target;             /* a move's target; the state `fence` keeps a migration's, as the guest may run there */
+        /*
+         * The target node of a move. A migration's target is kept in the state `fence`, because the guest may be
+         * running there.
+         */
+        int target;
         int wish;               /* the target that a command has requested, until the move begins */
         int home;               /* the node that the guest has left because of maintenance */
         uint64_t boots;         /* the owner's boot count at the time of the order; a reboot ends a start order */
@@ -135,7 +148,7 @@ typedef struct HaRecord {
         bool is_evacuating;            /* failed_moves counts moves off a node in maintenance */
         bool is_queued;                /* the guest has a node, and waits for its turn to start */
         bool is_guarded;     /* the owner has confirmed that it has the guest, and that its guard would pause it */
-        bool is_released;    /* HA leaves the guest alone */
+        bool is_released;    /* HA does not control the guest at present */
         bool is_unstoppable; /* the guest has survived a kill */
 } HaRecord;
 
@@ -160,7 +173,7 @@ enum ha_outcome {
 typedef struct HaReport {
         uint64_t order;
         enum ha_outcome outcome;
-        uint64_t usec;     /* when this outcome was first heard of */
+        uint64_t usec;     /* when the deciding node first saw this outcome */
         uint64_t ran_usec; /* how long the guest ran, with HA_OUTCOME_ENDED */
 } HaReport;
 
@@ -184,7 +197,7 @@ typedef struct HaFacts {
         const int *storages;
         size_t n_storages;
         size_t n_optional; /* the number of storages at the list's end that a start does not need */
-        uint64_t memory;   /* bytes */
+        uint64_t memory;   /* the guest's memory size in bytes */
         bool can_migrate;
         bool has_block_job;       /* a block job, such as a backup, prevents a migration */
         bool is_tied;             /* some of the guest's data exist only on its owner */
@@ -217,7 +230,7 @@ typedef struct HaCluster {
         uint64_t cold_start_usec; /* when freshly booted nodes formed the quorum, or 0 if there was no such start */
 } HaCluster;
 
-/* --- why a resource is not as requested */
+/* --- the reasons why a resource is not in its requested state */
 
 enum ha_reason {
         HA_REASON_NONE,
@@ -273,7 +286,7 @@ const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status
 enum ha_outcome ha_get_outcome(const HaRecord *r, const HaFacts *f);
 /* Whether the node stops its guests because it shuts down. */
 bool ha_node_is_stopping(const HaNodeRecord *n);
-/* Whether time alone shows that no HA guest runs on the node once it is down. */
+/* Returns whether waiting is enough to prove that a node that is down runs no HA guest, without fencing it. */
 bool ha_node_is_guarded(const HaNodeRecord *n);
 /* Whether the loss of that node would hold up the resource until it is fenced. */
 bool ha_waits_for_node(const HaRecord *r, const HaNodeRecord *n, int node);

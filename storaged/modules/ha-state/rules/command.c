@@ -52,7 +52,10 @@ static int check_target(const HaPlacer *p, int i, int node, bool is_live, struct
 
         if (node == p->records[i].owner)
                 return error_set_param(err, -EALREADY, "node", "%s is already on node '%s'", id, name);
-        /* The check that found the target unfit may be wrong, but a guest is not stopped to find that out. */
+        /*
+         * Refuse a target where the guest is predicted not to start, if the move would stop the guest. The prediction
+         * may be wrong, but a guest is not stopped just to test it.
+         */
         if (status.reason == HA_REASON_NONE && f->unfit & ha_node_bit(node) && would_stop_guest)
                 status = (HaStatus) { HA_REASON_UNFIT, node };
         if (status.reason == HA_REASON_NONE)

@@ -200,7 +200,10 @@ static HaStatus explain(const HaRound *round, int i)
         return (HaStatus) { HA_REASON_NONE };
 }
 
-/* A node that migrates its guests before a shutdown waits only for those that can still be moved. */
+/*
+ * Marks a node that is shutting down as evacuated once its guests have migrated. The node waits only for guests that
+ * can still be moved.
+ */
 static void finish_evacuations(HaRound *round)
 {
         HaNodeSet busy = 0;

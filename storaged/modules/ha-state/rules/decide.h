@@ -13,7 +13,11 @@
 #define HA_PROOF_MARGIN_S 2u /* the extra wait after the watchdog's timeout */
 #define HA_COLD_START_S 60u  /* the wait for the other nodes to boot */
 #define HA_START_ORDER_S 30u /* how long a start may delay the guests that come later in the start order */
-#define HA_CUT_OFF_S 90u     /* the wait for lost disks; exceeds multipath's queueing and a status's age */
+/*
+ * How long a guest may lack its disks before HA acts. This exceeds both multipath's queueing time and the age of a
+ * storage's status.
+ */
+#define HA_CUT_OFF_S 90u
 #define HA_REBOOT_S 600u     /* the wait for a node to return from a reboot */
 #define HA_STABLE_S 60u      /* a guest that ends sooner has failed to start */
 
@@ -52,10 +56,13 @@ typedef struct HaDecision {
 int ha_decide(const HaCluster *c, HaDecision *ret);
 /* Frees the decision's members. A zeroed decision is allowed. */
 void ha_decision_deinit(HaDecision *d);
-/* Whether a decision about `read` may still be written. Both have the same policy; only mode and records count. */
+/*
+ * Returns whether the mode and the records are the same in `read` and `now`, so that a decision based on `read` may
+ * still be written. Both must have the same policy.
+ */
 bool ha_cluster_is_unchanged(const HaCluster *read, const HaCluster *now);
 
 /* Initializes a decision that changes nothing, for a command to fill in. Returns 0 or -ENOMEM. */
 int ha_decision_init(HaDecision *d, const HaCluster *c);
-/* Raises the numbers of the records that differ from the cluster's. */
+/* Raises the version number of each record that the decision has changed. */
 void ha_decision_finish(HaDecision *d, const HaCluster *c);

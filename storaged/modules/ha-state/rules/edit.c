@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The edited text is read again, so a change is checked by the code that will later obey it. */
+/*
+ * Edits HA's configuration files. The edited text is parsed again, so a change is validated by the same code that will
+ * later apply it.
+ */
 #include "modules/ha-state/rules/edit.h"
 
 #include "base/alloc.h"
@@ -184,7 +187,7 @@ static const char *get_guest_name(const HaSection *s)
         return s->domain ?: strchr(s->id, ':') + 1;
 }
 
-/* systemd knows `web` and `web.service` as one unit. */
+/* Returns whether two resources refer to the same guest. systemd treats `web` and `web.service` as one unit. */
 static bool is_same_guest(const HaSection *a, const HaSection *b)
 {
         const char *x = get_guest_name(a), *y = get_guest_name(b), *rest = str_skip(x, y);

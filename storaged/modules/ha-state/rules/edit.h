@@ -14,7 +14,7 @@ typedef struct HaEdit {
         const struct storaged_pair *pairs;
         size_t n_pairs;
         const char *unset; /* keys to delete, separated by commas; or NULL */
-        bool purges;       /* a removed resource also leaves the rules */
+        bool purges;       /* removing a resource also removes it from the rules */
 } HaEdit;
 
 extern const char *const ha_file_nouns[HA_FILE_MAX]; /* each file's noun in Proxmox VE's errors, which clients match */

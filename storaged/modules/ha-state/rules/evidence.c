@@ -40,7 +40,7 @@ static bool is_moving(const HaRecord *r)
         return r->state == HA_STATE_MIGRATE || r->state == HA_STATE_RELOCATE;
 }
 
-/* --- taking and releasing control */
+/* --- putting a guest under HA's control, and releasing it */
 
 static bool is_to_be_released(const Case *k)
 {
@@ -117,7 +117,7 @@ static bool follow(const Case *k)
         return false;
 }
 
-/* --- reports */
+/* --- updating a resource's state from its owner's report */
 
 static void arrive(const Case *k, enum ha_state state)
 {
@@ -187,7 +187,10 @@ static void take_report(const Case *k)
         enum ha_outcome outcome = ha_get_outcome(r, k->facts);
         const HaNodeRecord *owner = &k->round->d->nodes[r->owner];
 
-        /* `disabled` is also how an administrator ends a wait for missing data. */
+        /*
+         * Forget the loss of the guest's last node once the guest runs again, or when `disabled` is requested. That
+         * request is how an administrator ends a wait for missing data.
+         */
         if (outcome == HA_OUTCOME_RUNNING ? r->state != HA_STATE_FENCE
                                           : r->state == HA_STATE_STARTED && k->request == HA_REQUEST_DISABLED)
                 r->published_s = r->lost_s = 0;
@@ -205,7 +208,7 @@ static void take_report(const Case *k)
         }
 }
 
-/* --- requests */
+/* --- applying the state that the administrator has requested */
 
 /* Whether the resource stays with an owner that has shut down. */
 static bool awaits_owner(const Case *k)
@@ -232,7 +235,7 @@ static void take_request(const Case *k)
                 enter(k, HA_STATE_REQUEST_STOP);
 }
 
-/* --- owners that are gone */
+/* --- recovering resources whose owner is lost or has shut down */
 
 /* Returns a node on which an unguarded guest may be running unnoticed, or HA_NONE. */
 static int find_unaccounted_node(const HaRound *round)

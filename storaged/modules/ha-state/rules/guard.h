@@ -18,10 +18,10 @@ typedef struct HaGuard {
         uint64_t quorum_check_usec; /* the time of the last successful quorum check, or 0 */
         uint64_t steady_usec;       /* since when the quorum checks have succeeded without a gap */
         bool is_paused;             /* the guests stay paused until ha_guard_resume() */
-        bool is_condemned;          /* storaged has found the node marked down, or fenced */
+        bool is_condemned;          /* storaged has found that this node is marked down or fenced */
 } HaGuard;
 
-/* After a boot, nothing starts until storaged has joined. */
+/* The guard's state after a boot, in which no HA guest may start until storaged has joined the node to HA. */
 #define HA_GUARD_INIT             \
         (HaGuard)                 \
         {                         \
@@ -54,9 +54,10 @@ bool ha_guard_consents(const HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
  */
 bool ha_guard_resume(HaGuard *g, uint64_t asked_usec, uint64_t now_usec);
 /*
- * Whether to thaw a guest that was frozen at `held_usec` until the other nodes have a note about its disks. A recent
- * quorum check is required, because a minority receives its own notes too. Later quorum checks suffice alone, so that a
- * lost note can't stop a guest in a healthy cluster.
+ * Returns whether to thaw a guest that was frozen at `held_usec` to let the other nodes first receive a note about its
+ * disks. The note's return to this node counts only with a recent quorum check, because a node in a minority also
+ * receives its own notes. Later quorum checks are enough by themselves, so that a lost note can't keep a guest frozen
+ * in a healthy cluster.
  */
 bool ha_guard_ends_hold(const HaGuard *g, uint64_t held_usec, bool has_note_returned, uint64_t now_usec);
 /* The shortest timeout that ha_guard_check_timeout() accepts. */

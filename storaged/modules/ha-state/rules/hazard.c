@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Adding a resource is refused with the first hazard; doctor and the status show those that arise later. */
+/*
+ * Finds hazards: properties of the cluster's setup that make HA unsafe. Adding a resource fails with the first hazard.
+ * The doctor and the status show the hazards that arise later.
+ */
 #include "modules/ha-state/rules/hazard.h"
 
 #include <stdarg.h>

@@ -19,7 +19,7 @@ typedef struct HaSetup {
         const HaSetupNode *nodes;
         size_t n_nodes;
         bool is_cluster, is_fencing_automatic;
-        const char *split_option;  /* the result of membership_get_split_option() */
+        const char *split_option;  /* the option of corosync.conf that lets both sides of a split be quorate, or NULL */
         const char *fencing_error; /* why `fencing: auto` is not in force, as with too short a timeout; or "" */
 } HaSetup;
 

@@ -17,9 +17,13 @@ typedef struct Constraints {
         const HaRecord *record;
         const HaBundle *bundle;
 
-        /* These members combine all resources of the bundle. */
+        /* These node sets are combined over the bundle, that is, over all resources that must run together. */
         HaNodeSet held, tried, homes, name_conflicts, without_data;
-        HaNodeSet unfit;          /* unfit nodes; a member's own node counts only after a failure there */
+        /*
+         * The nodes where a start is predicted to fail. A resource's own node is included only after a start has failed
+         * there.
+         */
+        HaNodeSet unfit;
         HaNodeSet heading, stuck; /* the other members' destinations, and the nodes of immovable members */
         bool has_failback;
         uint64_t memory, memory_on[HA_NODES_MAX];
@@ -215,7 +219,10 @@ static HaStatus require(const HaPlacer *p, const Constraints *s, HaNodeSet *set)
         *set &= ~s->taken & ~(s->vacated & ~ha_node_bit(s->record->owner));
         if (!*set)
                 return (HaStatus) { HA_REASON_APART, find_conflict(p, s, before) };
-        /* Guests that have shared a node, with balloons or overcommitted memory, must be able to start there again. */
+        /*
+         * Require enough free memory. If no node has it, the owner is still allowed: guests that have shared a node by
+         * ballooning or overcommitting must be able to start there again.
+         */
         before = *set;
         *set = with_memory(p, s, before);
         if (!*set)

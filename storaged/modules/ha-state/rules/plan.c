@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The plan is the real decision, on a copy of the cluster in which the wait is over. It assumes that the storages that
- * can fence do so, but no power agent: a node without power has none.
+ * Predicts a failover by running the real decision code on a copy of the cluster in which the waits are over. The
+ * prediction assumes that storages that can fence do so. It does not count on power agents, because a node's fence
+ * device loses power with the node.
  */
 #include "modules/ha-state/rules/plan.h"
 
@@ -68,7 +69,10 @@ static int decide_after_failure(const HaCluster *c, HaNodeSet failing, HaPlan *p
         return ha_decide(&after, ret);
 }
 
-/* A survivor without quorum stops its guests only if its watchdog is armed. */
+/*
+ * Returns whether the node's guests keep running after the `failing` nodes are lost. A survivor without quorum stops
+ * its guests only if its watchdog is armed.
+ */
 static bool keeps_its_guests(const HaCluster *c, int node, HaNodeSet failing, bool has_quorum)
 {
         if (failing & ha_node_bit(node))

@@ -12,7 +12,8 @@ typedef struct HaFate {
 
 typedef struct HaPlan {
         /*
-         * The resources on the failing nodes, sorted by id. If the quorum is lost, those on armed nodes are included.
+         * The predicted outcome for each resource on the failing nodes, sorted by id. If the quorum is lost, resources
+         * on nodes with an armed watchdog are included.
          */
         VEC(HaFate) fates;
         size_t n_lost; /* the number of resources that would not restart */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Groups and node rules come first, then the rules between resources in the order of the file. Of two that conflict
- * only the later one is left out, so that a mistake never lifts a restriction that was in force.
+ * Builds the placement policy from the configuration. Groups and node rules are applied first, and then the rules
+ * between resources in file order. If two rules conflict, only the later one is left out, so that a mistake never lifts
+ * a restriction that was in force.
  */
 #include "modules/ha-state/rules/policy.h"
 

@@ -37,7 +37,7 @@ typedef struct HaNodeRule {
         uint16_t ranks[HA_NODES_MAX]; /* each node's priority plus 1, or 0 if the rule does not name the node */
 } HaNodeRule;
 
-/* Resources that run on one node. Most bundles have one member. */
+/* A set of resources that must run together on one node. Most bundles have only one member. */
 typedef struct HaBundle {
         VEC(int) members;       /* empty if the bundle was merged into another */
         VEC(int) apart;         /* the resources whose bundles must run on other nodes */

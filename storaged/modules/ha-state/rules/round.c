@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The small steps of which the stages of a decision are made. */
+/* Helpers with which the stages of ha_decide() add actions, set timers and change a resource's state. */
 #include "modules/ha-state/rules/round.h"
 
 void ha_round_act(HaRound *round, HaAction action)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the stages of ha_decide() share. */
+/* The working state of one call of ha_decide(), and the functions that its stages share. */
 #include "modules/ha-state/rules/decide.h"
 #include "modules/ha-state/rules/place.h"
 
@@ -28,7 +28,7 @@ void ha_judge_node(HaRound *round, int node);
 bool ha_node_is_out_on_standby(HaRound *round, int node);
 /* Whether the node could reboot without harm to the quorum, or to guests outside HA. */
 bool ha_node_can_be_spared(const HaRound *round, int node);
-/* Marks a node with stuck disks down, once the guests that still work have left it. */
+/* Marks a node with stuck disk I/O as down, once the guests that can still access their disks have left it. */
 void ha_give_up_node(HaRound *round, int node);
 /* Returns the time until which a node that was not seen since a cold start may still be booting, or 0. */
 uint64_t ha_node_get_grace(const HaCluster *c, int node);

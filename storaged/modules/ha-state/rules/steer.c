@@ -5,7 +5,8 @@
  */
 #include "modules/ha-state/rules/round.h"
 
-#define START_PAUSE_USEC (2 * USEC_PER_SEC) /* this pause and the next double with each failure */
+/* the pause before a start is retried; it and the pause below double with each failure */
+#define START_PAUSE_USEC (2 * USEC_PER_SEC)
 #define MOVE_PAUSE_USEC (10 * USEC_PER_SEC)
 #define DOUBLINGS_MAX 5u
 
@@ -281,7 +282,10 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
         HaRecord *r = &round->d->records[i];
         HaNodeSet unfit = outcome == HA_OUTCOME_ENDED ? 0 : round->c->facts[i].unfit & ha_node_bit(r->owner);
 
-        /* A node may be wrongly called unfit, as when a hook creates the bridge. A blocked start proves nothing. */
+        /*
+         * Don't treat the node as unfit if the start is only blocked and no other node is fit. The prediction may be
+         * wrong, as when a hook creates the missing bridge, and a blocked start does not confirm it.
+         */
         if (unfit && outcome == HA_OUTCOME_BLOCKED && !has_fit_alternative(round, i))
                 unfit = 0;
         if (outcome == HA_OUTCOME_ENDED) /* a guest that could not migrate may still start elsewhere */

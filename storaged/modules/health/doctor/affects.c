@@ -50,7 +50,10 @@ static int add_fate(json_object *affects, const Guest *g, enum guest_fate fate)
         AUTO_JSON *row = guest_to_summary(g);
         AUTO(freep) char *word = g->uuid ? shell_quote(g->id) : NULL, *action = NULL;
 
-        /* Only libvirt's guests outside HA come with a UUID. */
+        /*
+         * Suggest the command to recover the guest. That applies only to libvirt's guests outside HA, the only ones for
+         * which a UUID is passed.
+         */
         if (word &&
             (str_printf(&action, "pvesm guest recover %s", word) < 0 || json_add_string(row, "action", action) < 0))
                 return -ENOMEM;

@@ -5,8 +5,8 @@
 #include "core/core.h"
 
 /*
- * `answer` has rows of the cluster's status or of the doctor, or it is Ceph's health. Adds "affects", a list of guests,
- * to each row that reports trouble of a storage, and replies with it.
+ * Adds "affects", the list of affected guests, to each row of `answer` that reports a storage's problem, and replies
+ * with the result. `answer` has rows of the cluster's status or of the doctor, or is Ceph's health.
  */
 void affects_add(Core *c, json_object *answer, reply_fn fn, void *userdata);
 /* Appends what became of the guests of an offline node, if that is known. It names all guests, whoever asks. */

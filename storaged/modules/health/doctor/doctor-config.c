@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The lines of all configuration files that have no effect (base/ignored.h). */
+/* Reports the lines in all configuration files that are ignored (base/ignored.h). */
 #include <stdio.h>
 
 #include "base/ignored.h"
@@ -46,8 +46,8 @@ static int list_managed(Core *c, void *ids, struct storaged_error *err)
 }
 
 /*
- * Reports unknown keys of managed storages. Beside Proxmox VE an unknown key is normally no mistake, but on a managed
- * storage, storaged would have to act on it.
+ * Reports unknown keys of the storages that storaged manages. On a node with Proxmox VE, an unknown key is normally no
+ * mistake, but for a managed storage, storaged would have to implement it.
  */
 static void check_keys_of_managed(Doctor *d)
 {

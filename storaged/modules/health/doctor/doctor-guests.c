@@ -18,7 +18,7 @@
 
 typedef struct Round {
         Doctor *d;
-        json_object *listed; /* {STORAGE: {VOLID: 1}} */
+        json_object *listed; /* the volumes that each storage has listed: {STORAGE: {VOLID: 1}} */
         unsigned n_missing, n_unheld, n_doubled;
 } Round;
 

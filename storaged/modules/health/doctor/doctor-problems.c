@@ -73,7 +73,7 @@ void doctor_examine(Doctor *d)
                                 add_problem(d, p);
                 k->run(d);
         }
-        d->check = "storage"; /* what is left are the answers of storages and plugins */
+        d->check = "storage"; /* the remaining rows come from the answers of storages and plugins */
         doctor_take_answers(d);
         PROBLEMS_EACH (p, &list)
                 if (!is_doctor_check(p->check) && !doctor_has_row(d, p->code, p->object))

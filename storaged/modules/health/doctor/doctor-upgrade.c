@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * May this node restart storaged and clusterfs now? Only if all others are back from their own restart, and no work is
- * under way that may need this node.
+ * Checks whether this node may restart storaged and clusterfs now. It may only if all other nodes are back from their
+ * own restart, and no work is under way that may need this node.
  */
 #include "modules/health/doctor/examination.h"
 

@@ -4,56 +4,63 @@
 #include "core/nodes/everywhere.h"
 #include "core/problem/doctor.h"
 
-/* doctor-checks.c; a check without a name ends the table */
+/* This module's checks for the doctor (doctor-checks.c). An entry without a name ends the table. */
 extern const DoctorCheck health_doctor_checks[];
 
-/* doctor-files.c: what is in the cluster directory */
+/* Checks the contents of the cluster directory (doctor-files.c). */
 void check_cluster_directory(Doctor *d);
 void check_locks(Doctor *d);
 void check_leases(Doctor *d);
 void check_tickets(Doctor *d);
 void check_luns(Doctor *d);
 
-/* work-list.c */
+/* Reports damaged records and work that is stuck (work-list.c). */
 void check_records(Doctor *d);
 void check_work_before_upgrade(Doctor *d);
 
-/* doctor-config.c */
+/* Reports the lines in configuration files that have no effect (doctor-config.c). */
 void check_config(Doctor *d);
 
-void check_network(Doctor *d); /* doctor-network.c */
+void check_network(Doctor *d); /* Checks the network connections to the other nodes (doctor-network.c). */
 
-/* doctor-problems.c: the rows of this node */
+/* Runs all checks of this node, and adds their findings as rows (doctor-problems.c). */
 void doctor_examine(Doctor *d);
 void doctor_examine_own(Doctor *d);
 /* Of the rows of all nodes, removes those that repeat an alarm. */
 void doctor_drop_repeated_alarms(Doctor *d);
 
-/* doctor-guests.c */
+/*
+ * Checks that the volumes of this node's guests exist, and that this node holds those that they write to
+ * (doctor-guests.c).
+ */
 void check_guests(Doctor *d);
 
-/* doctor-cluster.c: GET on all nodes that are online. */
+/* Sends a GET request for `path` to all online nodes, and collects their answers (doctor-cluster.c). */
 void doctor_ask_nodes(Job *j, const char *path, Answers *ret);
 /* Adds the rows of each node's own checks. A job_part whose data is the Doctor. */
 int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err);
 
-/* --- for the API */
-/* Reply: [{"node", "check", "severity", "code", "object"?, "summary", "action"?}] of this node. */
+/* --- the entry points that the API's routes call */
+/* Examines this node. The reply is [{"node", "check", "severity", "code", "object"?, "summary", "action"?}]. */
 void doctor_run(Core *c, reply_fn fn, void *userdata);
 /* Like doctor_run(), but skips the records that all nodes share. */
 void doctor_run_own(Core *c, reply_fn fn, void *userdata);
 /* Examines all nodes, and compares their clocks, their versions, and what their storages reach. */
 void doctor_run_all(Core *c, reply_fn fn, void *userdata);
 /*
- * Replies with rows like doctor_run(). With a warning or an error among them, no node should restart its daemons now.
+ * Checks whether the daemons may be restarted for an upgrade, and replies with rows like doctor_run(). If any row is a
+ * warning or an error, no node should restart its daemons now.
  */
 void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata);
 /* work-list.c: the unfinished work (job/work.h) of the cluster, or that whose journals are on this node. */
 void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata);
 /*
- * [{"time", "path"}], oldest first: what clusterfs has set aside on this node, because the node had changed it while it
- * was cut off from the majority. New reference, NULL: out of memory.
+ * Lists the files that clusterfs has set aside because this node changed them while it was cut off from the majority.
+ * Returns a new array [{"time", "path"}], oldest first, or NULL if out of memory.
  */
 json_object *conflicts_to_json(const Paths *paths);
-/* {"time": seconds since 1970 with fraction, "version"}; new reference, NULL: out of memory. */
+/*
+ * Returns this node's clock and version as a new object {"time": fractional seconds since 1970, "version"}, or NULL if
+ * out of memory.
+ */
 json_object *doctor_clock_to_json(void);

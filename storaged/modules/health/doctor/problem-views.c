@@ -63,7 +63,7 @@ void job_problems_refresh(Job *j, const char *storage)
         job_open_volumes_read(j, storage);
 }
 
-/* --- of this node, and of all */
+/* --- listing the problems of this node, or of all nodes */
 
 static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -85,8 +85,8 @@ void problems_query(Core *c, reply_fn fn, void *userdata)
 }
 
 /*
- * Adds a node's problems. The last answer of a node that is offline or too old is dropped, since the other nodes report
- * that node.
+ * Adds a node's problems. If the node is offline or too old, its last answer is dropped, because the other nodes report
+ * that condition as a problem.
  */
 static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
@@ -108,7 +108,7 @@ void problems_query_all(Core *c, reply_fn fn, void *userdata)
         gather_query(c, specs, fn, userdata);
 }
 
-/* --- of a storage */
+/* --- reporting the health and problems of one storage */
 
 static int add_finding(json_object *findings, const Problem *p)
 {

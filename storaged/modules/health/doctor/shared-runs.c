@@ -6,7 +6,7 @@
 #include "modules/health/doctor/examination.h"
 #include "wire/json.h"
 
-#define RUNS_MAX 2 /* so that one slow run delays nobody */
+#define RUNS_MAX 2 /* parallel runs of the doctor; two, so that one slow run delays no other caller */
 
 typedef struct Caller {
         struct Caller *next;

@@ -59,7 +59,9 @@ static void check_task(Job *j, Work *w)
                 w->state = r >= 0 || r == -ENOENT ? WORK_STOPPED : WORK_UNKNOWN;
 }
 
-/* A node that can't be asked gets a row, so that an empty list means that there is no work. */
+/*
+ * Adds a row for a node that could not be asked, so that an empty list always means that there is no unfinished work.
+ */
 static int add_node(WorkList *list, const char *node, const char *reason)
 {
         return work_list_add(list, &(Work) { "node", (char *) node, (char *) node, .state = WORK_UNKNOWN,
@@ -112,7 +114,7 @@ void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata)
                   userdata);
 }
 
-/* --- the doctor */
+/* --- the doctor's checks for damaged records and stuck work */
 
 static void report(Doctor *d, const char *severity, const char *code, const Work *w, const char *verb)
 {
@@ -171,7 +173,7 @@ static int find_damage(Core *c, void *data, struct storaged_error *err)
         return (int) n;
 }
 
-/* Each node reports the work that it was doing. */
+/* Reports damaged records and stuck work. Each node reports only the work that it was doing itself. */
 void check_records(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -206,8 +208,8 @@ void check_records(Doctor *d)
 }
 
 /*
- * Tasks, migrations and nodes that don't answer have checks of their own. Other work survives a restart, and a renewal
- * of keys even waits for the upgrade, so it is only mentioned.
+ * Mentions unfinished work before an upgrade. That work is no obstacle: it survives a restart, and a renewal of keys
+ * even waits for the upgrade. Tasks, migrations and nodes that don't answer are covered by other checks.
  */
 void check_work_before_upgrade(Doctor *d)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The cluster's ledger is only locked if a round would change it, and never while a notification is sent. The local one
- * lives in memory, so that a node with a full disk can still say so.
+ * Raises, ends and sends alarms. Alarms are recorded in two ledgers, one for the cluster and one for this node. The
+ * cluster's ledger is locked only if a round would change it, and never while a notification is sent. The local ledger
+ * is kept in memory, so that a node can still report that its disk is full.
  */
 #include "modules/health/monitor/alarms.h"
 
@@ -27,7 +28,7 @@
 #include "wire/message-codes.h"
 
 #define SENDING_USEC (LEDGER_CLAIM_S / 3 * USEC_PER_SEC)
-#define SUMMARY_MAX 600 /* so that the ledger fits into a file of the cluster */
+#define SUMMARY_MAX 600 /* limits an alarm's summary, so that all alarms fit into one cluster file */
 
 /* Changes a copy of a ledger. May be called twice. */
 typedef int (*ledger_edit_fn)(json_object *ledger, void *data);
@@ -72,7 +73,7 @@ json_object *alarms_to_json(const Monitor *m)
         return TAKE(rows);
 }
 
-/* --- the ledgers */
+/* --- reading, changing and saving the local and the cluster's record of alarms */
 
 static void log_missing(json_object *these, json_object *from, int level, const char *word)
 {
@@ -229,7 +230,7 @@ static int edit_ledger(Job *j, bool is_local, ledger_edit_fn edit, void *data, s
         return is_local ? edit_local(j, edit, data, err) : edit_shared(j, edit, data, err);
 }
 
-/* --- from this node's problems to a report for the ledgers; docs/monitoring.md lists the alarms */
+/* --- turning this node's problems into alarms; docs/monitoring.md lists the alarms */
 
 typedef struct Findings {
         Report report;               /* its `found` is set later, to `local` or `shared` */
@@ -341,7 +342,7 @@ static int run_checks(Job *j, Findings *f, struct storaged_error *err)
         return 0;
 }
 
-/* --- a round */
+/* --- updating the alarms and sending the due notifications, once per round */
 
 typedef struct Update {
         Monitor *monitor;
@@ -441,7 +442,7 @@ int job_alarms_update(Job *j, struct storaged_error *err)
         return r;
 }
 
-/* --- acknowledgement */
+/* --- recording that a user has acknowledged an alarm */
 
 typedef struct Acknowledgement {
         const char *id, *user;

@@ -7,9 +7,13 @@ typedef struct Monitor Monitor;
 
 typedef struct Alarms {
         json_object *shared; /* the cluster's ledger as it was last read */
-        json_object *local;  /* all alarms of a single node; in a cluster those that say why `shared` is out of reach */
-        json_object *suspects;                         /* {id: since when every round has found it, CLOCK_MONOTONIC} */
-        struct storaged_error read_error, write_error; /* of the cluster's ledger */
+        /*
+         * The local ledger. On a single node it has all alarms. In a cluster it has only those that explain why the
+         * cluster's ledger can't be accessed.
+         */
+        json_object *local;
+        json_object *suspects;                         /* the problems found in every round since a time: {id: CLOCK_MONOTONIC} */
+        struct storaged_error read_error, write_error; /* the errors of reading and writing the cluster's ledger */
         bool is_overflowing;
         bool is_sending; /* notifications are being sent. A stop should wait, or the next daemon sends them again */
 } Alarms;
@@ -20,7 +24,7 @@ int alarms_init(Monitor *m);
 void alarms_deinit(Alarms *a);
 /* Whether this node reports an open alarm, and so has to go on checking until the alarm ends. */
 bool alarms_are_open(const Monitor *m);
-/* Forgets since when each problem was seen. While the rounds pause, no problem is known to last. */
+/* Forgets since when each problem was seen. While monitoring is paused, it is unknown whether a problem persists. */
 void alarms_forget_suspects(Monitor *m);
 /* The reply of GET /cluster/alarms from what is known. New reference; NULL: out of memory. */
 json_object *alarms_to_json(const Monitor *m);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A script gets the message on its standard input. storaged-notify gets the target there, too, so ps shows no secret.
+/*
+ * Delivers notifications by running a script or storaged-notify. Both get the message on standard input.
+ * storaged-notify also gets the target's settings there, so that ps shows no secret.
  */
 #include "modules/health/monitor/delivery.h"
 
@@ -198,8 +200,8 @@ int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
 }
 
 /*
- * The problem leaves out the reason, which may quote the target's address. Reading that takes more privileges than the
- * list of problems.
+ * Reports the notification targets that this node has failed to reach. The reason is left out, because it may quote the
+ * target's address, which takes more privileges to read than the list of problems.
  */
 void problems_of_targets(Problems *list)
 {

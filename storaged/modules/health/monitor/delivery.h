@@ -11,7 +11,7 @@ typedef struct Delivery {
         uint64_t n_sent, n_failed;
 } Delivery;
 
-/* storaged-notify is expected beside the worker. */
+/* Initializes the delivery state. storaged-notify must be in the same directory as `worker_path`. */
 int delivery_init(Delivery *d, const char *worker_path);
 /* Frees the state. Call this after the jobs have ended. */
 void delivery_deinit(Delivery *d);
@@ -23,5 +23,5 @@ void delivery_deinit(Delivery *d);
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err);
 /* Sends a made-up alarm. */
 int job_deliver_test(Job *j, json_object *target, struct storaged_error *err);
-/* A check of problem/problem.h: the targets that this node has failed to reach. */
+/* Adds the notification targets that this node has failed to reach to the list of problems (problem/problem.h). */
 void problems_of_targets(Problems *list);

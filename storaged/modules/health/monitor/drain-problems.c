@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stopped drain keeps its storage closed. The doctor reports that, too, but only to users with Sys.Audit. */
+/*
+ * Reports stopped drains, which keep their storages closed to new volumes. The doctor reports them, too, but only to
+ * users with Sys.Audit.
+ */
 #include "base/guard.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -13,7 +16,7 @@ void problems_of_drains(Problems *list)
         if (list->use != PROBLEMS_SHOWN || guard_get_silence_usec() > 0)
                 return;
         (void) job_record_list(list->job, &drain_record_kind, &drains,
-                               &ignored); /* another check reports the directory */
+                               &ignored); /* another check reports a failing cluster directory */
         VEC_EACH (drain, &drains) {
                 const Problem p = { "WORK_STOPPED", .storage = drain->name,
                                     .remedy = problem_text(list, "start it again, or run `pvesm undrain %s`",

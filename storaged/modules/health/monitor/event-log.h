@@ -40,7 +40,7 @@ typedef struct Event {
 } Event;
 
 typedef struct EventLog {
-        uint64_t epoch;       /* tells our ids from those of other nodes and earlier logs */
+        uint64_t epoch;       /* distinguishes this log's event ids from those of other nodes and earlier logs */
         uint64_t first, next; /* positions of the oldest event and of the one to come */
         size_t bytes;
         Event *events[EVENT_LOG_MAX];

@@ -133,9 +133,12 @@ void events_reset(Monitor *m, const char *node, const char *reason)
         events_add(m, EVENT_RESET, is_complete ? o : NULL, false);
 }
 
-/* --- changes of tasks, locks, volumes and members */
+/* --- publishing events when tasks, locks, volumes or cluster members change */
 
-/* Tasks and locks may change thousands of times a second, so only their latest state is published, after a delay. */
+/*
+ * Publishes the latest state of the changed tasks and locks. This runs after a delay, because they may change thousands
+ * of times a second.
+ */
 static int on_changes(sd_event_source *source, uint64_t usec, void *userdata)
 {
         Monitor *m = userdata;
@@ -209,7 +212,9 @@ void events_report_volume(Monitor *m, const char *storage, const char *action, c
         jsonw_object_begin(&b);
         jsonw_add_string(&b, "storage", storage);
         jsonw_add_string(&b, "action", action);
-        /* The name comes only with its content type and owner, which decide who may see it. */
+        /*
+         * Include the volume's name only together with its content type and owner, which decide who may see the name.
+         */
         if (s && s->type && volname_parse(s->type->naming, volname, &name, &ignored) >= 0) {
                 volid = xasprintf("%s:%s", storage, volname);
                 jsonw_add_string(&b, "volid", volid);

@@ -19,9 +19,9 @@ typedef struct Events {
         void (*on_open)(Monitor *m);
         LIST_HEAD(, EventListener) listeners;
         unsigned n_listeners;
-        uint64_t linger_usec; /* until then the last listener can resume */
+        uint64_t linger_usec; /* events are kept until this time, so that the last listener can reconnect */
         FsSeen users_seen;
-        StrList tasks; /* UPIDs with news */
+        StrList tasks; /* the ids (UPIDs) of the tasks with unpublished changes */
         bool have_locks_changed;
         sd_event_source *wake, *beat, *changes;
 } Events;
@@ -42,13 +42,16 @@ int events_open(Monitor *m);
 
 /* Adds an event, unless no events are being kept. `data` is borrowed. */
 void events_add(Monitor *m, EventType type, json_object *data, bool is_relayed);
-/* An event of this node. `data` is the text of a JSON object, or NULL for an empty one; "node" is added. */
+/*
+ * Publishes an event of this node. `data` is the text of a JSON object, or NULL for an empty object. The member "node"
+ * is added.
+ */
 void events_publish(Monitor *m, EventType type, const StrBuf *data);
 /* Tells listeners that events of that node may be missing. */
 void events_reset(Monitor *m, const char *node, const char *reason);
 /* Resets the listeners if user.cfg has changed. */
 void events_check_rights(Monitor *m);
-/* `volname` is "" if the action concerns the whole storage. */
+/* Publishes an event for an action on a volume. `volname` is "" if the action concerns the whole storage. */
 void events_report_volume(Monitor *m, const char *storage, const char *action, const char *volname);
 /* Publishes the members and the quorum. */
 void events_report_members(Monitor *m);

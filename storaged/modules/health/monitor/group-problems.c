@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A status must not wait, so these checks rest on the last inventory of LUNs and on the nodes' last answers. */
+/*
+ * Reports the problems of volume groups. A status request must not block, so these checks use the last inventory of
+ * LUNs and the nodes' last answers.
+ */
 #include "modules/health/monitor/group-problems.h"
 
 #include <errno.h>
@@ -133,7 +136,7 @@ void job_open_volumes_read(Job *j, const char *storage)
                 read_storage(j, ids.items[i]);
 }
 
-/* --- the problems */
+/* --- reporting a volume group's problems */
 
 static Problem make_problem(const StorageConfig *s, const char *code)
 {
@@ -184,7 +187,10 @@ static void check_lookalikes(Problems *list, const StorageConfig *s, const Watch
                 add_lookalike(list, s, json_get_string(row, "wwid"), str_eq(json_get_string(row, "kind"), "copy"));
 }
 
-/* Only the doctor names the volumes: other users may not see each of them. */
+/*
+ * Reports that volumes of the storage are open on two nodes. The volumes are named only for the doctor, because other
+ * callers may not be allowed to see all of them.
+ */
 static void check_open_twice(Problems *list, const StorageConfig *s, const WatchedStorage *w)
 {
         Problem p = make_problem(s, "VOLUME_OPEN_TWICE");

@@ -23,7 +23,8 @@
 #define WAITING_MAX 16384u
 #define END_WAIT_USEC (5 * USEC_PER_SEC)
 #define PAGE_BYTES 4096u
-#define KEEP_REMOVED_S (7 * 86400) /* a storage that was removed by mistake gets its history back */
+/* How long the history of a removed storage is kept, in case the storage was removed by mistake. */
+#define KEEP_REMOVED_S (7 * 86400)
 
 typedef struct FileWork {
         OffloadJob work;
@@ -35,7 +36,7 @@ typedef struct FileWork {
         int error;
 
         /* The following members describe a query. Without `fn`, the work writes the sample instead. */
-        Timeframe timeframe; /* N_TIMEFRAMES: the forecast */
+        Timeframe timeframe; /* the timeframe to read; N_TIMEFRAMES asks for the forecast */
         bool is_max;
         struct storaged_space space;
         uint64_t total;
@@ -44,7 +45,7 @@ typedef struct FileWork {
         void *userdata;
 } FileWork;
 
-/* --- in the thread */
+/* --- reading and writing the history files, in a separate thread */
 
 /* Reads a storage's history. Whatever the file lacks stays zero. */
 static int read_series(const char *path, Series *ret)
@@ -118,7 +119,7 @@ static void file_run(OffloadJob *work)
         f->error = f->fn ? strbuf_error(&f->answer) : write_changes(f->path, old, series);
 }
 
-/* --- in the event loop */
+/* --- queueing samples and queries from the event loop */
 
 int history_submit(Monitor *m, OffloadJob *work)
 {
@@ -229,7 +230,8 @@ void history_query_forecast(Monitor *m, const char *storage, reply_fn fn, void *
 }
 
 /*
- * The thread is not started on demand: the first write may come at the stop, when the event loop takes no new sources.
+ * Starts the thread for the history files. It can't be started on demand, because the first write may come at shutdown,
+ * when the event loop accepts no new sources.
  */
 int history_init(Monitor *m)
 {
@@ -245,7 +247,7 @@ void history_deinit(Monitor *m)
         offload_finish(TAKE(m->history->files), END_WAIT_USEC);
 }
 
-/* --- files of removed storages */
+/* --- deleting the history files of removed storages */
 
 typedef struct Pruning {
         OffloadJob work;

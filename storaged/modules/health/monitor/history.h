@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The history of each storage on this node, in <lib>/history/<storage>. */
+/* Records each storage's usage and latency over time on this node, in <lib>/history/<storage>. */
 #include "base/offload.h"
 #include "modules/health/monitor/storage-watch.h"
 

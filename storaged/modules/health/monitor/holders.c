@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A status must not wait for the cluster directory, so the leases are read when the members change. An offline node
- * gets no new ones, so after that a lease is read again only if it may have been taken over.
+ * Finds the leases that offline nodes hold. A status request must not wait for the cluster directory, so the leases are
+ * read in advance, when the membership changes. An offline node gets no new leases, so after that a lease is read again
+ * only if it may have been taken over.
  */
 #include "modules/health/monitor/holders.h"
 
@@ -101,7 +102,7 @@ static bool flag_for_recheck(DeadHolders *h, const char *name)
         return has_any;
 }
 
-/* --- all leases */
+/* --- scanning all leases for holders that are offline */
 
 static int add_if_dead(void *search, const char *node, const char *volume)
 {
@@ -137,7 +138,7 @@ static int read_all(Job *j, Monitor *m, struct storaged_error *err)
                         strlist_append(&s.online, members[i].name);
         }
         h->n_scans++;
-        /* Without quorum, this node itself is away, so no other holder counts as dead. */
+        /* Without quorum, this node is the one that is cut off, so no other holder counts as dead. */
         if (membership_is_cluster(c->members) && membership_is_quorate(c->members))
                 r = job_each_held_volume(j, add_if_dead, &s, err);
         if (c->is_stopping)
@@ -156,7 +157,7 @@ static int read_all(Job *j, Monitor *m, struct storaged_error *err)
         return 0;
 }
 
-/* --- the leases that may have been taken over */
+/* --- reading single leases again that may have been taken over */
 
 /*
  * Marks the first lease of each holder for reading again, which shows whether the holder has any left. pmxcfs reports

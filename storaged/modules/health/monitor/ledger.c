@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * There is no leader: each node merges its own report, and sends what it can claim. Only a node that sees a problem at
- * this moment raises or repeats it, and only evidence that it is gone ends it.
+ * Updates the ledger, which is the record of all alarms. There is no leader: each node merges its own findings, and
+ * sends the notifications that it can claim. Only a node that currently sees a problem raises or repeats its alarm, and
+ * an alarm ends only on evidence that the problem is gone.
  */
 #include "modules/health/monitor/ledger.h"
 
@@ -119,7 +120,7 @@ int ledger_acknowledge(json_object *ledger, const char *id, const char *user, in
         return json_get(alarm, "acknowledged") ? 0 : add_stamp(alarm, "acknowledged", "user", user, now);
 }
 
-/* --- reports */
+/* --- merging a node's findings into the alarms */
 
 static bool set_covers(json_object *set, const char *id, json_object *alarm)
 {
@@ -130,7 +131,10 @@ static bool set_covers(json_object *set, const char *id, json_object *alarm)
         return json_get(set, id) || json_get(set, code) || json_get(set, key);
 }
 
-/* The report of a node that is offline stands, unless this node can see for itself that the shared object is well. */
+/*
+ * Removes the nodes that no longer report the alarm. An offline node stays listed, unless the alarm concerns a shared
+ * object that this node has itself found healthy.
+ */
 static void withdraw(const char *id, json_object *alarm, const Report *report)
 {
         bool is_gone = !json_get(report->found, id) && !set_covers(report->unknown, id, alarm),
@@ -238,7 +242,7 @@ int ledger_merge(json_object *ledger, const Report *report)
         return n_left_out;
 }
 
-/* --- notifications */
+/* --- deciding which notifications are due, and recording the sent ones */
 
 /* Returns the event that the target has to be sent for this alarm, or NULL. */
 static const char *due_event(json_object *alarm, json_object *target, bool is_seen, uint64_t repeat_s, int64_t now)

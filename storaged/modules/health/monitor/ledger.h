@@ -21,14 +21,20 @@
 typedef struct Report {
         const char *node;
         int64_t now;
-        json_object *found; /* {id: {code, object, severity, summary, owner?}} */
-        /* Sets of ids, "code" and "code:object". What is neither found nor in one of them is known to be well. */
-        json_object *unknown;   /* can't be decided at the moment */
-        json_object *elsewhere; /* does not exist on this node */
+        json_object *found; /* the problems found: {id: {code, object, severity, summary, owner?}} */
+        /*
+         * The next two members are sets of alarm ids, each of the form "code" or "code:object". An alarm that is in
+         * neither set, nor in `found`, is known not to apply.
+         */
+        json_object *unknown;   /* the alarms that this node can't evaluate at the moment */
+        json_object *elsewhere; /* the alarms whose object does not exist on this node */
         json_object *members;   /* {node: whether it is online} */
 } Report;
 
-/* Takes the stored object, or NULL if there is none, and leaves out what is damaged. NULL: out of memory. */
+/*
+ * Builds a ledger from its stored record, which may be NULL, and leaves out damaged entries. Returns NULL if out of
+ * memory.
+ */
 json_object *ledger_from_record(json_object *record);
 /* Whether a node reports that alarm. */
 bool ledger_is_open(json_object *ledger, const char *id);
@@ -44,5 +50,8 @@ int ledger_acknowledge(json_object *ledger, const char *id, const char *user, in
 /* Appends the notifications that this node has to send to `outbox`, as {target, event, alarm}, and claims their alarms.
  */
 int ledger_claim(json_object *ledger, const Report *report, const NotifyConfig *config, json_object *outbox);
-/* Records those of `outbox` that have "is_sent", and gives up the claims. */
+/*
+ * Records the notifications in `outbox` that have "is_sent" as delivered, and releases this node's claims on their
+ * alarms.
+ */
 int ledger_reconcile(json_object *ledger, const Report *report, json_object *outbox);

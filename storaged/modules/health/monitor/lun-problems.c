@@ -13,8 +13,9 @@
 #include "wire/command-name.h"
 #include "wire/json-rows.h"
 
-#define PATH_TIMEOUT_MAX_S 600 /* a transport may be set to wait for ever */
-#define LUNS_NAMED_MAX 8       /* of one storage: a cable may carry paths to thousands */
+#define PATH_TIMEOUT_MAX_S 600 /* caps a path's timeout, as a transport may be set to wait for ever */
+/* The most LUNs of one storage that are reported by name, because one failed cable may affect thousands. */
+#define LUNS_NAMED_MAX 8
 
 static const char *advise(Problems *list, const char *wwid)
 {
@@ -26,7 +27,10 @@ static uint64_t lost_since(const WatchedLun *w)
         return w && w->lost_usec ? (uint64_t) time(NULL) - (now_usec() - w->lost_usec) / USEC_PER_SEC : 0;
 }
 
-/* One cable carries paths to all LUNs, so a node has one alarm of a kind: that of the first LUN, with their number. */
+/*
+ * Counts the LUNs with one kind of problem. One cable carries paths to all LUNs, so a node raises only one alarm of
+ * each kind, which names the first LUN and the number of LUNs.
+ */
 typedef struct LunCount {
         const char *alarm;
         unsigned n;
@@ -120,7 +124,7 @@ void problems_of_luns(Problems *list)
         problem_add(list, &p, "%s", error);
 }
 
-/* --- the LUNs of one storage */
+/* --- reporting the problems of the LUNs that one storage uses */
 
 /* Why a guest can't use the LUN, or NULL. */
 static const char *find_failure(json_object *lun, bool is_active)

@@ -17,7 +17,7 @@
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
-#define SETTLE_USEC (200 * USEC_PER_MSEC) /* a lost port is a burst of kernel events */
+#define SETTLE_USEC (200 * USEC_PER_MSEC) /* the wait for more kernel events, as a lost port causes a burst */
 
 static void watched_remove(LunWatch *table, WatchedLun *w)
 {
@@ -46,7 +46,10 @@ static WatchedLun *watched_get(LunWatch *table, const char *wwid)
         return w;
 }
 
-/* The record is below /run, so its monotonic times stay valid. */
+/*
+ * Loads the lost paths that the previous daemon has saved. The record is below /run and so from this boot, which keeps
+ * its monotonic times valid.
+ */
 void lun_watch_init(Monitor *m)
 {
         (void) record_load(&m->core->paths, &lost_paths_record_kind, NULL, &m->luns->losses, NULL);
@@ -102,7 +105,10 @@ static void publish(Monitor *m, const char *wwid, json_object *lun)
         events_publish(m, EVENT_LUN, &b);
 }
 
-/* The kernel deletes a failed Fibre Channel path after dev_loss_tmo. The LUN then looks complete, but it is not. */
+/*
+ * Updates the LUN's path counts, and remembers how many paths it should have. The kernel deletes a failed Fibre Channel
+ * path after dev_loss_tmo, and the LUN would then look complete.
+ */
 static void count_paths(WatchedLun *w, json_object *lun)
 {
         w->n_paths = json_get_uint(lun, "n_paths", 0);

@@ -30,7 +30,10 @@ typedef struct LunWatch {
 void lun_watch_init(Monitor *m);
 /* Forgets all LUNs. */
 void lun_watch_deinit(LunWatch *w);
-/* Takes a new inventory of LUNs, or NULL if the kernel has reported a change. */
+/*
+ * Updates the watched LUNs from a new inventory. `inventory` is NULL if the kernel has only reported that something has
+ * changed.
+ */
 void lun_watch_update(Monitor *m, json_object *inventory);
 /* Whether each change leads to a new inventory. If not, the last one may be outdated. */
 bool lun_watch_is_following(const Monitor *m);

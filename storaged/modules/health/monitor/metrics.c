@@ -27,7 +27,10 @@ typedef struct Page {
         const char *name; /* the name of the current metric family */
 } Page;
 
-/* Counters end in _total, which OpenMetrics does not count as part of the family's name. */
+/*
+ * Begins a metric family. A counter's name ends in _total, which OpenMetrics does not count as part of the family's
+ * name.
+ */
 static void family(Page *p, const char *name, const char *help)
 {
         bool is_counter = str_ends_with(name, "_total");
@@ -65,7 +68,7 @@ static void single(Page *p, const char *name, const char *help, uint64_t value)
         sample(p, NULL, (double) value);
 }
 
-/* --- storages */
+/* --- writing the metrics of each storage */
 
 enum storage_metric {
         UP,
@@ -162,7 +165,7 @@ static void add_storages(Page *p)
         }
 }
 
-/* --- the other metrics */
+/* --- writing the metrics of LUNs, and all others that are not per storage */
 
 static void add_luns(Page *p)
 {

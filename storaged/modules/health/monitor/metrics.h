@@ -6,7 +6,7 @@
 typedef struct Monitor Monitor;
 
 typedef struct MetricsQuery {
-        bool is_openmetrics; /* else Prometheus' text format 0.0.4 */
+        bool is_openmetrics; /* selects OpenMetrics instead of Prometheus' text format 0.0.4 */
         bool (*may_see)(void *userdata, const char *storage);
         void *userdata;
 } MetricsQuery;

@@ -107,7 +107,7 @@ static void on_file(Monitor *m, const char *name)
                 dead_holders_request(m);
         if (!name || str_eq(name, "user.cfg"))
                 events_check_rights(m);
-        /* A failover raises its alarm at once. */
+        /* Request a round when HA's resources or node records change, so that a failover raises its alarm at once. */
         const bool is_ha_file = name && (str_eq(name, "ha/resources.cfg") || str_skip(name, "priv/storaged/ha/nodes/"));
         if (is_ha_file && ha_is_used(m->core))
                 rounds_request(m);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Events, history, metrics and alarms: how they start and end, and what wakes them. */
+/* Starts and stops monitoring (events, history, metrics and alarms), and passes the daemon's events on to it. */
 #include "core/job/background-task.h"
 #include "modules/health/monitor/alarms.h"
 #include "modules/health/monitor/delivery.h"

@@ -123,7 +123,10 @@ static void check_certificate(Problems *list, Problem p, bool is_known, int64_t 
 
         p.alarm.name = "certificate-expires";
         p.severity = end <= now ? SEVERITY_ERROR : SEVERITY_WARNING;
-        /* The first round comes before the certificates are read. */
+        /*
+         * Leave the alarm undecided just after the start, because the first round runs before the certificates are
+         * read.
+         */
         if (!is_known && m && now_usec() - m->start_usec < 60 * USEC_PER_SEC)
                 problem_undecided(list, p.alarm.name, p.alarm.object);
         if (!is_known || end - now >= CERTIFICATE_WARNING_S)

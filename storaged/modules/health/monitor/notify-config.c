@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The grammar is that of storage.cfg. Properties that Proxmox VE's targets have, too, keep their names and defaults. */
+/*
+ * Parses notifications.cfg, which has the grammar of storage.cfg. Properties that Proxmox VE's notification targets
+ * also have use the same names and defaults.
+ */
 #include "modules/health/monitor/notify-config.h"
 
 #include <ctype.h>
@@ -18,7 +21,7 @@
 #define SEPARATORS ", "
 #define VALUE_MAX 4096u
 
-/* --- values */
+/* --- validating and matching property values */
 
 bool notify_config_allows(const NotifyConfig *c, const char *address)
 {
@@ -76,7 +79,7 @@ static bool is_severity(const char *text)
         return str_eq(text, "warning") || str_eq(text, "error");
 }
 
-/* --- properties */
+/* --- defining and checking the properties of each section type */
 
 enum { WEBHOOK = 1, SMTP = 2, SCRIPT = 4, SETTINGS = 8, ANY_TARGET = WEBHOOK | SMTP | SCRIPT };
 
@@ -214,7 +217,7 @@ json_object *notify_target_to_json(json_object *target)
         return TAKE(o);
 }
 
-/* --- the file */
+/* --- parsing notifications.cfg, and looking up its targets */
 
 json_object *notify_config_find(const NotifyConfig *c, const char *name)
 {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The text of notifications.cfg: where alarms are sent, and the settings of monitoring. Pure; fuzzed. */
+/*
+ * Parses notifications.cfg, which says where alarms are sent, and has the settings of monitoring. These functions do no
+ * I/O, and are fuzz-tested.
+ */
 #include <json-c/json.h>
 #include <storaged/error.h>
 #include <storaged/types.h>
@@ -23,7 +26,10 @@ typedef struct NotifyConfig {
         StrList metrics_from;
 } NotifyConfig;
 
-/* Accepts any text: an invalid target is not used, an invalid setting keeps its default. */
+/*
+ * Parses the text of notifications.cfg. Any text is accepted: an invalid target is not used, and an invalid setting
+ * keeps its default.
+ */
 int notify_config_parse(const char *text, size_t len, NotifyConfig *ret);
 void notify_config_deinit(NotifyConfig *c);
 /* Adds a script target that the file does not have. A target of that name in the file takes its place. 0 or -ENOMEM. */
@@ -31,12 +37,15 @@ int notify_config_add_builtin(NotifyConfig *c, const char *name, const char *scr
 /* Returns the target with this name, borrowed, or NULL. */
 json_object *notify_config_find(const NotifyConfig *c, const char *name);
 bool notify_target_is_usable(json_object *target);
-/* For the API: with numbers, and without secrets. New reference; NULL: out of memory. */
+/*
+ * Converts a target for the API, with numeric properties as numbers, and without secrets. Returns a new reference, or
+ * NULL if out of memory.
+ */
 json_object *notify_target_to_json(json_object *target);
 /* Whether this numeric address may read the metrics without a login. */
 bool notify_config_allows(const NotifyConfig *c, const char *address);
 
-/* --- for notify-edit.c */
+/* --- validating names and properties, for notify-edit.c */
 
 bool notify_name_is_valid(const char *name);
 /* Checks a property's value. If `value` is NULL, checks only that the type has this property. */

@@ -60,7 +60,10 @@ int job_notify_file_read(Job *j, struct storaged_error *err)
         return take_text(health_module_state(job_get_core(j))->monitor, text, len, err);
 }
 
-/* A node that does not answer reads the file when it starts or rejoins. */
+/*
+ * Ignores the nodes' answers to the notice that the file has changed. A node that does not answer reads the file when
+ * it starts or rejoins.
+ */
 static void on_told(void *userdata, const NodeAnswer *answers, size_t n)
 {
         (void) userdata, (void) answers, (void) n;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* notifications.cfg in the cluster directory. */
+/* Reads and changes the file notifications.cfg in the cluster directory. */
 #include "core/job/job.h"
 #include "modules/health/monitor/notify-edit.h"
 
@@ -9,7 +9,7 @@
  */
 #define NOTIFY_FILE "priv/storaged/notifications.cfg"
 
-/* Puts the file in force as Monitor.config. */
+/* Reads notifications.cfg, and makes it the active configuration, Monitor.config. */
 int job_notify_file_read(Job *j, struct storaged_error *err);
 /* Changes the file under its lock, and has all nodes read it. */
 int job_notify_file_edit(Job *j, const NotifyEdit *edit, struct storaged_error *err);

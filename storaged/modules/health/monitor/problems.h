@@ -4,23 +4,23 @@
 #include "core/config/config.h"
 #include "core/problem/problem.h"
 
-/* node-problems.c */
+/* Reports offline nodes and a lack of quorum (node-problems.c). */
 void problems_of_members(Problems *list);
 void problems_of_releases(Problems *list);
-/* The cluster file system, and the alarms' ledger in it. */
+/* Reports failures of the cluster file system, and of reading or writing the record of alarms in it. */
 void problems_of_cluster_directory(Problems *list);
 /* Reports this node's certificates that expire soon. */
 void problems_of_certificates(Problems *list);
-/* Workers that hang, and their limits. */
+/* Reports worker processes that hang, and limits on workers that have been reached. */
 void problems_of_workers(Problems *list);
-/* lun-problems.c */
+/* Reports the problems of this node's LUNs (lun-problems.c). */
 void problems_of_luns(Problems *list);
 /* Reports the problems of the storage's LUNs. Returns what is wrong with a LUN that can't be used, or NULL. */
 const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
-/* drain-problems.c */
+/* Reports drains that have stopped and keep their storage closed (drain-problems.c). */
 void problems_of_drains(Problems *list);
 
-/* storage-problems.c */
+/* Reports the problems of all storages (storage-problems.c). */
 void problems_of_storages(Problems *list);
 /* Reports the problems of one storage. */
 void problems_of_storage(Problems *list, const StorageConfig *s);

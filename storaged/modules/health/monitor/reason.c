@@ -51,7 +51,10 @@ static size_t code_length(const char *text)
         return str_skip(text + n, ": ") ? n : 0;
 }
 
-/* The separator before the next check, or the end. A summary may have semicolons, too. */
+/*
+ * Returns the separator before the next health check, or the end of the text. Not every semicolon is a separator,
+ * because a summary may contain some.
+ */
 static const char *find_end(const char *text)
 {
         const char *end = strstr(text, "; ");

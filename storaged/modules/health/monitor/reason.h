@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* An active storage names its failed health checks in the reason of its status: "CODE: summary; CODE: summary". */
+/*
+ * Parses the failed health checks that an active storage lists in its status's reason, as "CODE: summary; CODE:
+ * summary".
+ */
 #include <json-c/json.h>
 #include <stdbool.h>
 

@@ -33,11 +33,11 @@ typedef struct RelayPeer {
         char node[LINKS_NODE_MAX];
         uint64_t retry_usec; /* the pause after the last request, if that failed */
 
-        /* The peer's events for this node: */
+        /* The state of this node's subscription to the peer's events. */
         bool is_subscribing, is_lost;
         uint64_t subscribe_usec;
 
-        /* This node's events for the peer: */
+        /* The state of sending this node's events to the peer. */
         bool is_sending, has_gap;
         uint64_t lease_usec; /* when the peer's subscription ends; 0 if it has none */
         uint64_t send_usec, position;
@@ -107,7 +107,7 @@ static uint64_t peer_schedule(RelayPeer *p, bool has_failed, uint64_t usual_usec
         return now_usec() + (has_failed ? p->retry_usec : usual_usec);
 }
 
-/* --- the node that listens */
+/* --- subscribing to other nodes' events, and receiving them */
 
 static void peer_set_lost(RelayPeer *p, bool is_lost)
 {
@@ -116,7 +116,10 @@ static void peer_set_lost(RelayPeer *p, bool is_lost)
         p->is_lost = is_lost;
 }
 
-/* A release without events answers 404. It is asked again at each renewal, because it may have been upgraded. */
+/*
+ * Handles a peer's answer to a subscription. A peer whose release has no events answers 404, and is asked again at each
+ * renewal, because it may have been upgraded.
+ */
 static void on_subscribed(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
 {
         RelayPeer *p = userdata;
@@ -183,7 +186,7 @@ int relay_receive(Monitor *m, const char *node, const char *events, bool has_gap
         return 0;
 }
 
-/* --- the node that sends */
+/* --- sending this node's events to the subscribed nodes */
 
 static char *subscribers_dir(const Monitor *m)
 {

@@ -14,12 +14,17 @@ typedef struct Relay {
 void relay_resume(Monitor *m);
 /* Frees the peers. Call this after the links to other nodes have ended. */
 void relay_deinit(Relay *r);
-/* Sends what is due: there are new events, listeners or members. */
+/*
+ * Sends the subscriptions and events that are due. Call this when there are new events, listeners or cluster members.
+ */
 void relay_advance(Monitor *m);
 /* Whether another node wants this node's events. */
 bool relay_is_feeding(const Monitor *m);
 
 /* Subscribes another node to this node's events. Fails with -EINVAL if that node is not a member. */
 int relay_subscribe(Monitor *m, const char *node, struct storaged_error *err);
-/* `events` is a JSON array of {type, data}. has_gap: earlier events are missing. */
+/*
+ * Accepts a batch of events from `node`. `events` is a JSON array of {type, data}, and `has_gap` says that earlier
+ * events are missing.
+ */
 int relay_receive(Monitor *m, const char *node, const char *events, bool has_gap, struct storaged_error *err);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A disk that fills up sends no event, so a monitored node has to look. A round refreshes every status, has the
- * storages inspected, and evaluates the alarms.
+ * Polls the storages of a monitored node, because a disk that fills up sends no event. Each round refreshes every
+ * status, requests an inspection of the storages, and evaluates the alarms.
  *
- * An inspection asks the expensive questions: a storage's health checks, and the number of its volumes. It asks one
- * storage at a time, so that a thousand of them need one worker, and is a background task of its own, so that a slow
- * one delays no alarm about the others. Only active storages are asked; none is activated for this.
+ * An inspection makes the expensive queries: a storage's health checks, and the number of its volumes. It queries one
+ * storage at a time, so that a thousand storages need only one worker. It is a separate background task, so that a slow
+ * storage delays no alarm about the others. Only active storages are inspected, and none is activated for this.
  */
 #include "modules/health/monitor/rounds.h"
 
@@ -26,7 +26,7 @@
 #include "modules/health/monitor/storage-watch.h"
 #include "wire/json-rows.h"
 
-#define PATIENCE_USEC (4 * USEC_PER_SEC) /* longer than the timeout of a status call */
+#define PATIENCE_USEC (4 * USEC_PER_SEC) /* a round's wait for answers; longer than a status call's timeout */
 #define SCRAPED_FOR_USEC (600 * USEC_PER_SEC)
 #define DELAY_USEC (200 * USEC_PER_MSEC)
 #define TIMEOUT_USEC (60 * USEC_PER_SEC) /* as for a user's request: a timeout marks the storage as unresponsive */
@@ -52,7 +52,7 @@ bool rounds_are_wanted(const Monitor *m)
 
 static const BackgroundTask round_background_task, inspection_background_task;
 
-/* --- waiting for the storages */
+/* --- waiting for the storages' status refreshes and inspections */
 
 static int on_impatient(sd_event_source *source, uint64_t usec, void *userdata)
 {
@@ -87,7 +87,10 @@ static enum job_stop stop_waiting(void *data, bool is_end)
         return JOB_STOP_OVER;
 }
 
-/* A storage that is busy must not delay the alarms of the others, so this gives up after a while. */
+/*
+ * Waits for the storages' answers. Gives up after a while, so that a busy storage does not delay the alarms of the
+ * others.
+ */
 static int wait_for_answers(Job *j, Monitor *m, struct storaged_error *err)
 {
         AUTO(sd_event_source_disable_unrefp) sd_event_source *timer = NULL;
@@ -101,7 +104,7 @@ static int wait_for_answers(Job *j, Monitor *m, struct storaged_error *err)
         return job_call_wait(m->rounds->call, stop_waiting, m, NULL, err);
 }
 
-/* --- an inspection */
+/* --- running a storage's health checks, and counting its volumes */
 
 static const StorageConfig *find_active(Core *c, const char *id)
 {
@@ -179,7 +182,10 @@ static int add_own_checks(Job *j, const StorageConfig *s, json_object *findings)
         return r;
 }
 
-/* False if the storage's data should be left alone: while Ceph reports an error, reading it may hang. */
+/*
+ * Runs the storage's health checks. Returns false if the storage's data should not be read now: while Ceph reports an
+ * error, a read may hang.
+ */
 static bool inspect_health(Job *j, Monitor *m, const char *id)
 {
         const StorageConfig *s = find_active(m->core, id);
@@ -261,9 +267,10 @@ static void inspect_volumes(Job *j, Monitor *m, const char *id)
 }
 
 /*
- * The periodic probes of these types trigger the inspection, and can't show by themselves whether guests have access.
- * File storages are skipped on Proxmox VE, where nothing can lock QEMU out: their inspection reads every image while
- * starts wait.
+ * Returns whether the storage is inspected even without monitoring. That applies to shared RBD and file storages for
+ * disks. Their periodic probes trigger the inspection, because a probe alone can't show whether guests have access.
+ * File storages are skipped on Proxmox VE: nothing can lock QEMU out there, and their inspection reads every image
+ * while guests wait to start.
  */
 bool rounds_always_inspect(const Core *c, const StorageConfig *s)
 {
@@ -283,7 +290,10 @@ static bool is_due(const Monitor *m, const WatchedStorage *w)
                 return rounds_always_inspect(m->core, s) &&
                        (w->asked_usec == 0 ||
                         now_usec() - w->asked_usec >= (w->locks_guests_out ? 1 : INTERVALS_WHEN_HEALTHY) * interval);
-        /* A check that is raised is repeated in every round, so that its alarm rests on more than one answer. */
+        /*
+         * A storage with a failed health check is inspected in every round, so that its alarm is based on more than one
+         * answer.
+         */
         return w->inspected_usec == 0 || now_usec() - w->inspected_usec >= INTERVALS_WHEN_HEALTHY * interval ||
                (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds->begun_usec);
 }
@@ -329,7 +339,7 @@ void rounds_note_findings(Monitor *m, const char *id, json_object *findings)
         rounds_request_inspection(m, id);
 }
 
-/* --- a round */
+/* --- running and scheduling the periodic rounds of monitoring */
 
 static void on_refreshed(void *userdata)
 {

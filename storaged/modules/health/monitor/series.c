@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each point carries its own time, so gaps and a clock that was set need no bookkeeping: outdated points don't match.
+/*
+ * Stores a storage's usage and latency as time series. Each point carries its own time, by which outdated points are
+ * recognized. So gaps and changes of the clock need no bookkeeping.
  */
 #include "modules/health/monitor/series.h"
 
@@ -141,7 +143,10 @@ static double slope_of(const SeriesPoint *const *points, size_t n)
         return covariance / variance;
 }
 
-/* Prefers the month, so that daily and weekly cycles of backups cancel out. */
+/*
+ * Predicts the storage's growth. The last month's points are preferred, so that daily and weekly cycles of backups
+ * cancel out.
+ */
 Forecast series_forecast(const Series *s, int64_t now)
 {
         const SeriesPoint *points[SERIES_POINTS], *latest = &s->open[TIMEFRAME_HOUR];

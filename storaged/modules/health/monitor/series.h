@@ -23,23 +23,29 @@ typedef struct SeriesPoint {
         uint64_t n;  /* the number of samples; 0 if the point is unused */
         double time; /* the mean Unix time of the samples */
         double total, used, used_max;
-        float latency, latency_max; /* seconds */
+        float latency, latency_max; /* the mean and the highest latency, in seconds */
 } SeriesPoint;
 
 typedef struct Series {
         uint64_t format, location;
-        /* The points that still change are together, so that most updates write one page. */
+        /*
+         * The current point of each timeframe. Only these points still change, so keeping them together lets most
+         * updates write one page.
+         */
         SeriesPoint open[N_TIMEFRAMES];
         SeriesPoint closed[N_TIMEFRAMES][SERIES_POINTS];
 } Series;
 
 typedef struct Forecast {
         int64_t span;   /* the seconds of history behind the forecast; 0 if there are too few */
-        int64_t growth; /* bytes a day */
+        int64_t growth; /* the growth of the used space, in bytes a day */
         int64_t full;   /* the Unix time at which the storage is full; 0 if not within a hundred years */
 } Forecast;
 
-/* Accepts any bytes: drops damaged points, and everything if the format or the location is another one. */
+/*
+ * Validates a series that may contain any bytes, and drops damaged points. Drops all points if the format differs, or
+ * if `location`, the fingerprint of the storage's location, has changed.
+ */
 void series_validate(Series *s, uint64_t location);
 /* Merges `sample` into the point as one sample, whatever its own `n` is. */
 void series_point_merge(SeriesPoint *p, const SeriesPoint *sample);

@@ -12,22 +12,22 @@ typedef void (*describe_guests_fn)(Job *j, const char *lost, StrBuf *text);
 
 typedef struct Monitor {
         Core *core;
-        uint64_t start_usec; /* CLOCK_MONOTONIC */
+        uint64_t start_usec; /* when monitoring started, on CLOCK_MONOTONIC */
         NotifyConfig config;
         bool is_config_known;
         const ProblemCheck *checks;
         describe_guests_fn describe_guests;
 
         /* The parts of monitoring; none is NULL. */
-        struct StorageWatch *storages; /* storage-watch.h */
-        struct LunWatch *luns;         /* lun-watch.h */
-        struct DeadHolders *holders;   /* holders.h */
-        struct Events *events;         /* events.h */
-        struct Relay *relay;           /* relay.h */
-        struct History *history;       /* history.h */
-        struct Rounds *rounds;         /* rounds.h */
-        struct Alarms *alarms;         /* alarms.h */
-        struct Delivery *delivery;     /* delivery.h */
+        struct StorageWatch *storages; /* the last known state of each storage (storage-watch.h) */
+        struct LunWatch *luns;         /* the last known state of each LUN (lun-watch.h) */
+        struct DeadHolders *holders;   /* the leases of offline nodes (holders.h) */
+        struct Events *events;         /* the event log and its listeners (events.h) */
+        struct Relay *relay;           /* the exchange of events with other nodes (relay.h) */
+        struct History *history;       /* the storages' usage over time (history.h) */
+        struct Rounds *rounds;         /* the periodic checks (rounds.h) */
+        struct Alarms *alarms;         /* the open alarms (alarms.h) */
+        struct Delivery *delivery;     /* the sending of notifications (delivery.h) */
 } Monitor;
 
 /* A reply_fn for calls that are made for their side effect. */
