@@ -6,8 +6,8 @@
 #include "common-lvm/cmd.h"
 
 enum lvm_access {
-        LVM_READS,        /* the command leaves the metadata as it is */
-        LVM_WRITES,       /* the command changes the metadata */
+        LVM_READS,  /* the command leaves the metadata as it is */
+        LVM_WRITES, /* the command changes the metadata */
         /* the command changes the metadata under the cluster-wide writer lock, while other nodes wait */
         LVM_WRITES_LOCKED
 };

@@ -23,7 +23,7 @@
 
 #define SAMPLES 64
 #define SAMPLE_BYTES (256 << 10) /* large enough to include a whole qcow2 cluster */
-#define PLENTY 8                 /* skip rereading LVM's metadata while the free space is this many times the extension */
+#define PLENTY 8 /* skip rereading LVM's metadata while the free space is this many times the extension */
 
 const struct storaged_property grow_params[] = {
         { .name = "volume",

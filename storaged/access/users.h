@@ -83,7 +83,7 @@ typedef struct UserConfig {
          * the line is corrected.
          */
         StrList mistyped;
-        Records places;        /* filled by rights_index() */
+        Records places; /* filled by rights_index() */
 } UserConfig;
 
 /* Finds the object with that id, or returns NULL. */

@@ -44,7 +44,8 @@ typedef struct Module {
         int (*open)(Core *c);   /* runs once storages, locks and tasks exist; returns 0 or -ENOMEM */
         void (*start)(Core *c); /* runs once other nodes can be called */
 
-        /* The stages of the daemon's end, in the opposite order of modules. They also follow a start that has failed.
+        /*
+         * The stages of the daemon's end, in the opposite order of modules. They also follow a start that has failed.
          */
         void (*stop)(Core *c);   /* runs after all jobs have ended */
         void (*close)(Core *c);  /* runs after all calls to other nodes have ended */

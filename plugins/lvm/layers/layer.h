@@ -11,7 +11,7 @@
 #define LAYER_OPTIONS "cluster_size=128k,extended_l2=on"
 /* Marks a snapshot that is being deleted by committing its child into it. Its original content is lost. */
 #define DELETING_TAG "storaged-deleting"
-#define LOOSE_TAG "storaged-loose"       /* a snapshot that QEMU had open, so it could not be trimmed yet */
+#define LOOSE_TAG "storaged-loose" /* a snapshot that QEMU had open, so it could not be trimmed yet */
 
 /* Whether there is a tag that begins with `prefix`; `ret` gets its rest, or "". `lv` may be NULL. */
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX]);

@@ -24,7 +24,7 @@ enum record_place {
 
 /* What a restore does with a file of the cluster directory. */
 enum record_restore {
-        RESTORE_NEVER,        /* never restored: an old record could start or block an operation, or restore revoked access */
+        RESTORE_NEVER, /* never restored: an old record could start or block an operation, or restore revoked access */
         RESTORE_MISSING,      /* the record comes back only if there is none, because an older version is wrong */
         RESTORE_WITH_STORAGE, /* like RESTORE_MISSING, but only together with the storage that it is named after */
         RESTORE_NAMED,        /* the record comes back only if the user names it */
@@ -66,9 +66,9 @@ typedef int record_describe_fn(json_object *record, struct Work work, struct Wor
 /* Describes one kind of record. In its texts, {name} and {path} stand for a record's name and path. */
 typedef struct RecordKind {
         enum record_place place;
-        const char *path;     /* below the place; '*' stands for the name */
-        const char *since;    /* the first release that wrote such records */
-        const char *about;    /* what a record says and when it is written, for the manual */
+        const char *path;  /* below the place; '*' stands for the name */
+        const char *since; /* the first release that wrote such records */
+        const char *about; /* what a record says and when it is written, for the manual */
         /* for kinds added after 0.4.0: the number of the page in docs/decisions that explains why */
         const char *decision;
         unsigned flags;

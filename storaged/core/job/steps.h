@@ -20,9 +20,9 @@ typedef struct Step {
         const char *title; /* optional: describes the step for people */
         /* does the step; if NULL, the step is only journaled and the run ends, for someone else to continue */
         job_part run;
-        job_part undo;     /* NULL: there is nothing to undo */
-        bool is_final;     /* the point of no return: once this step has begun, no step is undone */
-        unsigned flags;    /* `flags` and `detail` are for the procedure's own functions */
+        job_part undo;  /* NULL: there is nothing to undo */
+        bool is_final;  /* the point of no return: once this step has begun, no step is undone */
+        unsigned flags; /* `flags` and `detail` are for the procedure's own functions */
         const void *detail;
 } Step;
 

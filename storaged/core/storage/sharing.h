@@ -16,13 +16,13 @@ typedef struct Sharing {
          * nodes can share.
          */
         bool is_meant;
-        char locking[32];      /* the storage's lock manager, or "" */
+        char locking[32]; /* the storage's lock manager, or "" */
         /*
          * If the storage counts as shared only because of its LUNs: a node that could not see the storage. Otherwise
          * "".
          */
         char unreached[256];
-        char warning[512];     /* the warning for a storage that has neither `shared` nor locks; else "" */
+        char warning[512]; /* the warning for a storage that has neither `shared` nor locks; else "" */
 } Sharing;
 
 bool sharing_can_be_asked(const StorageConfig *s);

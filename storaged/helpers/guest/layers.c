@@ -371,7 +371,7 @@ typedef struct Search {
          * after the image.
          */
         uint64_t written_s, born_s;
-        uint64_t lost_s;            /* a copy that was created after this time is unrelated */
+        uint64_t lost_s; /* a copy that was created after this time is unrelated */
         json_object *except, *copies;
         StrList *overlays;
 } Search;

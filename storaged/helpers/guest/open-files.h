@@ -17,7 +17,7 @@ typedef struct Subject {
          * hang.
          */
         bool is_looked_up;
-        struct stat st;    /* st_ino is 0 if the volume is not a file, or can't be reached */
+        struct stat st; /* st_ino is 0 if the volume is not a file, or can't be reached */
 } Subject;
 
 /* Limits a scan to the volume `volid`, which is borrowed. NULL selects all volumes. */

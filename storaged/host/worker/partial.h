@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A file that arrives in several steps. The plugin keeps it on the storage (`partial` in plugin.h); the host fills it.
+/*
+ * A file that arrives in several steps. The plugin keeps it on the storage (`partial` in plugin.h); the host fills it.
  */
 #include "base/digest.h"
 #include "host/worker/call.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each step gets a worker of its own: the storage's worker may be waiting for a lock of the node that is to be fenced.
+/*
+ * Each step gets a worker of its own: the storage's worker may be waiting for a lock of the node that is to be fenced.
  */
 #include "modules/fencing/step.h"
 

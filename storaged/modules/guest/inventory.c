@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The inventory of the cluster. Every node that can reach the storage is asked, because a guest need not have a lease.
+/*
+ * The inventory of the cluster. Every node that can reach the storage is asked, because a guest need not have a lease.
  */
 #include "modules/guest/inventory.h"
 

@@ -4,16 +4,16 @@
 #include "core/module.h"
 
 typedef struct GuestModuleState {
-        struct GuestAgents *agents;                 /* the helper processes (agent.h); NULL until the first call */
-        struct GuestCache *guests;                  /* the cached configuration files (inventory.h); NULL until the first call */
-        sd_event_source *definitions_watch;         /* watches libvirt's definitions for changes (domain/definitions.c) */
-        json_object *published_domains;             /* each guest's state when it was last published (domain/published-domain.c) */
-        struct Follower *follower;                  /* tracks the disks of running guests (follow.h); NULL without libvirt */
+        struct GuestAgents *agents; /* the helper processes (agent.h); NULL until the first call */
+        struct GuestCache *guests;  /* the cached configuration files (inventory.h); NULL until the first call */
+        sd_event_source *definitions_watch; /* watches libvirt's definitions for changes (domain/definitions.c) */
+        json_object *published_domains; /* each guest's state when it was last published (domain/published-domain.c) */
+        struct Follower *follower;      /* tracks the disks of running guests (follow.h); NULL without libvirt */
         /* publishes the volumes in use without a lease (publish-running.h) */
         struct RunningPublisher *running_publisher;
-        uint64_t resume_checked_usec;               /* when the guests were last checked for I/O errors (resume.h) */
-        struct Pauses *pauses;                      /* the guests that an I/O error has paused (pauses.h); NULL until the first check */
-        struct Incident *incidents;                 /* cases of possible data damage, the newest first (incidents.h) */
+        uint64_t resume_checked_usec; /* when the guests were last checked for I/O errors (resume.h) */
+        struct Pauses *pauses;      /* the guests that an I/O error has paused (pauses.h); NULL until the first check */
+        struct Incident *incidents; /* cases of possible data damage, the newest first (incidents.h) */
 } GuestModuleState;
 
 GuestModuleState *guest_module_state(const Core *c);

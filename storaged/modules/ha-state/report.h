@@ -41,9 +41,9 @@ typedef struct HaReportRow {
  * missing row means that the node has not searched for that guest yet.
  */
 typedef struct HaNodeReport {
-        char boot_id[40];      /* empty if there is no report */
-        uint64_t memory;       /* the bytes available for HA guests */
-        StrList storages;      /* the active storages */
+        char boot_id[40]; /* empty if there is no report */
+        uint64_t memory;  /* the bytes available for HA guests */
+        StrList storages; /* the active storages */
         /*
          * The node has guests that HA does not manage, and that can still access their disks. This is determined only
          * while an HA guest has lost its disks.
@@ -67,7 +67,7 @@ typedef struct HaLastRun {
          * that target.
          */
         StrList mirrors;
-        char *node;            /* the node whose local definition shows whether a disk was switched to its mirror */
+        char *node; /* the node whose local definition shows whether a disk was switched to its mirror */
 } HaLastRun;
 
 /*

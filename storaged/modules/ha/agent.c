@@ -42,7 +42,7 @@
 #define MEASURE_USEC (60 * USEC_PER_SEC)
 /* The memory that is reserved for the host. An eighth of all memory is reserved instead if that is less. */
 #define HOST_MEMORY_MAX (UINT64_C(2) << 30)
-#define MEMORY_STEP (UINT64_C(64) << 20)    /* rounding keeps the report from changing all the time */
+#define MEMORY_STEP (UINT64_C(64) << 20) /* rounding keeps the report from changing all the time */
 
 HaAgent *ha_agent_get(Core *c)
 {

@@ -30,9 +30,9 @@ typedef struct HaPresence {
          * at which it arrived}}.
          */
         json_object *heartbeats;
-        json_object *times;      /* {NODE: {"published", "member"}}: the times of ha_presence_get_times() */
-        json_object *files;      /* {NODE: the last heartbeat in its file} */
-        int fd;                  /* the connection for job_heartbeats_exchange() */
+        json_object *times; /* {NODE: {"published", "member"}}: the times of ha_presence_get_times() */
+        json_object *files; /* {NODE: the last heartbeat in its file} */
+        int fd;             /* the connection for job_heartbeats_exchange() */
         bool is_hearing;
         bool was_out;         /* this node has left the majority since the last reading, so the manager may be new */
         bool may_have_missed; /* some heartbeats may have been missed */

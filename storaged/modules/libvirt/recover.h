@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* `guest recover`: brings the libvirt guest of an offline node to this node, from the cluster's copy of its definition.
+/*
+ * `guest recover`: brings the libvirt guest of an offline node to this node, from the cluster's copy of its definition.
  */
 #include "core/job/job.h"
 

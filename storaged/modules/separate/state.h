@@ -17,12 +17,12 @@ typedef struct SeparateVolume {
         uint64_t vmid, size, snapshots;
         enum { ACTION_STAY, ACTION_MOVE, ACTION_COPY } action;
         bool has_vmid;
-        bool is_live;             /* a running guest has the volume open */
+        bool is_live; /* a running guest has the volume open */
         /* For display only: the VMIDs of the guests that stay in the cluster and use the volume or a clone of it. */
         json_object *shared_with;
-        char *target;             /* the volume's new id, set once it has moved or its copy has begun */
-        char *returned;           /* the volume's id after it has moved back */
-        bool has_kept, is_kept;   /* is_kept: the outdated volume was not deleted; has_kept: that is decided */
+        char *target;           /* the volume's new id, set once it has moved or its copy has begun */
+        char *returned;         /* the volume's id after it has moved back */
+        bool has_kept, is_kept; /* is_kept: the outdated volume was not deleted; has_kept: that is decided */
         json_object *rest;
 } SeparateVolume;
 

@@ -12,10 +12,10 @@
 
 /* How a storage's thin disks grow on this node. */
 typedef struct ThinPace {
-        uint64_t step;       /* the property thin-step, in bytes */
+        uint64_t step; /* the property thin-step, in bytes */
         /* The time from when a disk needs space until its device is extended, including the wait for other disks. */
         uint64_t delay_usec;
-        uint64_t extent;     /* the unit of a volume's size */
+        uint64_t extent; /* the unit of a volume's size */
 } ThinPace;
 
 /* How fast an image really grows. Unlike the peak rate, this counts neither bursts nor overwrites. */

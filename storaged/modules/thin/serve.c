@@ -15,10 +15,12 @@
 #include "modules/thin/watch.h"
 #include "wire/json-rows.h"
 
-#define LIST_INTERVAL_USEC (120 * USEC_PER_SEC) /* the disks are listed again to notice changes by LVM's own commands \
-                                                 */
-#define LIST_DISK_USEC (USEC_PER_SEC / 2) /* the interval is at least this long for each disk, which bounds the cost \
-                                           */
+#define LIST_INTERVAL_USEC                                                                         \
+        (120 * USEC_PER_SEC) /* the disks are listed again to notice changes by LVM's own commands \
+                              */
+#define LIST_DISK_USEC                                                                                \
+        (USEC_PER_SEC / 2) /* the interval is at least this long for each disk, which bounds the cost \
+                            */
 #define LIST_RETRY_USEC (5 * USEC_PER_SEC)
 #define RETRY_USEC USEC_PER_SEC
 #define REST_FACTOR 4 /* early growth takes at most a fifth of the time, so that other changes get the group's lock */

@@ -46,9 +46,9 @@ typedef struct ThinGuest {
          * once.
          */
         bool is_admitted;
-        bool has_grown;   /* one of the guest's disks has grown since the last question */
-        char *failure;    /* why the guest did not answer; or NULL */
-        bool is_stalled;  /* paused by an I/O error, although its drives have free space */
+        bool has_grown;  /* one of the guest's disks has grown since the last question */
+        char *failure;   /* why the guest did not answer; or NULL */
+        bool is_stalled; /* paused by an I/O error, although its drives have free space */
 } ThinGuest;
 
 typedef struct ThinDisk {

@@ -10,7 +10,7 @@
 #define LAYER_LINKS "/dev/storaged/layers"
 /* The path prefix of the empty overlays that a guest uses temporarily while it switches to the links. */
 #define LAYER_PARKING "/var/lib/libvirt/images/storaged-"
-#define LAYER_DETOUR "/."                                 /* a prefix that gives a path another spelling */
+#define LAYER_DETOUR "/." /* a prefix that gives a path another spelling */
 
 /* Returns whether the path is a link or a parking overlay, which a guest has only during a snapshot or merge. */
 static inline bool layer_is_stand_in(const char *path)

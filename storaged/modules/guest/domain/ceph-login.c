@@ -129,8 +129,7 @@ static bool has_secret(const Core *c, const char *usage)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
         AUTO(freep)
-        char *dir = xasprintf("%s/etc/libvirt/secrets", c->paths.root),
-             *name = xasprintf("<name>%s<", usage);
+        char *dir = xasprintf("%s/etc/libvirt/secrets", c->paths.root), *name = xasprintf("<name>%s<", usage);
 
         if (fs_list_dir(dir, &files) < 0)
                 return false;

@@ -6,6 +6,7 @@
  */
 #include "wire/guest.h"
 
-/* Whether both definitions write to the same data: one's disk is the other's disk, or a layer or overlay of it. Pure.
+/*
+ * Whether both definitions write to the same data: one's disk is the other's disk, or a layer or overlay of it. Pure.
  */
 bool lineage_is_shared(const Guest *a, const Guest *b);

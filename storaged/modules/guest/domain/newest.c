@@ -26,7 +26,7 @@
 
 /* A margin that covers the time to publish a change, the interval between two heartbeats, and clock skew. */
 #define PUBLISH_S 10
-#define LINGER_S 60  /* for how long the guests of a lost node may run on */
+#define LINGER_S 60 /* for how long the guests of a lost node may run on */
 #define QUICK_USEC (10 * USEC_PER_SEC)
 #define PATIENT_USEC (80 * USEC_PER_SEC)
 

@@ -197,7 +197,8 @@ static bool is_writable_local_drive(const DiskRef *n)
                path_is_local(n->path) && !str_skip(n->path, "/dev/disk/by-id/");
 }
 
-/* Names local data whose absence would not stop a start on another node, which would use wrong data. May return NULL.
+/*
+ * Names local data whose absence would not stop a start on another node, which would use wrong data. May return NULL.
  */
 static const char *find_local_data(const Portable *p)
 {
@@ -617,7 +618,8 @@ static int lock_definition(Job *j, const char *id, ClusterLock **ret, struct sto
         return job_lock(j, name, true, LOCK_WAIT_EXPIRY_USEC, ret, err);
 }
 
-/* 1 if the local definition is unchanged since this node last had the guest, so that the cluster's can only be newer.
+/*
+ * 1 if the local definition is unchanged since this node last had the guest, so that the cluster's can only be newer.
  */
 static int is_leftover(Job *j, const char *id, const char *name, struct storaged_error *err)
 {

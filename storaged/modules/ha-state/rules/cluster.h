@@ -93,7 +93,7 @@ typedef struct HaStorage {
          * list.
          */
         HaNodeSet can_fence;
-        HaNodeSet fenced;    /* the nodes that the storage is proven to reject */
+        HaNodeSet fenced; /* the nodes that the storage is proven to reject */
 } HaStorage;
 
 /* --- the stored record and the observed facts of each HA resource */
@@ -122,7 +122,7 @@ typedef struct HaRecord {
          */
         uint64_t order;
         enum ha_state state;
-        int owner;              /* the guest's node; any node index here is HA_NONE if that node was removed */
+        int owner; /* the guest's node; any node index here is HA_NONE if that node was removed */
         /*
          * The target node of a move. A migration's target is kept in the state `fence`, because the guest may be
          * running there.

@@ -18,8 +18,8 @@
  * storage's status.
  */
 #define HA_CUT_OFF_S 90u
-#define HA_REBOOT_S 600u     /* the wait for a node to return from a reboot */
-#define HA_STABLE_S 60u      /* a guest that ends sooner has failed to start */
+#define HA_REBOOT_S 600u /* the wait for a node to return from a reboot */
+#define HA_STABLE_S 60u  /* a guest that ends sooner has failed to start */
 
 enum ha_action_kind {
         /* Every decision repeats these actions until they have had their effect. Each runs once at a time per node. */

@@ -12,7 +12,7 @@ typedef struct Alarms {
          * cluster's ledger can't be accessed.
          */
         json_object *local;
-        json_object *suspects;                         /* the problems found in every round since a time: {id: CLOCK_MONOTONIC} */
+        json_object *suspects; /* the problems found in every round since a time: {id: CLOCK_MONOTONIC} */
         struct storaged_error read_error, write_error; /* the errors of reading and writing the cluster's ledger */
         bool is_overflowing;
         bool is_sending; /* notifications are being sent. A stop should wait, or the next daemon sends them again */

@@ -47,7 +47,8 @@ int ledger_list(json_object *ledger, json_object *rows);
 int ledger_merge(json_object *ledger, const Report *report);
 /* Marks an alarm as acknowledged. Fails with -ENOENT if the alarm is not open. */
 int ledger_acknowledge(json_object *ledger, const char *id, const char *user, int64_t now);
-/* Appends the notifications that this node has to send to `outbox`, as {target, event, alarm}, and claims their alarms.
+/*
+ * Appends the notifications that this node has to send to `outbox`, as {target, event, alarm}, and claims their alarms.
  */
 int ledger_claim(json_object *ledger, const Report *report, const NotifyConfig *config, json_object *outbox);
 /*

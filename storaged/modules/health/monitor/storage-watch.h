@@ -28,7 +28,7 @@ typedef struct WatchedStorage {
          * The time of the last inspection, or 0 if an inspection is due. A change of volumes does not reset this time.
          */
         uint64_t asked_usec;
-        bool locks_guests_out;   /* a health check says that guests can't write their disks */
+        bool locks_guests_out; /* a health check says that guests can't write their disks */
         unsigned n_warnings, n_errors;
         bool are_volumes_known;
         uint64_t n_volumes, volume_bytes;

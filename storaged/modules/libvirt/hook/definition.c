@@ -114,7 +114,8 @@ static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk,
                 if (!is_qcow2_volume(j, n) || is_frozen || !lists_layers)
                         continue;
                 r = ask(j, VOLUME_LIST_CHAIN, n->volid, &chain, &why);
-                /* On a file storage, a lasting error may mean a chain that storaged did not make, and does not change.
+                /*
+                 * On a file storage, a lasting error may mean a chain that storaged did not make, and does not change.
                  */
                 const bool is_tolerated = r == -EOPNOTSUPP || (!hook_error_may_pass(r) && strchr(n->volid, '/'));
                 if (r < 0 && !is_tolerated)
