@@ -229,12 +229,18 @@ int route_find(const char *method, Slice path, Params *params, RouteMatch *ret, 
         while ((route = route_next(&i))) {
                 if (!pattern_matches(route->path, path))
                         continue;
-                if (str_eq(route->method, wanted)) {
-                        match.route = route;
-                        *ret = match;
-                        return take_parts(route->path, path, params, err);
+                if (!str_eq(route->method, wanted)) {
+                        add_allowed(&match, route->method);
+                        continue;
                 }
-                add_allowed(&match, route->method);
+                match.route = route;
+                /* A final {volume} matches any rest of the path, so a module's route below the volume wins. */
+                if (!str_ends_with(route->path, "{volume}"))
+                        break;
+        }
+        if (match.route) {
+                *ret = match;
+                return take_parts(match.route->path, path, params, err);
         }
         if (!match.allow[0])
                 return error_set(err, -ENOENT, "Path '%.*s' not found", path.len < 512 ? (int) path.len : 512,
