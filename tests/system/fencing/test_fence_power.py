@@ -54,7 +54,7 @@ class Power(Bmc, HaCase):
         self.assertNotIn("cr=t", json.dumps(self.n1.d.get("/cluster/ha/fence-devices")))
         self.power.write_text("0\n")
         self.refused("is off, but it is online", "test", "n3")
-        self.device("set", "n3", "--password", "wrong")
+        self.n1.d.pvesm("fence-device", "set", "n3", "--password", stdin=b"wrong\n")  # without a value, the option asks
         self.refused("fence_ipmilan status failed", "test", "n3")
         self.wait(lambda: self.failures() == ["n3"], "the device is a problem")
         self.device("set", "n3", "--agent", "fence_missing", "--password", PASSWORD)
