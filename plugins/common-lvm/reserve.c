@@ -15,9 +15,8 @@
 #define RESERVE_PERCENT_MAX 5
 #define METADATA_FOR_GROWTH 8192 /* bytes for the segments with which one disk grows to a terabyte */
 #define METADATA_FOR_VOLUME 1024
-#define METADATA_FRACTION_MAX                                                                  \
-        8 /* reserve at most 1/8 of the metadata area; LVM needs half for the previous version \
-           */
+/* reserve at most 1/8 of the metadata area; LVM needs half for the previous version */
+#define METADATA_FRACTION_MAX 8
 
 uint64_t lvm_round_up(const Lvm *l, uint64_t bytes)
 {

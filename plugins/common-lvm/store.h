@@ -13,9 +13,8 @@
 #include "common/stream.h"
 
 #define LVM_SIZE_TAG "storaged-size/" /* + the virtual size in bytes of the qcow2 image in the LV */
-#define LVM_CHAIN_TAG                                                                                   \
-        "pve-" /* + a qcow2 volume's name: Proxmox VE uses it to activate the volume with its snapshots \
-                */
+/* + a qcow2 volume's name: Proxmox VE uses it to activate the volume with its snapshots */
+#define LVM_CHAIN_TAG "pve-"
 #define LVM_REPLACED_PREFIX "storaged-old-" /* + a volume's name: one of its layers, on its way out */
 #define LVM_NAME_MAX 128                    /* of a VG or LV, including the NUL */
 

@@ -2,9 +2,9 @@
 /*
  * The note is a file below priv/, which all nodes see. It names the cluster, the pools and the user, but contains no
  * secret. It exists while the pool is being created, and until its storage is defined if there will be one
- * (modules/ceph/ceph-pool.c). So a note that exists before that means that an earlier creation was killed. We only remove
- * what didn't exist when the note was written, and a pool only while it contains nothing but the objects of an empty
- * pool for images.
+ * (modules/ceph/ceph-pool.c). So a note that exists before that means that an earlier creation was killed. We only
+ * remove what didn't exist when the note was written, and a pool only while it contains nothing but the objects of an
+ * empty pool for images.
  */
 #include "rbd/admin.h"
 

@@ -2,7 +2,9 @@
 /* Fuzzes the reader of backups. No accepted name leaves the directory, and repacking gives the same files. */
 #include <assert.h>
 
+#include "core/module.h"
 #include "modules/backup/rules.h"
+#include "modules/modules.h"
 
 #define MAX (4u << 20)
 
@@ -13,6 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         AUTO(strbuf_deinit) StrBuf plain = STRBUF_INIT, packed = STRBUF_INIT, unlocked = STRBUF_INIT;
         AUTO(tar_deinit) Tar first = { 0 }, second = { 0 };
 
+        if (modules_count() == 0)
+                modules_register_all();
         restore_unlock_guest((const char *) data, size, &unlocked);
         assert(unlocked.len <= size);
         if (tar_parse((const char *) data, size, MAX, &first, NULL) < 0 || backup_check_archive(&first, NULL) < 0)

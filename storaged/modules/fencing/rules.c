@@ -20,9 +20,8 @@
 #define WATCHDOG_S 60u
 #define DELAY_S 20u
 #define HA_WATCHDOG_S 15u
-#define HA_FENCE_LEAD_S                                                                              \
-        2u /* HA fences this long before the watchdog's timeout ends, while its manager waits anyway \
-            */
+/* HA fences this long before the watchdog's timeout ends, while its manager waits anyway */
+#define HA_FENCE_LEAD_S 2u
 
 /*
  * Returns the shortest safe timeout. The survivors also stall while Corosync drops a node, and with HA the guard acts

@@ -20,8 +20,8 @@
 #include "modules/members/files.h"
 #include "modules/members/runtime.h"
 
-#define OVERLAP_USEC (USEC_PER_SEC / 2) /* both keys stay valid this long, for caches and for handshakes in progress \
-                                         */
+/* Both keys stay valid this long, for caches and for handshakes in progress. */
+#define OVERLAP_USEC (USEC_PER_SEC / 2)
 #define IN_USE_S 90
 
 typedef int (*certs_fn)(const CertsPlace *p, const Fence *fence, struct storaged_error *err);

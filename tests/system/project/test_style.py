@@ -15,6 +15,7 @@ class Style(DaemonTest):
 
     def check(self, statement):
         path = pathlib.Path(self.root, "sample.c")
+        path.parent.mkdir(exist_ok=True)
         path.write_text(f"int f(void)\n{{\n{statement}\n}}\n")
         return subprocess.run([os.path.join(REPO, "tools/check-style"), path], capture_output=True, text=True, check=False)
 

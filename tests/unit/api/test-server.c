@@ -20,6 +20,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/job/task.h"
+#include "modules/modules.h"
 #include "tests/unit/scratch.h"
 
 #define GET(path) "GET " path " HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -408,5 +409,6 @@ int main(void)
                 TEST(a_socket_can_be_handed_over),
         };
 
+        modules_register_all();
         return cmocka_run_group_tests(tests, setup, teardown);
 }

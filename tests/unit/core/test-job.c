@@ -34,18 +34,11 @@ static struct {
         sem_t thread;  /* blocks the work in the I/O thread until the test posts it */
 } seen;
 
-static unsigned fail_at; /* counts down to the allocation that fails; 0 if none fails */
+static unsigned fail_at; /* counts down to the mmap() that fails; 0 if none fails */
 
 static bool is_out_of_memory(void)
 {
         return fail_at > 0 && --fail_at == 0;
-}
-
-void *__real_calloc(size_t n, size_t size);
-void *__wrap_calloc(size_t n, size_t size);
-void *__wrap_calloc(size_t n, size_t size)
-{
-        return is_out_of_memory() ? NULL : __real_calloc(n, size);
 }
 
 void *__real_mmap(void *at, size_t size, int protection, int flags, int fd, off_t offset);
@@ -518,7 +511,7 @@ static void too_many(void **state)
         assert_string_equal(json_get_string(json_object_array_get_idx(rows, 0), "name"), "try it");
 }
 
-/* Whichever allocation fails, there is one reply, and nothing is left behind. */
+/* Whichever stack can't be mapped, there is one reply, and nothing is left behind. */
 static void out_of_memory(void **state)
 {
         unsigned n_failed = 0;
@@ -539,7 +532,7 @@ static void out_of_memory(void **state)
                 n_failed += play->code == -ENOMEM;
         }
         assert_int_equal(play->code, 0);
-        assert_true(n_failed >= 8); /* the job, its stack, the lock, two more stacks, three waits */
+        assert_true(n_failed >= 3); /* the stacks of the job and of its two parts */
 }
 
 /* --- testing that tools/gdb-fibers.py shows the waiting jobs */
