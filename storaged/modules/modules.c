@@ -3,7 +3,10 @@
 
 #include "api/api-module.h"
 
-/* The Makefile defines ALL_MODULES as `MODULE(backup) MODULE(ceph) ...`. Without it, the daemon is the core alone. */
+/*
+ * The Makefile defines ALL_MODULES as `MODULE(backup) MODULE(ceph) ...`. Without that macro, the daemon is built with
+ * no modules.
+ */
 #ifndef ALL_MODULES
 #define ALL_MODULES
 #endif

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The inventory of guests: which exist, who owns them, and what they need from the storages (wire/guest.h). Its sources
- * are the <vmid>.conf files in the cluster directory, the processes of a node, libvirt, and the headers of images. A
- * volume's name is never taken as evidence. Read it once for a command, and pass it on.
+ * Builds the inventory of guests: which guests exist, what manages each of them, and which files they need from the
+ * storages (wire/guest.h).
+ *
+ * The inventory is read from the <vmid>.conf files in the cluster directory, from a node's processes, from libvirt, and
+ * from the headers of images. A volume's name is never used to decide which guest has the volume. Read the inventory
+ * once for each command, and pass it to the functions that need it.
  */
 #include "core/job/background-task.h"
 #include "wire/guest.h"
@@ -21,22 +24,33 @@ typedef struct HaVolume {
 /* A list of guests with their disk references. A zeroed struct is an empty inventory. */
 typedef struct Inventory {
         VEC(Guest) guests;
-        VEC(DiskRef) overlays; /* the backing files of images, filled by overlays.h; the slot is the image's path */
+        /*
+         * The backing files of images, added by the functions in overlays.h. Each entry's `slot` holds the path of the
+         * image that has the backing file.
+         */
+        VEC(DiskRef) overlays;
         VEC(HaVolume) ha_volumes;
-        bool lacks_layers; /* a storage of this node has not answered: see DiskRef.is_unresolved */
+        /* Backing files may be missing, because a storage of this node has not answered (DiskRef.is_unresolved). */
+        bool lacks_layers;
 } Inventory;
 
 #define INVENTORY_EACH(g, v) for (Guest *g = (v)->guests.items; g && g < (v)->guests.items + (v)->guests.n; g++)
 
 enum inventory_depth {
-        INVENTORY_PROCESSES, /* only running guests. libvirt is not called, so its hook may wait for the answer */
-        INVENTORY_VISIBLE,   /* also the stopped guests that can be read; for a `volid`, even if libvirt is down */
-        INVENTORY_ALL,       /* fails rather than overlook a guest */
+        /* Lists only running guests. libvirt is not called, so libvirt's hook can safely wait for the result. */
+        INVENTORY_PROCESSES,
+        /*
+         * Also lists the stopped guests whose configuration can be read. A query for one `volid` works even if libvirt
+         * is down.
+         */
+        INVENTORY_VISIBLE,
+        INVENTORY_ALL,       /* lists all guests, and fails if a guest might be missed */
 };
 
 /*
- * libvirt does not answer about a guest while its hook waits for a storage's lock. So whoever takes that lock reads the
- * inventory in two parts.
+ * Selects a part of the inventory. A caller that takes a storage's lock reads one part before it locks, and the other
+ * part under the lock. This avoids a deadlock: libvirt answers no query about a guest while that guest's hook waits for
+ * the lock.
  */
 enum inventory_part {
         INVENTORY_WHOLE,
@@ -44,13 +58,13 @@ enum inventory_part {
         INVENTORY_UNDER_LOCK,  /* the processes, also those of libvirt, and the <vmid>.conf files */
 };
 
-/* the names of the values in the API, ending with NULL */
+/* the API's names for the values of the two enums above; each array ends with NULL */
 extern const char *const inventory_depths[], *const inventory_parts[];
 
 /* Selects what an inventory covers. The texts are borrowed, and may be NULL. */
 typedef struct InventoryQuery {
         enum inventory_depth depth;
-        bool with_layers;  /* reads the headers of stopped guests' images */
+        bool with_layers;  /* also finds stopped guests' backing files, by reading the image headers */
         const char *volid; /* Only this volume matters: other guests and other disk references may be left out. */
         /* Only the volumes of this storage matter. Only the nodes that share the storage are asked. */
         const char *storage;
@@ -79,17 +93,25 @@ int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct s
 /* The guests of this node. */
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /*
- * Reads the guests of all nodes that the query selects. For a node that is offline, silent or no member, the
- * <vmid>.conf files and published records stand in, and the guests have is_unasked set. Fails if a node is online, does
- * not answer, and has no current record (core/nodes/running.h).
+ * Reads the guests of all nodes that the query selects.
+ *
+ * If a node is offline, does not answer, or is not a cluster member, its guests are read from the <vmid>.conf files and
+ * from the records that the node has published. Those guests have is_unasked set. The function fails if an online node
+ * does not answer and has no current record of its running guests (core/nodes/running.h).
  */
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
-/* All guests of the nodes that answer. A libvirtd is waited for only if its node has a guest of that name. */
+/* Reads all guests of the nodes that answer. A node waits for a slow libvirtd only if it has a guest called `name`. */
 int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, struct storaged_error *err);
 
-/* A guest on `node` (NULL: on any) whose configuration names the volume; a current disk first. Borrowed, or NULL. */
+/*
+ * Returns a guest whose configuration names the volume (borrowed), or NULL. A guest that has the volume as a current
+ * disk is preferred. Only `node` is searched, or all nodes if `node` is NULL.
+ */
 const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node);
-/* A guest on `node` (NULL: on any) that uses the volume now, or may do so: disk_ref_is_in_use(). Borrowed, or NULL. */
+/*
+ * Returns a guest that uses or may be using the volume now, according to disk_ref_is_in_use(), or NULL. The guest is
+ * borrowed. Only `node` is searched, or all nodes if `node` is NULL.
+ */
 const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node);
 /* The guest with this id, else with this name or UUID; one that runs is preferred. Borrowed, or NULL. */
 const Guest *inventory_find_named(const Inventory *v, const char *name);
@@ -99,6 +121,8 @@ bool inventory_has_file(const Core *c, const char *name);
 /* Reads the <vmid>.conf files ahead, so that the first migration or takeover does not have to. */
 extern const BackgroundTask configs_background_task;
 void inventory_end(Core *c);
-/* Appends the guests in the <vmid>.conf files of one node, or (NULL) of all, by VMID. They count as stopped, and their
- * paths are not looked up. */
+/*
+ * Appends the guests in the <vmid>.conf files of `node`, or of all nodes if `node` is NULL, in the order of their
+ * VMIDs. The guests are listed as stopped, and their disks' paths are not mapped to volumes.
+ */
 int job_read_configs(Job *j, const char *node, Inventory *ret, struct storaged_error *err);

@@ -33,10 +33,10 @@
 typedef struct Local {
         const InventoryQuery *query;
         Places places;
-        json_object *scan;   /* the answer of storaged-guest */
+        json_object *scan;   /* the result of the process scan by the helper storaged-guest */
         bool is_foreign;     /* the guests are those of another node */
-        bool is_hasty;       /* libvirt's files may stand in for a libvirtd that does not answer at once */
-        bool lacks_libvirtd; /* libvirt's files have stood in for libvirtd */
+        bool is_hasty;       /* if libvirtd does not answer at once, libvirt's files may be read instead */
+        bool lacks_libvirtd; /* libvirtd did not answer, so libvirt's files were read instead */
         Inventory found;
 } Local;
 
@@ -55,7 +55,7 @@ static void move_text(char **to, char **from)
         *to = TAKE(*from);
 }
 
-/* Returns the arguments for an agent that lists guests, or NULL if memory is short. */
+/* Returns the arguments for a helper process that lists guests, or NULL if memory is short. */
 static json_object *make_args(const Local *l)
 {
         AUTO_JSON *args = places_to_args(&l->places);
@@ -69,8 +69,8 @@ static json_object *make_args(const Local *l)
 /* --- adding libvirt's guests, and matching them to their processes */
 
 /*
- * Merges libvirt's view of a guest into its process. Of the process, only the open files count: its command line is
- * outdated after a disk was unplugged or moved.
+ * Merges libvirt's description of a guest into the entry for its QEMU process. Only the process's open files are used,
+ * not its command line, because the command line is outdated after a disk was unplugged or moved.
  */
 static int join_domain(Guest *process, Guest *domain)
 {
@@ -95,8 +95,9 @@ static int join_domain(Guest *process, Guest *domain)
 }
 
 /*
- * Adds a domain, or merges it with its process. A definition from libvirt's files does not say whether the guest runs,
- * so a list shows only the process.
+ * Adds a libvirt domain to the inventory, or merges it with the entry for its QEMU process. A definition that was read
+ * from libvirt's files does not say whether the guest runs. So if the inventory is for a list of guests (`is_list`),
+ * only the process is shown for such a guest.
  */
 static int add_domain(Inventory *v, Guest *domain, bool is_list)
 {
@@ -112,8 +113,8 @@ static int add_domain(Inventory *v, Guest *domain, bool is_list)
 }
 
 /*
- * Whether the inventory may go on without libvirt's guests. A caller that asks for the layers on a volume is about to
- * destroy data, and needs them.
+ * Returns whether the inventory may omit libvirt's guests after reading them has failed with `error`. They must not be
+ * omitted if the caller asks which images are built on a volume, because that caller is about to destroy data.
  */
 static bool may_skip_domains(const InventoryQuery *q, bool has_definitions, int error)
 {
@@ -313,8 +314,8 @@ static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf
 }
 
 /*
- * Returns whether `live` is an iSCSI LUN in the drive slot of the configured disk `n`. QEMU's own iSCSI client names a
- * disk by its LUN number, so only the slot tells which volume it is.
+ * Returns whether the running guest's disk `live` is an iSCSI LUN in the same drive slot as the configured disk `n`.
+ * QEMU's own iSCSI client names a disk by its LUN number, so only the slot tells which volume the disk is.
  */
 static bool is_lun_in_slot(const DiskRef *live, const DiskRef *n)
 {
@@ -346,7 +347,8 @@ static DiskRef *find_live(const Guest *process, const DiskRef *n)
 static int join_disk_ref(Guest *process, DiskRef *live, DiskRef *n)
 {
         if (live->role == DISK_REF_FILE) {
-                live->is_attached &= !n->is_drive; /* QEMU has not listed the file as a drive */
+                /* A configured drive counts as detached if QEMU has the file open but does not list it as a drive. */
+                live->is_attached &= !n->is_drive;
                 live->is_cdrom = n->is_cdrom;
         }
         GUEST_EACH_DISK_REF (layer, process) {
@@ -451,8 +453,8 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
                 r = add_strays(j, l, &confs, err);
         if (r < 0) {
                 /*
-                 * Fail if the configurations are essential. Only a container's configuration shows which volumes the
-                 * container has.
+                 * The configurations can't be read. Fail if the query needs all guests, or if it asks about a volume on
+                 * a node with containers, because only a container's configuration shows its volumes.
                  */
                 if (l->query->depth == INVENTORY_ALL || (has_containers && l->query->volid))
                         return r;
@@ -487,8 +489,8 @@ static bool may_have_layers(const Core *c, const Local *l, const DiskRef *n, con
 }
 
 /*
- * Whether to check the disk for being a symbolic link, which only a move needs. Open files are known by their real
- * paths.
+ * Returns whether to check if the disk is a symbolic link. Only the move of a volume needs to know that. Open files
+ * need no check, because they are already known by their real paths.
  */
 static bool may_be_link(const Core *c, const Local *l, const DiskRef *n, const char *storage)
 {
@@ -576,7 +578,10 @@ static bool is_unresponsive(Core *c, const char *storage)
         return s && core_find_usable(c, storage, NULL) && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE;
 }
 
-/* Marks the disks whose headers could not be read. The guests of a silent node have their layers from its record. */
+/*
+ * Sets is_unresolved for the disks whose image headers could not be read. The guests of another node that does not
+ * answer are skipped, because their backing files come from the record that the node has published.
+ */
 static void mark_unresolved(const Local *l, const Image *images, size_t n)
 {
         for (size_t i = 0; !l->is_foreign && i < n; i++)
@@ -660,8 +665,9 @@ static const char *name_if_elsewhere(const Core *c, const Local *l, const DiskRe
 }
 
 /*
- * Records that the guest reaches the volume through another mount or a link, which a move can't switch. An open file of
- * a guest that is known to have the volume is no such second way.
+ * Marks the disk reference as pinned if the guest reaches the volume through another mount or a link, because a move
+ * can't redirect such a path to the new volume. A file that is merely open is not marked if the guest also has a direct
+ * reference to the volume.
  */
 static int pin_indirect(const Guest *g, DiskRef *n, const char *volid)
 {
@@ -751,7 +757,7 @@ static int add_others(Job *j, Local *l, struct storaged_error *err)
 }
 
 static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
-        add_domains, choose_volumes, /* before the configurations, whose volume ids take precedence */
+        add_domains, choose_volumes, /* these precede add_confs, whose volume ids take precedence */
         add_confs,   add_layers,     add_indirect, add_host_disks, add_others,
 };
 

@@ -17,8 +17,8 @@
 #define AFTER_STALL_USEC (300 * USEC_PER_SEC) /* the kernel may take minutes to reconnect and notice the loss */
 
 /*
- * Whether the guest may have lost a lock. A guest that is told of its I/O errors is not paused, so a recent stall of
- * its storage is the only sign.
+ * Returns whether to test the guest for lost NFS file locks. A guest to which QEMU passes I/O errors is not paused by
+ * them, so a recent stall of its storage is the only sign that it may have lost a lock.
  */
 static bool needs_test(Core *c, const Guest *g, const char *mounts, bool tests_all)
 {

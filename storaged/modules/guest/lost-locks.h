@@ -7,8 +7,8 @@
 #include "modules/guest/inventory.h"
 
 /*
- * Tests the guests that may be affected, or all guests on NFSv4, and stores the result with the pauses. Call
- * pauses_keep() first.
+ * Tests guests for lost NFS file locks, and stores the result with the list of paused guests (pauses.h). With
+ * `tests_all`, all guests on NFSv4 are tested, and otherwise only those that may be affected. Call pauses_keep() first.
  */
 int job_lost_locks_find(Job *j, const Inventory *guests, bool tests_all, struct storaged_error *err);
 /* -ENOLCK if the guest has lost a lock, so that resuming it is of no use. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Live migrations, as the user sees them: whether one is possible, and which are under way. In a check, each disk
- * passes the table below; the first row that fails gives the code and the reason.
+ * Checks whether a guest's disks allow a live migration, and lists the migrations that are under way. Each disk goes
+ * through the checks in the table `checks`. The first check that fails provides the error code and the reason.
  */
 #include "modules/guest/migration.h"
 
@@ -190,8 +190,8 @@ static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
         strlist_append(&nodes, c->source);
         strlist_append(&nodes, c->target);
         /*
-         * This test only looks for nodes that see different storages. check_reachable() has already asked the target
-         * for the disk.
+         * Use job_preflight() only to find nodes that see different storages under one name. check_reachable() has
+         * already tested whether the target can reach the disk.
          */
         if (job_preflight(j, s, false, &nodes, &rows, err) < 0 && !rows)
                 return err->code;
@@ -255,7 +255,10 @@ static const struct {
         { "unreachable", check_reachable }, { "different", check_identity }, { "lease", check_lease },
 };
 
-/* The code of the first check that fails, or NULL. A path that the configuration calls shared is taken at its word. */
+/*
+ * Runs the migration checks for one disk. Returns the code of the first check that fails, or NULL. A path that the
+ * guest's configuration declares as shared is accepted without checks.
+ */
 static const char *check_disk(Job *j, Check *c, const DiskRef *disk, struct storaged_error *why)
 {
         if (c->guest->owner == GUEST_LIBVIRT && guest_is_local_medium(job_get_core(j), disk))
@@ -385,7 +388,7 @@ void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, 
 typedef struct Listed {
         char *volume;
         Ticket ticket;
-        struct storaged_error damage; /* its code is 0 if the ticket can be read */
+        struct storaged_error damage; /* why the migration ticket can't be read; the code is 0 if it can */
 } Listed;
 
 typedef VEC(Listed) Listing;

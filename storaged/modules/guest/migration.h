@@ -19,13 +19,17 @@ int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords
                         struct storaged_error *err);
 
 /*
- * Lists the tickets that hand volumes over in unfinished migrations. The reply is [{"volume", "state", "source",
- * "target", "created", "expires", "vmid"?, "guest"?}].
+ * Lists the migration tickets of unfinished migrations. Such a ticket lets the target node activate a volume that the
+ * source node still uses. The reply is [{"volume", "state", "source", "target", "created", "expires", "vmid"?,
+ * "guest"?}].
  */
 void migrate_list(Core *c, reply_fn fn, void *userdata);
 /* Whether the drive is a read-only file of this node, such as an ISO image, of which another node may have a copy. */
 bool guest_is_local_medium(const Core *c, const DiskRef *drive);
-/* Whether `n` is a file below a drive on a shared storage, which another node may lack, or have with other data. */
+/*
+ * Returns whether `n` is a node-local backing file of a drive that is on a shared storage. Another node may lack that
+ * file, or have a file of that name with other data.
+ */
 bool guest_is_local_layer(const Core *c, const DiskRef *drive, const DiskRef *n);
 /* Returns the drive's first layer for which guest_is_local_layer() holds, or NULL. */
 const DiskRef *guest_find_local_layer(const Core *c, const Guest *g, const DiskRef *drive);

@@ -4,8 +4,8 @@
 #include "modules/guest/inventory.h"
 
 /*
- * -ENOTUNIQ if another node has another guest with that name, whether the two run or not. `found` is the guest that
- * inventory_find_named() has chosen. Pure.
+ * Returns -ENOTUNIQ if another node has a different guest called `name`, whether the two guests run or not. `found` is
+ * the guest that inventory_find_named() has chosen. Does no I/O.
  */
 int name_conflict_check(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err);
 /* Like name_conflict_check(), for commands on libvirt's guests that have no --node. The message offers both UUIDs. */

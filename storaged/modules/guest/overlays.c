@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Finds image files that use a volume as their backing file. Storages protect only templates from being deleted under
- * their clones, but qemu-img can build an overlay on any file.
+ * Finds image files that use a volume as their backing file. The search is needed because qemu-img can build such an
+ * overlay on any file, while the storages themselves protect only templates from being deleted under their clones.
  */
 #include "modules/guest/overlays.h"
 
@@ -77,7 +77,10 @@ static int read_directory(Job *j, const Places *places, const char *storage, con
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
-/* The storage of a place that is a tree of images, if it is in use here; or NULL. */
+/*
+ * Returns the storage to which `place` belongs, if the place is a directory tree of images and this node uses the
+ * storage. Otherwise returns NULL.
+ */
 static const StorageConfig *find_storage(Core *c, const Place *place)
 {
         return place->is_flat || place->prefix ? NULL : core_find_usable(c, place->storage, NULL);
@@ -129,10 +132,18 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
                 int r;
 
                 if (!name || storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE)
-                        continue; /* the operation itself reports an unresponsive storage, or repeats its check */
+                        /*
+                         * Skip an unresponsive storage. The caller's operation reports that storage itself, or repeats
+                         * its check.
+                         */
+                        continue;
                 dir = xasprintf("%s/%.*s", place->dir, (int) strcspn(name, "/"), name);
                 r = read_directory(j, &places, place->storage, dir, OWN_TIMEOUT_USEC, v, err);
-                if (now_usec() > late_usec) /* the other nodes may have given up on the storage's images meanwhile */
+                /*
+                 * Record a slow read as a stall of the storage, because the other nodes may have stopped waiting for
+                 * its images meanwhile.
+                 */
+                if (now_usec() > late_usec)
                         storage_note_stall(c, place->storage);
                 return r;
         }

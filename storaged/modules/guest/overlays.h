@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Image files that are built on a volume, whether or not a storage lists them or a guest has them. */
+/*
+ * Finds overlays, which are image files that use a volume as their backing file. An overlay is found even if no storage
+ * lists it and no guest uses it.
+ */
 #include "modules/guest/inventory.h"
 
 /*

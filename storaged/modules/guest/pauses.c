@@ -58,8 +58,8 @@ int pauses_keep(Core *c, const Inventory *guests)
                 if (!may_be_paused(guests, guest_module_state(c)->pauses->all.items[i].guest))
                         drop(guest_module_state(c)->pauses, i);
         /*
-         * Add paused guests at once, so that an alarm from before a restart does not end until pauses_note() has judged
-         * them.
+         * Add the paused guests to the list now, before pauses_note() has recorded why they are paused. Otherwise an
+         * alarm that was raised before storaged's restart would end in between.
          */
         INVENTORY_EACH (g, guests)
                 if (guest_is_stalled(g) && !find(c, g) && !add(guest_module_state(c)->pauses, g))

@@ -15,8 +15,8 @@ typedef struct Pause {
 
 typedef struct Pauses {
         VEC(Pause) all;
-        StrList lost_locks;    /* the guests that lost-locks.c has found, paused or not */
-        json_object *readings; /* the agent's last answer to lost-locks.c; or NULL */
+        StrList lost_locks;    /* the guests that have lost NFS file locks, whether paused or not */
+        json_object *readings; /* the helper's last results of the test reads for lost NFS locks; or NULL */
 } Pauses;
 
 /* Forgets the guests that run again or are gone. Call this after each inventory. Returns 0 or -ENOMEM. */
@@ -29,6 +29,6 @@ int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed);
 /* Forgets a guest that has continued, so that its next pause counts as a new one. */
 void pauses_forget(Core *c, const Guest *g);
 bool pauses_has_lost_lock(const Core *c, const char *guest);
-/* Adds the lost locks, and those pauses that are not just momentary. */
+/* Adds problems for the guests that have lost NFS file locks, and for those that are paused for more than a moment. */
 void pauses_report(Problems *list);
 void pauses_end(Core *c);

@@ -128,8 +128,8 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
 }
 
 /*
- * Adds the place by which QEMU's own client names the disks. Call this after adding the storage's own place, since a
- * volume's name leads to the first place.
+ * Adds the file name prefix under which QEMU's built-in client for the storage names the disks. Call this after adding
+ * the storage's own place, because the lookup of a volume's name uses the first place that matches.
  */
 static int add_qemu_place(Places *places, const StorageConfig *s)
 {
@@ -142,8 +142,8 @@ static int add_qemu_place(Places *places, const StorageConfig *s)
 }
 
 /*
- * Whether the storage lists LUNs without offering them to guests. Such a storage counts only for changes made through
- * it, and for its remaining leases.
+ * Returns whether the storage lists LUNs without offering them to guests. The volume ids of such a storage are
+ * considered only for changes that are made through that storage, and for the leases that it still has.
  */
 static bool only_watches_luns(const StorageConfig *s)
 {
@@ -261,7 +261,7 @@ void locations_deinit(Locations *l)
         VEC_DEINIT(l);
 }
 
-/* Asks for the names from *next on, as many as fit into a call. */
+/* Asks storaged-guest for the volumes of the file names from index *next on, as many as fit into one call. */
 static int locate_batch(Job *j, const LocateQuery *q, size_t *next, Locations *ret, struct storaged_error *err)
 {
         AUTO_JSON *args = places_to_args(q->places), *found = NULL;

@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Where this node's storages keep their volumes, and so which volume a guest's file is. */
+/*
+ * Lists the locations ("places") where this node's storages keep their volumes, and uses them to find out which volume
+ * a guest's file is.
+ */
 #include "core/job/job.h"
 #include "wire/guest.h"
 
-/* A directory, or the beginning of QEMU's file names, in which volumes are entries. */
+/* A location that contains volumes: either a directory, or a prefix of the file names that QEMU uses. */
 typedef struct Place {
         char *storage, *dir;
         char *prefix;   /* the prefix of the volumes' names, such as "iso/"; NULL for images */
         StrList hints;  /* the servers that distinguish this place from another with the same `dir` */
         bool is_flat;   /* the place has no subdirectories for guests */
-        bool is_strict; /* matches only valid volume names; a separate place covers the other files */
-        bool is_remote; /* the place may hang, and so is never accessed */
+        bool is_strict; /* matches only valid volume names; another Place matches the other files */
+        bool is_remote; /* access to the directory may hang, so it is never accessed */
         bool is_whole;  /* the place covers `dir` itself and everything below it, volume or not */
 } Place;
 
@@ -23,11 +26,11 @@ typedef struct Places {
 
 void places_deinit(Places *p);
 /*
- * Collects the places of this node. With `volid`, the directories of other storages are not accessed. Returns 0 or
- * -ENOMEM.
+ * Collects the locations where this node's storages keep their volumes. If `volid` is set, only the directories of that
+ * volume's storage are accessed. Returns 0 or -ENOMEM.
  */
 int places_collect(const Core *c, const char *volid, Places *ret);
-/* Collects the places of all nodes, as `config` defines them. Returns 0 or -ENOMEM. */
+/* Collects the volume locations of all storages in `config`, on whichever node. Returns 0 or -ENOMEM. */
 int places_collect_all(const Core *c, const struct Config *config, Places *ret);
 /*
  * Adds a place that covers the storage's whole directory, if it has one. In a volume id from that place, only the
@@ -35,11 +38,12 @@ int places_collect_all(const Core *c, const struct Config *config, Places *ret);
  */
 int places_add_whole(const Core *c, const struct StorageConfig *s, Places *places);
 /*
- * Adds the place of a storage whose plugin declares no traits, if its properties don't show one. That plugin is asked
- * for the path of a volume. `subject` is the storage or one of its volumes.
+ * Adds a storage's volume location by asking its plugin for the path of a volume. This is done only if the plugin
+ * declares no traits and the storage's properties don't show the location. `subject` is the id of the storage or of one
+ * of its volumes.
  */
 int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct storaged_error *err);
-/* Returns the places as new arguments for an agent, {"places", "volume"?}, or NULL if memory is short. */
+/* Returns the places as new arguments for a helper process, {"places", "volume"?}, or NULL if memory is short. */
 json_object *places_to_args(const Places *p);
 /* Like places_to_args(), for all places of this node. */
 json_object *places_make_args(const Core *c);
@@ -64,8 +68,9 @@ int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct st
 /* Finds the volume of one file name of QEMU. The caller zeroes *ret. */
 int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_error *err);
 /*
- * Picks the reference's alias that exists, since storages of two types may share a volume group. For a whole LUN, the
- * id that has a lease comes first, as no other can be activated.
+ * Chooses, among the possible volume ids of a disk reference, the id whose volume exists. There may be several ids
+ * because storages of two types may share a volume group. For a whole LUN, the id that has a lease is preferred,
+ * because the LUN can't be activated under another id.
  */
 int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err);
 /* Calls job_guest_choose_volume() for each disk reference of the guest. */
@@ -75,7 +80,10 @@ int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err);
  * Use this on references that were located with `with_watchers`.
  */
 int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err);
-/* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */
+/*
+ * Returns 1 if `storage` also contains the volume `volid`, because it uses the same directory, volume group or pool as
+ * the volume's own storage. Otherwise returns 0.
+ */
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);
 /* 1 if the volume is a symbolic link, else 0. */
 int job_is_link(Job *j, const char *volid, struct storaged_error *err);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The policy is one record for the cluster. Readers need no lock, since the record is replaced atomically. */
+/*
+ * Stores the policy for resuming guests after an I/O error, in one record for the whole cluster. Readers need no lock,
+ * because the record is replaced atomically.
+ */
 #include "modules/guest/policy.h"
 
 #include "base/alloc.h"

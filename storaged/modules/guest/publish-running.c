@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Nothing tells us when somebody starts QEMU by hand, or plugs a disk into it. So we watch QEMU's program for being
- * opened, and compare the open files of running guests at intervals, and more rarely those of other processes. The
- * guests' monitors are asked only after a change.
+ * Publishes a record of the shared volumes that this node's guests use without a lease.
+ *
+ * No event reports that somebody has started QEMU by hand, or has plugged a disk into it. So this file watches for
+ * QEMU's executable being opened, and periodically checks whether the open files of running guests have changed. The
+ * open files of other processes are checked less often. The guests' QEMU monitors are queried only after a change.
  */
 #include "modules/guest/publish-running.h"
 
@@ -30,12 +32,16 @@
 #define MOUNTS_MAX (16u << 20)
 #define START_USEC (500 * USEC_PER_MSEC) /* the time that a new QEMU gets to open its disks */
 /*
- * The delay before a running guest gets its missing leases. The record protects the guest meanwhile, and a QEMU that
- * only inspects a disk needs no lease.
+ * The delay before a running guest gets its missing leases. Meanwhile, the published record of volumes in use protects
+ * the guest. The delay spares a QEMU process that only inspects a disk, and so needs no lease.
  */
 #define FOLLOW_USEC (10 * USEC_PER_SEC)
 #define BUSY_USEC (5 * USEC_PER_SEC)
-#define IDLE_USEC (60 * USEC_PER_SEC) /* the interval without guests; the watch misses a QEMU in another directory */
+/*
+ * The polling interval while no guest runs. Polling is still needed, because the watch on QEMU's executable misses a
+ * QEMU that is installed in another directory.
+ */
+#define IDLE_USEC (60 * USEC_PER_SEC)
 
 typedef struct RunningPublisher {
         sd_event_source *watch;
@@ -44,7 +50,11 @@ typedef struct RunningPublisher {
         uint64_t others_usec;
         uint64_t follow_usec;  /* when guests get the leases that they lack; 0 if no lease is missing */
         StrList leased;        /* "PID VOLUME" for each known lease, which stays while the guest runs */
-        bool needs_full_check; /* the record or leases may be gone, or paths may have become volumes */
+        /*
+         * Forces a full check, because the published record or leases may be gone, or open paths may have become
+         * volumes.
+         */
+        bool needs_full_check;
 } RunningPublisher;
 
 void publish_running_end(Core *c)
@@ -84,7 +94,10 @@ static int add_image(void *text, const OpenFile *f)
         return strstr(f->path, "/images/") || str_skip(f->path, "/dev/dm-") ? add_file(text, f) : 0;
 }
 
-/* What the kernel has open: the files of loop devices, and the devices that are mounted or that others are built on. */
+/*
+ * Appends what the kernel has open to the fingerprint: the files of loop devices, the mounted devices, and the devices
+ * that other devices are built on.
+ */
 static void add_kernel(StrBuf *text)
 {
         AUTO(globfree) glob_t loops = { 0 }, holders = { 0 };
@@ -176,7 +189,7 @@ static bool is_shared(const Core *c, const DiskRef *n)
         return n->aliases.n > 0;
 }
 
-/* Returns 1 if this node has the volume's lease, and then notes the lease in `leased` for the next round. */
+/* Returns 1 if this node has the volume's lease, and then notes the lease in `leased` for the next periodic check. */
 static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -193,8 +206,8 @@ static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, 
 }
 
 /*
- * Adds the guest's shared volumes that have no lease. A lease already protects the others, so an ordinary start writes
- * no record.
+ * Adds the guest's shared volumes that have no lease to `rows`, for publishing. Volumes with a lease are already
+ * protected and are left out, so an ordinary start of a guest causes no write.
  */
 static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, struct storaged_error *err)
 {
@@ -249,7 +262,8 @@ static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, 
         leased = STRLIST_INIT;
         if (!lacks_leases)
                 p->follow_usec = 0;
-        else if (followed->n > n_followed) /* the next round takes the newly leased volumes out of the record */
+        /* The next check removes the newly leased volumes from the published record. */
+        else if (followed->n > n_followed)
                 p->follow_usec = now_usec();
         else if (is_due || p->follow_usec == 0)
                 p->follow_usec = now_usec() + (is_due ? 3 : 1) * FOLLOW_USEC;
@@ -330,7 +344,8 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         if (r >= 0)
                 background_task_schedule(c, &publish_running_background_task,
                                          s.text.len > strlen(p->others) ? BUSY_USEC : IDLE_USEC);
-        else if (r != -ECANCELED) /* an outdated record must not answer for this node */
+        /* Remove the published record after a failure, so that other nodes don't rely on outdated data. */
+        else if (r != -ECANCELED)
                 (void) job_record_remove(j, &running_record_kind, c->node, NULL, &ignored);
         return r;
 }

@@ -6,5 +6,8 @@
 extern const BackgroundTask publish_running_background_task;
 void publish_running_end(Core *c);
 
-/* Schedules an update of the record, because a guest may have opened or closed a volume. */
+/*
+ * Schedules an update of the published list of volumes in use. Call this when a guest may have opened or closed a
+ * volume.
+ */
 void publish_running_soon(Core *c);

@@ -161,7 +161,7 @@ void rename_reconcile_later(Core *c, const char *volid)
                                                                                                          : NULL;
 
         if (copy)
-                /* after a failure, the next start retries */
+                /* If the task can't be added, the next start of storaged tries again. */
                 (void) background_task_add(c, &rename_background_task, volid, copy);
 }
 

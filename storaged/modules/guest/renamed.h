@@ -11,7 +11,7 @@
  * must be updated, each from guest_to_json().
  */
 int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guests, struct storaged_error *err);
-/* Removes the record once all guests have followed the rename. */
+/* Removes the stored record of a rename. Call this once all guests' configurations have the volume's new name. */
 int job_rename_forget(Job *j, const char *volid, struct storaged_error *err);
 /* Lets the background task finish a rename that has failed or was interrupted. */
 void rename_reconcile_later(Core *c, const char *volid);

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * QEMU itself records why a guest is paused: its state is io-error, and the disk has an io-status. So we act on no list
- * that could be lost or outdated, and a guest that somebody paused is never touched. If the storage still fails, QEMU
- * pauses the guest again, and the guest sees no error.
+ * Resumes guests that QEMU has paused after an I/O error.
+ *
+ * QEMU itself records the cause of such a pause: the guest's state is io-error, and the disk has an io-status.
+ * Decisions are based on that information, not on a list of our own that could be lost or outdated. A guest that a user
+ * has paused is therefore never resumed. If the storage still fails, QEMU pauses the guest again, and the guest sees no
+ * error.
  */
 #include "modules/guest/resume.h"
 
@@ -31,7 +34,7 @@
 #include "wire/json-rows.h"
 
 #define ENOUGH_FREE_BYTES \
-        (UINT64_C(256) << 20) /* this much free space is enough, and so is a hundredth of the storage */
+        (UINT64_C(256) << 20) /* the free space that suffices for a resume; 1% of the storage also suffices */
 #define SPACING_USEC USEC_PER_SEC
 #define INTERVAL_USEC (30 * USEC_PER_SEC)
 #define FRESH_USEC (10 * USEC_PER_SEC) /* reading the list of problems refreshes results that are older than this */
@@ -49,7 +52,7 @@ typedef struct Paused {
 /* One pass over all guests of the node. */
 typedef struct Round {
         enum resume_mode mode;
-        bool only_flushes; /* automatic resuming is off */
+        bool only_flushes; /* automatic resuming is off, so the paused guests' disks are only flushed */
         ResumePolicy policy;
         const StrList *grown; /* the thin volumes that have free space again (job_resume_grown()); or NULL */
         Inventory guests;
@@ -83,8 +86,8 @@ static void on_refreshed(void *call)
 }
 
 /*
- * Checks that the disk's storage works again. Each storage is queried only once per round: if it came back in
- * mid-round, guests late in the order would be resumed before earlier ones.
+ * Checks that the disk's storage works again. Each storage is queried only once in a pass over the guests. Otherwise,
+ * if a storage came back during the pass, guests late in the resume order would be resumed before earlier ones.
  */
 static int check_storage(Job *j, Round *round, const char *id, const DiskRef *disk, struct storaged_error *err)
 {
@@ -161,8 +164,9 @@ static int check_grown(const Round *round, const DiskRef *disk, struct storaged_
 }
 
 /*
- * Fails while a thin disk is still too small, because the flush before a resume would fail silently. If the disk grew
- * just afterwards, the guest would continue unflushed. The watcher of thin disks makes this comparison itself.
+ * Fails while the device of a thin disk is still too small. The flush that precedes a resume would then fail silently,
+ * and if the disk grew right afterwards, the guest would continue without having been flushed. The code that grows thin
+ * disks checks the size itself before it resumes a guest.
  */
 static int check_device_size(Job *j, const Guest *g, const DiskRef *disk, struct storaged_error *err)
 {
@@ -224,15 +228,18 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                 if (!round->grown && str_eq(disk->io_status, "nospace"))
                         TRY(check_device_size(j, g, disk, err));
         }
-        /* A guest that was migrated while paused arrives paused, but none of its disks shows the error. */
+        /*
+         * Require a known cause for the pause. There may be none, because a guest that was migrated while paused
+         * arrives paused, but none of its disks shows the error.
+         */
         return has_cause || round->grown ? 0 : error_set(err, -ENOENT, "none of its disks reports an error");
 }
 
 /* --- resuming the paused guests in the policy's order */
 
 /*
- * Flushes a guest that somebody else will resume without flushing (decision 0076). After a failure, the next round
- * tries again.
+ * Flushes the disks of a paused guest that storaged does not resume, because whoever resumes it will not flush them
+ * (decision 0076). After a failure, the next pass over the guests tries again.
  */
 static void flush(Job *j, const Guest *g)
 {
@@ -360,12 +367,12 @@ void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata)
 /*
  * --- scheduling the checks for paused guests
  *
- * Listening for QEMU's events would occupy its monitor. So the guests are checked when a storage or LUN changes its
- * state, and at intervals while guests run, since a short outage or a full storage may go unnoticed. A node without
- * guests stays idle.
+ * storaged does not listen for QEMU's events, because that would occupy QEMU's monitor. Instead, the guests are checked
+ * when a storage or LUN changes its state. They are also checked at intervals while any guest runs, because a short
+ * outage or a full storage may go unnoticed. A node without guests runs no checks.
  */
 
-/* Runs one round. Returns 1 if any guest runs, else 0. */
+/* Checks all guests of this node once for I/O errors. Returns 1 if any guest runs, else 0. */
 static int examine(Job *j, Round *round, struct storaged_error *err)
 {
         Core *c = job_get_core(j);

@@ -25,7 +25,7 @@ void problems_of_paused_guests(Problems *list);
  */
 int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *names, struct storaged_error *err);
 
-/* The state of a storage, as read once in each round of resuming. */
+/* The state of a storage. It is read once in each pass over the paused guests. */
 typedef struct ResumeStorage {
         char id[STORAGE_ID_MAX];
         enum storage_state state;

@@ -78,7 +78,11 @@ static int apply(Edit *e, const GuestSwitch *pair, struct storaged_error *err)
                                  pair->from, pair->to);
         if (names == GUEST_NAMES_TO && role != GUESTCONF_UNUSED)
                 return 0;
-        if (names == GUEST_NAMES_TO) /* Proxmox VE's move leaves an unusedN, which would outlive the old volume */
+        /*
+         * Remove the unusedN entry that Proxmox VE's move leaves for the old volume. Otherwise the entry would remain
+         * after that volume is deleted.
+         */
+        if (names == GUEST_NAMES_TO)
                 change = (GuestconfChange) { .from = pair->from };
         if (guestconf_replace(e->text, e->len, &change, &b) < 0)
                 return error_set(err, -ENOMEM, "out of memory");

@@ -8,7 +8,8 @@ typedef struct GuestSwitch {
         const char *from, *to;        /* the ids of the old and the new volume */
         const char *to_path, *format; /* the new path as `pvesm path` prints it, and "raw" or "qcow2" */
         bool with_snapshots;          /* the snapshots have moved, too; otherwise their sections keep `from` */
-        uint64_t size; /* if not 0, only the size in a <vmid>.conf changes to this, and `to` equals `from` */
+        /* If not 0, only the disk's size in the <vmid>.conf is set to this value, and `to` must equal `from`. */
+        uint64_t size;
 } GuestSwitch;
 
 /*

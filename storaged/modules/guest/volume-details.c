@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Adds details to lists of volumes. Administrators delete orphans, which are volumes without a guest, so a volume is
- * reported as an orphan only if that is certain: not while it has a lease, and not in a cluster without any
- * <vmid>.conf, where libvirt defines the guests.
+ * Adds details, such as the guest, to lists of volumes.
+ *
+ * A volume without a guest is an orphan. Administrators delete orphans, so a volume is reported as one only if that is
+ * certain. A volume that has a lease is never reported as an orphan. Neither is any volume in a cluster without
+ * <vmid>.conf files, because libvirt defines the guests there.
  */
 #include "modules/guest/volume-details.h"
 
@@ -86,8 +88,8 @@ static int index_guests(const Index *x)
 }
 
 /*
- * Whether any guest has a <vmid>.conf; such guests are sorted last. Only then does the VMID in a volume's name suggest
- * a missing guest.
+ * Returns whether any guest has a <vmid>.conf. Such guests are sorted last in the inventory. Only in a cluster with
+ * those files does an unknown VMID in a volume's name suggest that the volume's guest is gone.
  */
 static bool has_configs(const Inventory *v)
 {

@@ -15,5 +15,8 @@ enum volume_details {
 /* Adds the requested details to rows of VOLUME_LIST. */
 int job_add_volume_details(Job *j, const char *storage, unsigned details, json_object *rows,
                            struct storaged_error *err);
-/* A row for each reference of a guest to a volume of the storage: VolumeUse in api/routes/volumes.answers. */
+/*
+ * Lists each reference of a guest to a volume of the storage. The entries have the type VolumeUse, which
+ * api/routes/volumes.answers describes.
+ */
 int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct storaged_error *err);

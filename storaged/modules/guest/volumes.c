@@ -102,7 +102,8 @@ static int add_volume(Job *j, const DiskRef *n, enum disk_ref_lease lease, Guest
         VEC_APPEND(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional }));
         v = &all->items[all->n - 1];
         /*
-         * The name alone does not prove that the volume is ours: another Ceph cluster may have a pool of the same name.
+         * The lease may be optional, because the name alone does not prove that the volume is on our storage: another
+         * Ceph cluster may have a pool of the same name.
          */
         v->is_optional |= !volid_is_overlay(volid) && volume_is_lease_only(job_get_core(j), volid);
         v->volid = TAKE(volid);

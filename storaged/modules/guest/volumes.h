@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Which volumes a guest's files stand for. libvirt's hook, the migration, HA and follow.h all take their list from
- * here. */
+/*
+ * Maps a guest's files to the volumes that need leases. libvirt's hook, live migration, HA and the tracking of running
+ * guests (follow.h) all use this list.
+ */
 #include "core/job/job.h"
 #include "wire/guest.h"
 
@@ -24,12 +26,16 @@ int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err);
 
 typedef struct GuestVolumeState {
         bool is_held;      /* this node holds the lease */
-        bool is_contested; /* the storage is shared, and the volume is not a shared disk */
+        /* Nodes may compete for the volume: its storage is shared, and it is not marked as a shared disk. */
+        bool is_contested;
         bool is_moving, is_migrating;
-        bool is_followed; /* the lease lapses when a process ends */
+        bool is_followed; /* the lease is tied to a process, and lapses when that process ends */
 } GuestVolumeState;
 
-/* Reads the volume's state without a lock, so the result only says whether a call of core/volume is needed. */
+/*
+ * Reads the volume's lease state without a lock. The result may be outdated, so use it only to decide whether a call
+ * into core/volume is needed.
+ */
 int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err);
 /* Whether the volume's name and storage allow a lease of this kind. */
 bool volume_can_have_lease(Core *c, const char *volid, enum disk_ref_lease lease);

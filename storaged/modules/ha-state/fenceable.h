@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The guard pauses a node instead of resetting it only while every storage on which the node holds a volume can fence
- * it, by the list in the node's record. The other nodes rely on that.
+ * Tracks whether the storages can fence this node, that is, reject its writes.
+ *
+ * When the node loses the cluster, storaged-guard either pauses its guests or lets the watchdog reset it. A pause is
+ * allowed only if every storage on which the node holds a volume is listed in the node's HA record as able to fence it.
+ * The other nodes rely on this rule.
  */
 #include "core/job/job.h"
 
-/* This local lock is held from reading the leases until the guard is told that all their storages can fence. */
+/*
+ * A node-local lock. It is held from reading this node's leases until storaged-guard has been told that the storages of
+ * all leased volumes can fence the node.
+ */
 #define FENCEABLE_LOCK "ha-fenceable"
 #define FENCEABLE_LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 

@@ -60,7 +60,8 @@ static int may_be_outdated(Job *j, const char *id, const HaRecord *record, struc
         AUTO(freep) char *published = NULL, *seen_here = NULL;
         const Core *c = job_get_core(j);
 
-        if (!record->is_guarded) /* the local definition is the only one */
+        /* Until the owner node has confirmed the guest, the local definition is the only one, so it is current. */
+        if (!record->is_guarded)
                 return 0;
         if (record->lost_s > 0)
                 return 1;
@@ -86,7 +87,10 @@ static int check_entry(Job *j, const char *name, enum ha_entry entry, struct sto
         TRY(membership_check_quorum(job_get_core(j)->members, err));
         record = &s.records[i];
         if (entry == HA_ENTRY_MANUAL && record->owner == s.self && !record->is_released) {
-                /* A definition that may be outdated is admitted only where HA is starting the guest anyway. */
+                /*
+                 * If the local definition may be outdated, apply the rules for a start by HA. The guest may then start
+                 * only if HA has ordered that start anyway.
+                 */
                 if (TRY(may_be_outdated(j, s.policy.resources[i].section->id, record, err)) > 0)
                         entry = HA_ENTRY_START;
         }

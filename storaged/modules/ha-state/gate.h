@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The gate: an HA guest starts or resumes only on the node that the records name, and only while they are current. */
+/*
+ * HA's admission check, also called the gate. An HA guest may start or resume only on the node that HA's stored records
+ * assign it to, and only while that node's view of the records is current.
+ */
 #include "core/job/job.h"
 #include "modules/ha-state/rules/agent.h"
 #include "wire/guest.h"

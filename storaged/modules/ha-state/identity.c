@@ -100,7 +100,10 @@ int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes)
         if (list_own_disks(a, &of_a) < 0 || list_own_disks(b, &of_b) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < volumes->n; i++) {
-                size_t n_named = 0, n_common = 0; /* a local disk may have the same file name */
+                /*
+                 * All paths with the volume's file name must match, because a local disk may have the same file name.
+                 */
+                size_t n_named = 0, n_common = 0;
 
                 for (size_t k = 0; k < of_b.n; k++) {
                         const char *slash = strrchr(of_b.items[k], '/');
@@ -117,9 +120,9 @@ int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes)
 }
 
 /*
- * Returns whether another domain of the same name may replace a missing HA guest. A guest that HA has released is not
- * replaced, because it may be moving between two nodes. A record without an owner is exempt, because such a record
- * stays released.
+ * Returns whether another domain of the same name may replace a missing HA guest. That is refused for a guest that HA
+ * has released from its control, because the guest may be moving between two nodes. It is still allowed if the resource
+ * has no owner node, because such a resource stays released.
  */
 bool ha_may_be_reinstalled(const HaRecord *r, HaNodeSet answering, int n_nodes)
 {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Whether this node's libvirt domain is an HA guest, or only has its name. libvirt is not asked, as it may hang. */
+/*
+ * Determines whether a libvirt domain on this node is an HA guest, or only has the same name as one. libvirtd is not
+ * asked, because it may hang.
+ */
 #include "core/job/job.h"
 #include "modules/ha-state/rules/cluster.h"
 

@@ -11,8 +11,9 @@
 #define HA_REPORT_FILES "priv/storaged/ha/reports*", "priv/storaged/ha/profiles*"
 
 /*
- * A pseudo storage in the profile of each guest with UEFI or TPM state. Nodes of release 0.3.0 don't report this
- * storage, so no manager of any release sends them such a guest.
+ * The name of a pseudo storage, which is listed among the required storages of each guest with UEFI or TPM state. Nodes
+ * that run release 0.3.0 don't report this storage as active, so an HA manager of any release never places such a guest
+ * on them.
  */
 #define HA_FIRMWARE_STORAGE "UEFI and TPM state"
 
@@ -36,9 +37,12 @@ typedef struct HaReportRow {
 } HaReportRow;
 
 /*
- * A node's report. The node first writes it after joining and trying its storages, and then on each change. There is a
- * row for each resource that the node owns or has a copy of. There is also a row for every unguarded resource, so a
- * missing row means that the node has not searched for that guest yet.
+ * A node's report to the HA manager. The node first writes the report after it has joined HA and tried to activate its
+ * storages, and then after each change.
+ *
+ * The report has a row for each resource that the node owns or has a copy of. It also has a row for every resource
+ * whose owner has not confirmed the guest yet (HaRecord.is_guarded is false). If such a row is missing, the node has
+ * not searched for that guest yet.
  */
 typedef struct HaNodeReport {
         char boot_id[40]; /* empty if there is no report */
@@ -54,14 +58,18 @@ typedef struct HaNodeReport {
 
 /* What a domain was doing when it last ran. */
 typedef struct HaLastRun {
-        /* when the domain ran with the published definition; 0 if it has had no layers or backups */
+        /*
+         * When the domain was last known to run with the published definition. This is 0 if the domain has had neither
+         * backing files nor backups.
+         */
         uint64_t confirmed_s;
         uint64_t status_ns; /* the modification time of libvirt's status file */
         StrList scratch;    /* the scratch files of a backup */
         bool has_block_job;
-        bool has_idle_bases; /* no block job was a commit into a base image */
+        bool has_idle_bases; /* block jobs were running, but none was committing data into a base image */
         bool is_taking_snapshot;
-        bool has_ended_unseen; /* the last changes were not published, although the node was not lost */
+        /* The domain has ended without its last changes being published, although its node was not lost. */
+        bool has_ended_unseen;
         /*
          * Pairs of a disk and the target of its block job. A program other than storaged may have switched the disk to
          * that target.
@@ -71,8 +79,8 @@ typedef struct HaLastRun {
 } HaLastRun;
 
 /*
- * The facts about a guest that placement and failover need. The owner writes the profile and the definition before it
- * answers an order.
+ * A guest's profile: the facts that placement and failover need. The owner node writes the profile and the guest's
+ * definition before it answers an order of the HA manager.
  */
 typedef struct HaProfile {
         bool is_known;

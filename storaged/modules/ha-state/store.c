@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Converts between node names in the files and indexes in memory. A node that was removed reads as HA_NONE. */
+/*
+ * Reads and writes HA's configuration and records in the cluster directory. The files refer to nodes by name, and the
+ * structs in memory by index. A node that was removed from the cluster gets the index HA_NONE.
+ */
 #include "modules/ha-state/store.h"
 
 #include <assert.h>
@@ -282,7 +285,10 @@ static int pin_domain(const Paths *p, HaStore *s, HaSection *resource, struct st
         return 0;
 }
 
-/* Calls pin_domain() for all resources, or only for the wanted resource if resources.cfg is right about its name. */
+/*
+ * Calls pin_domain() for all resources. If only one resource is wanted, and it still has the wanted name after
+ * pin_domain(), the other resources are skipped.
+ */
 static int pin_domains(const Paths *p, const Loading *l, struct storaged_error *err)
 {
         HaStore *s = l->store;
@@ -454,7 +460,10 @@ int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct 
         return write_struct(j, s, &ha_mode_record_kind, NULL, mode_fields, &(StoredMode) { mode }, err);
 }
 
-/* Removes a resource's files. The record goes last, because it leads to the other files after a crash. */
+/*
+ * Removes a resource's files. The resource's record is removed last, because the cleanup after a crash finds the other
+ * files through it.
+ */
 static int forget(Job *j, const HaStore *s, const char *name, struct storaged_error *err)
 {
         TRY(job_record_remove(j, &ha_definition_record_kind, name, s->lock, err));
@@ -556,8 +565,9 @@ static int load_resources(Core *c, void *data, struct storaged_error *err)
 }
 
 /*
- * Reconciles the records without a resource. Each node does this, because there is no manager without resources, and
- * because a manager does not see what is defined on this node.
+ * Releases or deletes the stored records of resources that are no longer configured. Every node does this, not just the
+ * HA manager: there is no manager once the last resource is gone, and a manager can't see which guests are defined on
+ * this node.
  */
 static int reconcile_orphans(Job *j, struct storaged_error *err)
 {

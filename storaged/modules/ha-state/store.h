@@ -33,7 +33,8 @@ typedef struct HaStore {
         HaNodeRecord *nodes;   /* one for each of policy.nodes */
         StrList *can_fence;    /* for each node, the storages that can fence it; stored in the node's record */
         HaRecord *records;     /* one for each of policy.resources */
-        VEC(HaOrphan) orphans; /* the records without a resource that have yet to be released or forgotten */
+        /* The records of resources that are no longer configured, and that have yet to be released or deleted. */
+        VEC(HaOrphan) orphans;
 } HaStore;
 
 extern const char *const ha_mode_names[HA_DISARMED_IGNORE + 1];
@@ -51,9 +52,9 @@ int job_ha_store_load(Job *j, HaStore *ret, struct storaged_error *err);
 /* Takes HA_LOCK and reads the store, which keeps the lock. */
 int job_ha_store_lock(Job *j, HaStore *ret, struct storaged_error *err);
 /*
- * Loads the record of one resource only; a damaged one is -EBADMSG. `name` is its id, or the name of its domain.
- * *ret_resource is HA_NONE if HA has no such resource, or if this node's domain of that name is another guest.
- * Without resources, this costs one read.
+ * Loads HA's configuration and the record of only one resource. `name` is the resource's id, or the name of its domain.
+ * A damaged record gives -EBADMSG. *ret_resource is HA_NONE if HA has no such resource, or if this node's domain of
+ * that name is another guest. In a cluster without HA resources, only one file is read.
  */
 int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resource, struct storaged_error *err);
 
@@ -62,7 +63,9 @@ int job_ha_store_write_node(Job *j, const HaStore *s, int node, const HaNodeReco
 int job_ha_store_write_record(Job *j, const HaStore *s, int resource, const HaRecord *record,
                               struct storaged_error *err);
 int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct storaged_error *err);
-/* Removes the record, profile and definition of a resource: after its removal, and before it is added. */
+/*
+ * Removes the record, profile and definition of a resource. Call this after removing a resource, and before adding one.
+ */
 int job_ha_store_forget(Job *j, const HaStore *s, const char *id, struct storaged_error *err);
 /* Releases or deletes the records whose resources are no longer configured. */
 int job_ha_store_reconcile_orphans(Job *j, const HaStore *s, struct storaged_error *err);
@@ -84,7 +87,10 @@ int ha_store_find(const HaStore *s, const char *name);
 bool ha_store_is_managed(const HaStore *s, int resource);
 /* Appends the ids of the managed resources that the node owns or is about to receive. Returns 0 or -ENOMEM. */
 int ha_store_list_owned(const HaStore *s, const char *node, StrList *ret);
-/* Whether two readings have the same members and configuration, so that their indexes agree. */
+/*
+ * Returns whether two loaded stores have the same cluster members and configuration, so that their node and resource
+ * indexes agree.
+ */
 bool ha_store_has_same_policy(const HaStore *a, const HaStore *b);
 
 /* Whether the cluster has HA resources, as last read by ha_use_background_task. If not, no part of HA does anything. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides whether a lost node may still be running. A node's guard relies on a storage's fence only after the node's
- * record lists that storage. So a node that holds a volume on an unlisted storage is certain to reset itself.
+ * Decides whether a lost node may still be running. storaged-guard spares its node the reset only if the node's HA
+ * record lists all storages in use as able to fence it. So a node that holds a volume on an unlisted storage is certain
+ * to reset itself.
  */
 #include "modules/ha-state/survivor.h"
 

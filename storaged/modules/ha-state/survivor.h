@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Tells whether a lost node may still be running. A node is not reset if it is on standby, or if its storages can fence
- * it. For such a node, the elapsed time proves nothing.
+ * Determines whether a lost node may still be running. The watchdog does not reset a node that is on standby, or whose
+ * storages can fence it. Such a node may still run, however long it has been lost.
  */
 #include "core/job/job.h"
 
@@ -16,7 +16,10 @@ bool ha_can_fence_all(const StrList *can_fence, const StrList *volumes);
 
 enum ha_end { HA_END_UNKNOWN, HA_END_RESET, HA_END_OFF };
 
-/* Returns what HA has proved about a lost node. `held` lists the node's volumes at that time. This call blocks. */
+/*
+ * Returns what HA knows for certain about how a lost node has stopped. `held` lists the volumes that the node held at
+ * that time. This call blocks.
+ */
 enum ha_end ha_read_end(const Paths *p, const char *node, const StrList *held);
 /* Runs node_check_gone() and ha_check_no_survivor() for a volume's storage. The result is as for node_check_gone(). */
 int job_check_gone_from(Job *j, const char *node, const char *volid, struct storaged_error *err);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each action on a node is a background task of its own, so a storage that hangs does not delay a power agent. It is
- * repeated with growing pauses for as long as a new decision would ask for it.
+ * Runs the HA manager's actions on nodes, such as fencing and switching the power off. Each action is a separate
+ * background task, so that a hung storage does not delay a power agent. An action is repeated, with growing pauses, for
+ * as long as a new decision would still ask for it.
  */
 #include "modules/ha/actions.h"
 
@@ -35,7 +36,10 @@ static int is_wanted(Job *j, const char *name, void *data, struct storaged_error
                 return 0;
         if (ha_view_explain(&v, &d) < 0)
                 return error_oom(err);
-        /* Require a stored proof: ha_view_explain() ignores the quorum checks, so its own proofs don't count. */
+        /*
+         * Break a node's locks only if its stored record has evidence that it has stopped. Evidence that
+         * ha_view_explain() derives does not count, because that function ignores the quorum checks.
+         */
         if (action->kind == HA_ACTION_BREAK_LOCKS && v.store.nodes[node].proof == HA_PROOF_NONE)
                 return 0;
         action->fences = v.store.nodes[node].fences;
@@ -125,7 +129,7 @@ static int run_task(Job *j, const Action *a, struct storaged_error *err)
         return job_call_wait(call, NULL, NULL, NULL, err);
 }
 
-/* Repeats the action, with pauses, while it is needed. Otherwise an action without effect would restart at once. */
+/* Repeats the action while it is needed. The pauses keep an action that has no effect from running in a tight loop. */
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         Action *a = data;

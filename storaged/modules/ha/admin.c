@@ -66,7 +66,8 @@ static const char *get_pair(const HaEdit *edit, const char *key)
 }
 
 /*
- * Adopts the guest of a new resource, or of one with new volumes. That turns autostart off, so all checks come first.
+ * Prepares the guest for HA if its resource is new or has new volumes. That turns the guest's autostart off, so all
+ * checks are made first.
  */
 static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_error *err)
 {
@@ -96,8 +97,8 @@ static bool may_be_running(enum ha_state state)
 }
 
 /*
- * Refuses to take a volume from a unit that may be running. A failover would not wait for the fence of that volume, and
- * nobody would release it.
+ * Refuses to remove a volume from the configuration of a systemd unit that may be running. A failover would then not
+ * wait for that volume's storage to fence the node, and nothing would release the volume.
  */
 static int check_volumes(const HaStore *s, int resource, const HaEdit *edit, struct storaged_error *err)
 {
@@ -144,8 +145,8 @@ static int break_lock(Core *c, void *data, struct storaged_error *err)
 }
 
 /*
- * Locks the store, and breaks an idle lock if necessary, because a hung storaged must not keep a resource under HA. The
- * writes of that storaged fail once it has lost the lock.
+ * Takes HA_LOCK for the removal of a resource. If the lock's holder is inactive, the lock is broken, because a hung
+ * storaged must not prevent the removal. That is safe: the hung storaged's writes fail once it has lost the lock.
  */
 static int lock_for_removal(Job *j, HaStore *s, struct storaged_error *err)
 {
@@ -327,7 +328,10 @@ int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err)
         i = TRY(ha_locate_node(&v.store.policy, "node", node, err));
         TRY(ha_command_confirm_off(&v.cluster, i, &d, err));
         TRY(job_ha_view_write(j, &v, &d, err));
-        /* Update the membership here, because no agent reads the record while there are no HA resources. */
+        /*
+         * Tell the membership code directly that the node is off, because no HA agent reads the node's record while
+         * there are no HA resources.
+         */
         membership_set_confirmed_off(job_get_core(j)->members, node, true);
         return 0;
 }

@@ -20,5 +20,8 @@ typedef struct HaAdoption {
 
 /* Checks and adopts a guest on this node. Replies {"found", "running", "storages", "memory", "xml"?}. */
 void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userdata);
-/* Turns autostart back on for a domain that should run here and has left resources.cfg, if a command removed it. */
+/*
+ * Turns libvirt's autostart back on for a domain that should run here and is no longer in resources.cfg. This is done
+ * only if a command has removed the resource.
+ */
 void ha_give_back(Core *c, const char *id, const char *name);

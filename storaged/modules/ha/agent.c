@@ -38,7 +38,7 @@
 #define REMOVAL_PATIENCE_USEC (5 * USEC_PER_SEC)
 #define EXPLAINED_ROWS_MAX 500 /* limits the rows with an explanation, so that the report fits into one file */
 #define STARTS_AT_ONCE 8
-#define START_TURN_USEC (30 * USEC_PER_SEC) /* a start that hangs for longer leaves its turn to another */
+#define START_TURN_USEC (30 * USEC_PER_SEC) /* after this time, a hung start no longer keeps other starts waiting */
 #define MEASURE_USEC (60 * USEC_PER_SEC)
 /* The memory that is reserved for the host. An eighth of all memory is reserved instead if that is less. */
 #define HOST_MEMORY_MAX (UINT64_C(2) << 30)
@@ -78,7 +78,8 @@ void ha_agent_end(Core *c)
 static int on_definition(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source, (void) event;
-        if (!ha_is_used(core)) /* a lost node's guest may still have a record */
+        /* Even without HA resources, a lost node's guest may still have a record that needs to be cleaned up. */
+        if (!ha_is_used(core))
                 background_task_schedule(core, &ha_use_background_task, 0);
         background_task_schedule(core, &ha_agent_background_task, 0);
         return 0;
@@ -91,12 +92,12 @@ static void watch_domains(Core *c, const char *top, sd_event_source **source)
         if (*source || str_printf(&path, "%s/%s/libvirt/qemu", c->paths.root, top) < 0)
                 return;
         /*
-         * Create the folder: libvirt may do so only with the first definition, and without resources no later round
-         * would set up the watch.
+         * Create the directory so that it can be watched now. libvirt may create it only with the first definition, and
+         * without HA resources the agent would not run again to set up the watch.
          */
         if (str_eq(top, "etc"))
                 (void) mkdir(path, 0755);
-        /* If this fails, the next round tries again, and sees any change. */
+        /* If the watch can't be added, the agent's next run tries again, and also notices any change. */
         (void) sd_event_add_inotify(c->event, source, path, IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE, on_definition, c);
 }
 
@@ -153,7 +154,8 @@ static void update(HaAgent *a, LocalResource *r, const HaStore *s, int i)
                 ha_fitness_schedule_check(r);
         r->record = *record;
         /*
-         * A unit exists on all nodes. A new, stopped unit belongs to the holder of its volumes, or to the first node.
+         * A systemd unit exists on all nodes, so its presence does not identify an owner. A new, stopped unit is
+         * assigned to the node that holds its volumes, or else to the first node.
          */
         if (local_resource_is_domain(r))
                 r->inspection.is_defined =
@@ -204,7 +206,10 @@ static int load_report(Core *c, void *report, struct storaged_error *err)
         return ha_node_report_load(&c->paths, c->node, report, err);
 }
 
-/* Restores the answers from this node's last report, so that no order is repeated after a restart of storaged. */
+/*
+ * Restores this node's answers to the manager's orders from its last report, so that no order is carried out again
+ * after a restart of storaged.
+ */
 static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
 {
         AUTO(ha_node_report_deinit) HaNodeReport report = { 0 };
@@ -242,8 +247,13 @@ static HaLocal describe(LocalResource *r)
                 r->migration.orphan_usec = now_usec();
         r->inspection.is_stale |= r->migration.is_active && role == MIGRATION_NONE;
         r->migration.is_active = role != MIGRATION_NONE;
-        local.is_busy |= r->gate.n_requests > 0; /* a pending start may still be admitted by an older record */
-        /* The manager may return the guest to a source that waits for a dead target. Discard that migration, too. */
+        /* Count as busy while a start request is being checked, because an older record may still allow that start. */
+        local.is_busy |= r->gate.n_requests > 0;
+        /*
+         * Treat the guest as an incoming copy, which can be discarded, if this node is the migration's target. Do the
+         * same if this node is a source that waits for a dead target, and the manager has assigned the guest back to
+         * it.
+         */
         if (role == MIGRATION_TARGET || (r->migration.orphan_usec > 0 && stays_here))
                 local.copy = HA_COPY_INCOMING;
         else if (role == MIGRATION_SOURCE && r->role.is_owner)
@@ -257,8 +267,8 @@ static bool must_stop_for_shutdown(const HaAgent *a, const LocalResource *r)
 }
 
 /*
- * Begins the resource's next job, if one is due. `s` is NULL if the records can't be used. Returns the time until the
- * resource needs another round, or 0 if it needs none.
+ * Begins the resource's next job, if one is due. `s` is NULL if HA's stored records can't be used. Returns the time
+ * until the agent has to look at the resource again, or 0 if it need not.
  */
 static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, unsigned *n_starts)
 {
@@ -440,7 +450,10 @@ static bool has_failover_order(const LocalResource *r)
                r->answer.order != r->record.order && !r->record.is_queued;
 }
 
-/* Whether the next round starts a guest after a failover. The round that finds the order only inspects the guest. */
+/*
+ * Returns whether the agent's next run will start a guest after a failover. The run that first sees the manager's order
+ * only inspects the guest.
+ */
 static bool is_about_to_recover(const HaAgent *a)
 {
         const LocalResource *r;
@@ -451,7 +464,10 @@ static bool is_about_to_recover(const HaAgent *a)
         return false;
 }
 
-/* Reads the store, and joins if necessary. Returns 1 if this node may act on the records, else 0. */
+/*
+ * Reads HA's configuration and records, and joins this node to HA if necessary. Returns 1 if this node may act on the
+ * records, else 0.
+ */
 static int prepare_round(Job *j, HaAgent *a, HaStore *s, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -482,7 +498,7 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
                 return error_oom(err);
         watch_domains(c, "etc", &a->definitions);
         watch_domains(c, "run", &a->statuses);
-        if (!a->guard) /* if the guard is missing, the join reports that */
+        if (!a->guard) /* Errors are ignored here, because joining HA reports a missing storaged-guard. */
                 (void) guard_watch(c, &ha_agent_background_task, &a->guard, err);
         r = prepare_round(j, a, &s, err);
         if (r != -ECANCELED && a->has_answers)
@@ -499,8 +515,8 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
 }
 
 /*
- * Schedules an inspection of each unguarded guest, which may have been started or moved by hand. Returns false if there
- * is no such guest.
+ * Schedules an inspection of each guest that no owner has confirmed yet (HaRecord.is_guarded), because it may have been
+ * started or moved by hand. Returns false if there is no such guest.
  */
 static bool invalidate_unguarded(HaAgent *a)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Maintains the list of storages that can fence this node. A storage is added to the node's record before the guard
- * relies on its fence, and stays there for as long as the guard does.
+ * Maintains the list of storages that can fence this node, which is part of the node's HA record. A storage is added to
+ * the list before storaged-guard begins to rely on its fencing, and is removed only after the guard has stopped relying
+ * on it.
  */
 #include "modules/ha/can-fence.h"
 
@@ -148,8 +149,8 @@ static int run(Job *j, void *data, struct storaged_error *err)
 static bool is_relevant_action(const HaAgent *a, const char *action)
 {
         /*
-         * An activation also triggers a pending check: it shows that its storage is back, and the next retry may be
-         * minutes away.
+         * An activation triggers the check only if one is pending. The activation shows that its storage is back, while
+         * the next regular retry may be minutes away.
          */
         return str_eq(action, "deactivate_volume") || (str_eq(action, "activate_volume") && a->ask_storages_usec == 0);
 }

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Updates the list of storages that can fence this node, and the guard's flag (modules/ha-state/fenceable.h). */
+/*
+ * Updates the list of storages that can fence this node, and storaged-guard's flag `can_be_fenced`
+ * (modules/ha-state/fenceable.h).
+ */
 #include "core/job/background-task.h"
 
 /* The background task that updates the list and the flag. The agent also schedules it each time the node joins HA. */

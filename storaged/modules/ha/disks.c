@@ -19,7 +19,8 @@
 #include "wire/json-rows.h"
 
 #define TAKEOVERS_AT_ONCE 8
-#define IMAGE_LOCK "QEMU (image lock)" /* the holder's name in the answers of file storages */
+/* the name under which file storages list QEMU's lock among a volume's holders */
+#define IMAGE_LOCK "QEMU (image lock)"
 
 enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence)
 {
@@ -58,8 +59,8 @@ static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *activ
                 enum ha_holder verdict;
 
                 /*
-                 * A holder that was removed from the cluster can't be asked. The takeover itself checks whether that
-                 * node is gone.
+                 * If the lease's holder was removed from the cluster, it can't be asked to release the volume. Take the
+                 * volume over instead; the takeover itself checks whether that node is gone.
                  */
                 verdict = node == HA_NONE ? HA_HOLDER_FENCED
                                           : ha_judge_holder(&s->nodes[node], strlist_has(&s->can_fence[node], storage));
@@ -188,7 +189,10 @@ static bool is_locked(Job *j, const char *storage, const char *volname)
         const StorageConfig *s = config_find(job_get_core(j)->config, storage);
         AUTO_JSON *rows = NULL;
 
-        /* Only files have such locks, and other storages take long to list their holders. */
+        /*
+         * Check only file storages. Only files have QEMU's image locks, and other storages take long to list who has a
+         * volume open.
+         */
         if (!s || !storage_config_get(s, "path") ||
             job_volume(j, &(VolumeCall) { VOLUME_HOLDERS, storage, volname, .is_part = true }, &rows, &ignored) < 0)
                 return false;

@@ -32,7 +32,7 @@ static void report_failure(Doctor *d, json_object *failure)
         for (size_t i = 0; (fate = json_get_row(json_get(failure, "resources"), i)); i++)
                 if (json_get_int(fate, "lost", 0) && n_lost++ == 0)
                         first = fate;
-        /* The problem HA_DISARMED reports a disarmed HA once, for all nodes. */
+        /* Report nothing if HA is disarmed, because the problem HA_DISARMED reports that once for all nodes. */
         if (!first || str_skip(json_get_string(first, "reason") ?: "", "HA is disarmed"))
                 return;
         if (n_lost > 1)
@@ -41,7 +41,8 @@ static void report_failure(Doctor *d, json_object *failure)
         doctor_row(d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
                    "if node '%s' failed, %s%s would not restart: %s", node, json_get_string(first, "sid"), others,
                    json_get_string(first, "reason") ?: "no node can take it");
-        if (str_eq(json_get_string(first, "reason"), HA_FAILURE_PLAN_NO_QUORUM)) /* the offline node is the cause */
+        /* Name the offline node, because its absence is why the quorum would be lost. */
+        if (str_eq(json_get_string(first, "reason"), HA_FAILURE_PLAN_NO_QUORUM))
                 (void) json_add_string(json_get_row(d->rows, json_count_rows(d->rows) - 1), "member",
                                        find_offline_node(d->core));
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the failure of a node would do, and one sentence that says whether the cluster is ready for it. */
+/* Predicts the effects of a node's failure, and summarizes in one sentence whether the cluster is ready for it. */
 #include "core/job/job.h"
 
 /*

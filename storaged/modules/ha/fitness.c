@@ -17,7 +17,7 @@
 #include "modules/ha/module-state.h"
 
 #define FIT_USEC (300 * USEC_PER_SEC)
-#define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* no event announces a hung libvirtd or a missing file */
+#define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* polling interval; no event reports a hung libvirtd or a missing file */
 #define UNFIT_USEC (10 * USEC_PER_SEC)
 #define DOUBLINGS_MAX 3u
 
@@ -147,7 +147,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
         LocalResource *r;
 
         if (ha_module_state(c)->agent &&
-            e->trigger == WAKE_ON_MEMBERS) { /* a hung libvirtd must be known when the failover begins */
+            e->trigger == WAKE_ON_MEMBERS) { /* check now, to detect a hung libvirtd before a failover */
                 ha_module_state(c)->agent->spot_check_usec = 0;
                 background_task_schedule(c, &ha_fitness_background_task, 0);
         }

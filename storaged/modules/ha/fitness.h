@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each node checks whether each resource would start on it. Its report has the answers. */
+/* Checks whether each HA resource would start on this node. The results go into the node's report to the manager. */
 #pragma once
 
 #include "core/job/background-task.h"
@@ -13,5 +13,8 @@ void job_ha_fitness_check(Job *j, LocalResource *r);
 void ha_fitness_schedule_check(LocalResource *r);
 /* Returns why the guest would not start here (borrowed), or NULL. */
 const char *ha_fitness_get_obstacle(const LocalResource *r);
-/* Declares this node unfit after a start has failed for a reason that no check detects. That ends after a pause. */
+/*
+ * Marks this node as unable to start the guest, after a start has failed for a reason that no check detects. The mark
+ * expires after a while.
+ */
 void ha_fitness_note_failure(LocalResource *r, const char *why);

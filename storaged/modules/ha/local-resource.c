@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Carries out the manager's orders for one resource. A job that fails leaves the order unanswered, and is repeated
- * after a pause. A failed start, stop or move is different: it is reported to the manager, which decides about another
- * try.
+ * Carries out the HA manager's orders for one resource on this node.
+ *
+ * If a job fails, the order stays unanswered, and the job is repeated after a pause. If the guest's start, stop or move
+ * itself fails, it is not repeated here. That failure is reported to the manager, which decides whether to try again.
  */
 #include "modules/ha/local-resource.h"
 
@@ -31,7 +32,8 @@
 
 #define RETRY_USEC (2 * USEC_PER_SEC)
 #define POLL_USEC (100 * USEC_PER_MSEC)
-#define FIRMWARE_POLL_USEC USEC_PER_SEC /* a booting guest writes its firmware state hundreds of times */
+/* The firmware state is polled at this interval, because a booting guest writes it hundreds of times. */
+#define FIRMWARE_POLL_USEC USEC_PER_SEC
 #define WATCH_USEC USEC_PER_SEC
 #define STOP_TIMEOUT_S 60
 /* The interval for repeating a shutdown request, because a guest that is still booting misses the power button. */
@@ -251,7 +253,10 @@ static int track(LocalResource *r, pid_t pid, struct storaged_error *err)
         (void) TAKE_FD(fd);
         r->process.pid = pid;
         r->fitness.n_unfit_starts = 0;
-        /* A guest that an earlier storaged has reported as running has not just started. */
+        /*
+         * Record no start time if an earlier storaged has reported the guest as running, because it has not just
+         * started.
+         */
         r->process.started_usec = !r->inspection.is_done && r->answer.outcome == HA_OUTCOME_RUNNING ? 0 : now_usec();
         return 0;
 }
@@ -281,13 +286,15 @@ static int update_guard(Job *j, const LocalResource *r, const HaSighting *seen, 
 }
 
 /*
- * Whether the local domain writes to a volume of the HA guest, perhaps through a link or a pool. Only libvirt can tell,
- * so the gate, which runs in libvirt's hook, can't check this.
+ * Returns whether the local domain writes to a volume of the HA guest, perhaps through a link or a libvirt pool. Only
+ * libvirt can tell. So HA's admission check can't test this, because it runs in libvirt's hook, which must not call
+ * libvirt.
  */
 static bool writes_to_guest(Job *j, const LocalResource *r)
 {
         AUTO(strlist_deinit) StrList shared = STRLIST_INIT, written = STRLIST_INIT;
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next order repeats the check */
+        /* after an error, the manager's next order repeats the check */
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         if (job_ha_list_shared_volumes(j, r->guest.id, &shared, &ignored) < 0 ||
             r->guest.runner->list_volumes(j, &r->guest, &written, NULL, &ignored) < 0)
@@ -299,8 +306,8 @@ static bool writes_to_guest(Job *j, const LocalResource *r)
 }
 
 /*
- * Finds out whether the local domain is the HA guest. A known UUID keeps its result while the cluster directory is
- * down, so that the guest can still be stopped.
+ * Finds out whether the local domain is the HA guest. While the cluster directory is down, the previous result is kept
+ * if the domain's UUID is unchanged, so that the guest can still be stopped.
  */
 static int identify(Job *j, LocalResource *r, struct storaged_error *err)
 {
@@ -399,7 +406,10 @@ static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
                                  r->core->node, r->guest.name);
         if (is_libvirt_silent(r))
                 return error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
-        /* libvirt refuses the cluster's definition while a domain with another UUID has the same name. */
+        /*
+         * Undefine a stopped copy of the guest that has another UUID, because libvirt refuses the cluster's definition
+         * while that copy has the same name.
+         */
         if (r->inspection.identity == HA_IDENTITY_COPY && r->record.is_guarded && r->process.pid == 0) {
                 TRY(r->guest.runner->undefine(j, &r->guest, err));
                 r->inspection.identity = HA_IDENTITY_UNKNOWN;
@@ -486,8 +496,9 @@ static int report(Job *j, LocalResource *r, struct storaged_error *err)
 }
 
 /*
- * Fails if a start could lose writes. After the loss of a node, the disks count as used elsewhere whatever the leases
- * say, because a lease follows a block job's pivot even if the definition can't.
+ * Fails if starting the guest on its present disks could lose writes. After the loss of a node, the disks are assumed
+ * to have been used on another node, whatever the leases say. The reason is that when a block job switches to a new
+ * image, the lease is updated even if the published definition can't be.
  */
 static int check_disks(Job *j, LocalResource *r, const StrList *volumes, struct storaged_error *err)
 {
@@ -553,7 +564,10 @@ static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error
         return HA_OUTCOME_FAILED; /* the caller ignores this result if the guest has a process */
 }
 
-/* Whether to leave a blocked start to another node. A locked, busy or outdated disk would block every node alike. */
+/*
+ * Returns whether to give up a blocked start, so that another node can try. That is not done if a disk is locked, busy
+ * or outdated, because every node would be blocked in the same way.
+ */
 static bool has_waited_too_long(LocalResource *r, const struct storaged_error *why)
 {
         const bool is_general = why->code == -ENOLCK || why->code == -ENOTUNIQ || why->code == -EBUSY ||
@@ -572,7 +586,7 @@ static int start(Job *j, LocalResource *r, struct storaged_error *err)
         enum ha_outcome failure = try_start(j, r, &why);
 
         r->inspection.is_stale = r->gate.is_admitted =
-                false; /* refresh() below does the search that the gate has requested. */
+                false; /* refresh() below does the inspection that these flags request */
         TRY(job_check_stop(j, err));
         TRY(refresh(j, r, err));
         TRY(clean_up(j, r, err));
@@ -696,7 +710,8 @@ static int stop(Job *j, LocalResource *r, struct storaged_error *err)
         if (ha_module_state(r->core)->agent->is_stopping && r->role.is_owner)
                 (void) hand_over(j, r, &why);
         /*
-         * Don't answer during the node's shutdown: the order is still to run, so an answer would mean a failed start.
+         * Don't report the stop while the node is shutting down. The manager's order is still to run the guest, so the
+         * manager would take the report for a failed start.
          */
         if (n != 0 || r->process.is_starting || ha_module_state(r->core)->agent->is_stopping)
                 return MIN(n, 0);
@@ -857,9 +872,13 @@ static void catch_up(Job *j, LocalResource *r)
 static void take_unknown_start(LocalResource *r)
 {
         if (!r->inspection.is_done && r->record.is_guarded && local_resource_is_domain(r))
-                r->gate.manual_start = MANUAL_START_ADMITTED; /* the gate admitted it before the agent knew the guest */
+                /* The start was allowed before the agent had inspected the guest, so treat it as a manual start. */
+                r->gate.manual_start = MANUAL_START_ADMITTED;
         else if (r->record.state == HA_STATE_STOPPED)
-                r->answer.order = 0; /* the guest was already starting when it became a resource */
+                /*
+                 * Answer the manager's order again, because the guest was already starting when it became a resource.
+                 */
+                r->answer.order = 0;
 }
 
 static int update_observations(Job *j, LocalResource *r, struct storaged_error *err)

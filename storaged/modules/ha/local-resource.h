@@ -10,7 +10,7 @@
 #include "modules/ha/disks.h"
 #include "modules/ha/runner.h"
 
-/* How far HA has followed a start that it has not ordered; see manual-start.c. */
+/* The progress of a guest's start that HA has not ordered; see manual-start.c. */
 enum manual_start {
         MANUAL_START_NONE,
         MANUAL_START_ADMITTED, /* HA's admission check has allowed the start */
@@ -18,11 +18,14 @@ enum manual_start {
         MANUAL_START_FOLLOWED, /* the state `started` was requested for the present process */
 };
 
-/* What the store says about the resource and this node. Only is_removed changes while a job runs. */
+/*
+ * This node's role for the resource, according to HA's stored configuration and records. Only is_removed changes while
+ * a job runs.
+ */
 typedef struct ResourceRole {
         char *target;    /* the name of the node in record.target, or NULL */
         bool is_owner;   /* this node owns the resource */
-        bool is_managed; /* the resource has a record, and is not released */
+        bool is_managed; /* the resource has a stored record, and is under HA's control */
         bool is_wanted;  /* the requested state is `started` */
         bool is_removed; /* the resource is no longer configured */
 } ResourceRole;
@@ -67,23 +70,25 @@ typedef struct ResourceFirmware {
         StrList files;
         uint64_t hash;          /* a checksum of the files' inodes and times at the last copy */
         uint64_t retry_usec;    /* no copy begins before this time */
-        bool is_due;            /* the last copy has failed */
-        char *error;            /* why a copy has failed, unless the guest was just writing */
+        bool is_due;            /* another copy is needed, because the last one has failed */
+        char *error;            /* why a copy has failed; not set if the guest was merely writing to the files */
         sd_event_source *timer; /* polls the files for changes */
 } ResourceFirmware;
 
 /* The state of the guest's disks. */
 typedef struct ResourceDisks {
-        enum ha_disks_place place; /* who holds the volumes; checked only for a stopped, unguarded guest */
+        /* Which nodes hold the volumes. This is checked only for a stopped guest that no owner has confirmed yet. */
+        enum ha_disks_place place;
         enum ha_reach reach;       /* whether the running guest reaches its disks */
-        bool has_lost_storage;     /* a storage was lost, and it or the disks are not back yet */
+        bool has_lost_storage;     /* a storage has failed, and the storage or the disks don't work again yet */
 } ResourceDisks;
 
 /* Whether the guest would start on this node; see fitness.c. */
 typedef struct ResourceFitness {
         char *obstacle;            /* why the guest would not start here, or NULL */
         uint64_t unfit_until_usec; /* after a failed start, no check clears the obstacle before this time */
-        unsigned n_unfit_starts;   /* the failed starts since the guest last ran here; each doubles the pause */
+        /* The number of failed starts since the guest last ran here. Each doubles the time until unfit_until_usec. */
+        unsigned n_unfit_starts;
         uint64_t due_usec;         /* the time of the next check */
 } ResourceFitness;
 
@@ -92,8 +97,11 @@ typedef struct ResourceStart {
         int refusal;             /* the error with which storaged itself has refused the current start, or 0 */
         uint64_t blocked_usec;   /* since when the start has been blocked by a problem that another node may not have */
         uint64_t restore_usec;   /* after `virsh save`, the guest is not booted before this time */
-        uint64_t checked_lost_s; /* the record's lost_s for which the disks were found to be the newest */
-        bool is_held_back;       /* the last start has found an image that may be newer */
+        /*
+         * The node loss (HaRecord.lost_s) after which the guest's disks were already verified to be the newest images.
+         */
+        uint64_t checked_lost_s;
+        bool is_held_back;       /* the last start was refused because an image may be newer than the guest's disks */
 } ResourceStart;
 
 /* A migration of the guest from or to this node. */
@@ -126,7 +134,9 @@ typedef struct LocalResource {
         LIST_ENTRY(LocalResource) entry;
         StrMapEntry by_id;
 
-        /* Copies from the store, which the agent does not update while a job runs. */
+        /*
+         * These members are copied from HA's stored configuration and records. They are not updated while a job runs.
+         */
         HaGuest guest;
         HaRecord record;
 
@@ -148,7 +158,7 @@ typedef struct HaAgent {
         LIST_HEAD(, LocalResource) local_resources;
         StrMap by_id;
         char boot_id[40];
-        bool has_answers; /* the answers in an earlier storaged's report have been restored */
+        bool has_answers; /* the answers to the manager's orders have been restored from the last report */
         bool has_joined, has_reported;
         bool is_stopping; /* the node shuts down, and stops its guests */
         bool has_left;    /* the node has completed its shutdown, and does not join again */
@@ -163,14 +173,21 @@ typedef struct HaAgent {
         uint64_t ask_storages_usec; /* when to ask the storages again whether they can fence */
         sd_event_source *definitions, *statuses, *guard;
         uint64_t memory, measured_usec;
-        uint64_t node_seen, spot_check_usec; /* for fitness.c: a checksum of the node, and the next check's time */
+        /*
+         * For fitness.c: a checksum of the node's network, libvirt setup and packages, and the time of the next
+         * periodic check.
+         */
+        uint64_t node_seen, spot_check_usec;
 } HaAgent;
 
 /* Returns the agent, which is created on first use. Returns NULL if memory is short or the boot id can't be read. */
 HaAgent *ha_agent_get(Core *c);
 /* Returns the resource with this id (borrowed), or NULL. */
 LocalResource *local_resource_find(const Core *c, const char *id);
-/* Returns a guest's second id (borrowed), or NULL. For example, the resource vm:100 may have the domain `web`. */
+/*
+ * Returns the other name by which an HA guest is known (borrowed), or NULL. A guest has a resource id and a domain
+ * name: for example, the resource vm:100 may have the domain `web`.
+ */
 const char *local_resource_find_other_id(const Core *c, const char *guest);
 LocalResource *local_resource_new(HaAgent *a, Core *c, const HaSection *resource);
 void local_resource_free(HaAgent *a, LocalResource *r);
@@ -190,7 +207,7 @@ bool local_resource_has_new_firmware(const LocalResource *r);
 
 /* --- handling a domain that is started outside HA, by `virsh start`, a revert or a backup (manual-start.c) */
 
-/* Records that the gate has admitted a start that the agent did not initiate. */
+/* Records that HA's admission check has allowed a start that the agent did not initiate. */
 void manual_start_note(LocalResource *r);
 /* Whether a guest that was started paused has been resumed since, so that the agent has to look at it again. */
 bool manual_start_was_resumed(const LocalResource *r);

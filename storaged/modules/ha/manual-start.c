@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Handles HA guests that are started by hand. libvirt neither repeats nor undoes a start that its hook refuses, and
- * after a revert it has already changed the guest's definition. So such a start is allowed, and sets the requested
- * state to `started`, just as `virsh destroy` sets it to `stopped`.
+ * Handles HA guests that are started by hand.
  *
- * The hook is not told whether the guest will stay paused, as for a backup or to delete a snapshot. So the requested
- * state is changed only once the guest runs. Until then the node reports the guest as stopped, or the manager would
- * have it stopped. That is safe: storaged-guard knows the process, and a stopped guest is assigned to another node only
- * after a new report from this node, or a proof that it does not run here.
+ * Such a start is allowed, and sets the resource's requested state to `started`, just as `virsh destroy` sets it to
+ * `stopped`. Refusing would do harm: libvirt neither repeats nor undoes a start that its hook refuses, and after
+ * reverting to a snapshot it has already changed the guest's definition.
+ *
+ * libvirt's hook is not told whether the guest will stay paused, as it does for a backup or for deleting a snapshot. So
+ * the requested state is changed only once the guest runs. Until then the node reports the guest as stopped, because
+ * the manager would otherwise order it to be stopped.
+ *
+ * That report is safe. storaged-guard knows the guest's process, and a stopped guest is assigned to another node only
+ * after a new report from this node, or with evidence that it does not run here.
  */
 #include "base/try.h"
 #include "modules/ha/module-state.h"

@@ -42,7 +42,10 @@ static int write_if_raised(Job *j, const HaStore *s, const HaNodeRecord *n, stru
         return n->number == s->nodes[s->self].number ? 0 : job_ha_store_write_node(j, s, s->self, n, err);
 }
 
-/* Kills the HA guests and reboots. The guests run elsewhere by now, and old writes may still wait in this kernel. */
+/*
+ * Kills the HA guests and reboots this fenced node. The reboot is needed because the guests run elsewhere by now, while
+ * their old writes may still be queued in this node's kernel.
+ */
 static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -105,7 +108,10 @@ static int join_by_proxy(Job *j, const HaAgent *a, unsigned watchdog_s, int fail
         return failure;
 }
 
-/* Records the join, through another node if the local disk is full or broken, because the guests must still thaw. */
+/*
+ * Records that this node has joined HA. If the local disk is full or broken, another node writes the record, because
+ * the frozen guests can be thawed only after the join.
+ */
 static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_join *ret, struct storaged_error *err)
 {
         int r = job_ha_node_join(j, job_get_core(j)->node, a->boot_id, watchdog_s, err);
@@ -119,9 +125,11 @@ static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_joi
 }
 
 /*
- * Joins, and sets the watchdog. The other nodes rely on the record, so it never promises a shorter timeout than the
- * watchdog has: a longer timeout is written before it is set, and the watchdog is disarmed only after the record says
- * so.
+ * Joins this node to HA, and sets the watchdog's timeout.
+ *
+ * The other nodes rely on the timeout in this node's record, so the record must never state a shorter timeout than the
+ * watchdog has. A longer timeout is therefore written to the record before it is set. Likewise, the watchdog is
+ * disarmed only after the record says that it is off.
  */
 static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned wanted_s, enum ha_join *ret,
                 struct storaged_error *err)
@@ -130,7 +138,10 @@ static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned
         unsigned real_s = 0;
         uint64_t asked_usec;
 
-        /* A node stays down until it reboots. It must not take the HA lock, which its reset would leave behind. */
+        /*
+         * A node that is marked down has to reboot. Decide that without taking HA_LOCK, because the lock would stay
+         * held after the node's reset.
+         */
         if (n->state == HA_NODE_DOWN && n->proof != HA_PROOF_REBOOT && str_eq(n->boot_id, a->boot_id)) {
                 *ret = HA_JOIN_REBOOT;
                 return 0;
@@ -157,7 +168,11 @@ static unsigned choose_timeout(const Core *c, const FencingOptions *o)
 {
         unsigned least_s = ha_guard_get_least_timeout(membership_get_stall_usec(c->members));
 
-        if (membership_needs_all(c->members)) /* nothing can fail over, and the survivor would lose its guests */
+        /*
+         * Use no watchdog if the quorum needs all nodes. Nothing can fail over then, and the watchdog would only stop
+         * the surviving node's guests.
+         */
+        if (membership_needs_all(c->members))
                 return 0;
         return o->watchdog_s > least_s ? o->watchdog_s : least_s;
 }
@@ -245,8 +260,8 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
 }
 
 /*
- * Goes on standby, unless this node holds an HA guest's lease. If the node were lost, only a reset by the watchdog
- * would free that lease.
+ * Goes on standby, which turns the watchdog off, unless this node holds an HA guest's lease. Such a node needs the
+ * watchdog: if it were lost, only the watchdog's reset would free the lease.
  */
 static int enter_standby(Job *j, struct storaged_error *err)
 {
@@ -275,7 +290,10 @@ static void consider_standby(Job *j, HaAgent *a, const HaStore *s)
         background_task_schedule(job_get_core(j), &ha_agent_background_task, STANDBY_CHECK_USEC);
 }
 
-/* Keeps the watchdog disarmed, and pings the guard, because on standby no reset would reveal the guard's death. */
+/*
+ * Keeps the watchdog disarmed, and checks that storaged-guard still answers. The check is needed because, with the
+ * watchdog off, a dead guard causes no reset and would go unnoticed.
+ */
 static int keep_standby(Job *j, HaAgent *a, const GuardState *guard)
 {
         unsigned timeout_s;
@@ -341,7 +359,11 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         a->has_joined = true;
         a->watchdog.code = 0;
         if (result == HA_JOIN_RESUME) {
-                if (!a->is_on_standby) /* a standby may end for a failover, when the storages are busy */
+                /*
+                 * Ask the storages again whether they can fence, except after a standby. A standby may end because of a
+                 * failover, during which the storages are busy.
+                 */
+                if (!a->is_on_standby)
                         a->ask_storages_usec = 0;
                 background_task_schedule(c, &ha_can_fence_background_task, 0);
                 background_task_schedule(c, &ha_suspend_background_task, 0);
@@ -400,7 +422,11 @@ int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         int r = guard_state_read(job_get_core(j)->paths.root, &guard, err);
 
-        if (s->orphans.n > 0) { /* the orphaned records still promise that their guests are guarded */
+        /*
+         * Wait while unconfigured resources still have records, because those records tell the other nodes that
+         * storaged-guard controls their guests.
+         */
+        if (s->orphans.n > 0) {
                 background_task_schedule(job_get_core(j), &ha_use_background_task, 0);
                 return r;
         }
@@ -492,7 +518,8 @@ static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error
 }
 
 /*
- * Returns 1 if a local guest may use what HA is about to start elsewhere, else 0. Other guests just end with the node.
+ * Returns 1 if a local guest may be using something that HA is about to start on another node, else 0. Other guests
+ * don't matter, and simply end when the node shuts down.
  */
 static int may_use_resources(Job *j, const HaAgent *a, struct storaged_error *err)
 {
@@ -522,9 +549,9 @@ static int write_leave(Job *j, const HaAgent *a, struct storaged_error *err)
 }
 
 /*
- * Whether this node should delay its shutdown to keep the quorum. When all nodes shut down, the slowest would lose its
- * quorum, and its guests would be paused in their shutdown. That node may not even have begun yet, because each node
- * polls the UPS by itself.
+ * Returns whether this node should delay its shutdown so that the other nodes keep the quorum. If all nodes shut down
+ * together, the slowest node would otherwise lose the quorum, and its guests would be paused while they shut down. In a
+ * power failure, that node may not even have begun its shutdown, because each node polls the UPS by itself.
  */
 static bool is_vote_needed(Job *j, uint64_t waited_usec)
 {

@@ -4,7 +4,8 @@
 #include "modules/ha-state/store.h"
 
 /*
- * Fails unless the quorum is a majority of the nodes that are not confirmed off. Tells the guard the majority's size.
+ * Fails unless the quorum is a majority of all nodes, not counting those that are confirmed to be off. Also tells
+ * storaged-guard the size of that majority.
  */
 int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_error *err);
 /* Applies ha_node_join() to a node's record under HA_LOCK. Returns an enum ha_join, or an error. */

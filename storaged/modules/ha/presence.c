@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node is alive while its heartbeats keep changing, so the nodes' clocks are never compared. Writing heartbeats to
- * files would wear every node's disk. So the writes stop once each node's file says that the node receives heartbeats
- * as messages.
+ * Sends and tracks the nodes' heartbeats. A node counts as alive while its heartbeats keep changing, so the nodes'
+ * clocks are never compared.
+ *
+ * Heartbeats travel in files or as messages. Constant writes to files would wear out every node's disk. So the writes
+ * stop once each node's heartbeat file says that the node can receive the messages.
  */
 #include "modules/ha/presence.h"
 
@@ -34,7 +36,10 @@ typedef struct HaPresence {
         json_object *files; /* {NODE: the last heartbeat in its file} */
         int fd;             /* the connection for job_heartbeats_exchange() */
         bool is_hearing;
-        bool was_out;         /* this node has left the majority since the last reading, so the manager may be new */
+        /*
+         * This node has been outside the majority since it last read the heartbeats, so the manager may have changed.
+         */
+        bool was_out;
         bool may_have_missed; /* some heartbeats may have been missed */
         json_object *seen;    /* {SUBJECT: {"value", "usec"}}, for ha_presence_note() */
         json_object *fenced;  /* the fenced nodes, as in fenced.h */
@@ -95,7 +100,10 @@ void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_publis
 
         *ret_published_s = json_get_uint(times, "published", 0);
         *ret_member_s = json_get_uint(times, "member", 0);
-        /* A lost node's last heartbeat may have been read late, when the quorum was back. */
+        /*
+         * Limit the time of publishing to when the node was last a member. A lost node's last heartbeat may have been
+         * read only later, when the quorum was back.
+         */
         if (*ret_member_s > 0 && *ret_published_s > *ret_member_s)
                 *ret_published_s = *ret_member_s;
 }

@@ -130,8 +130,8 @@ static void check_name_conflicts(Problems *list, const HaView *v, int i)
 }
 
 /*
- * Warns if the cluster's copy of a guest is incomplete. Only the owner knows that, because a full cluster directory
- * would reject its report, too.
+ * Warns if the cluster's copy of a guest is incomplete. Only the guest's owner node can give this warning, because a
+ * full cluster directory would also reject the report that tells the other nodes.
  */
 static void check_copies(Problems *list, const char *id)
 {

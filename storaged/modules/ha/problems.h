@@ -13,7 +13,7 @@ enum guest_fate {
         FATE_STRANDED,  /* nothing will restart the guest */
 };
 
-/* Receives one guest's fate. `id` is the resource's id without its type. */
+/* A callback that receives what has become of one guest of a lost node. `id` is the resource's id without its type. */
 typedef int (*guest_fate_fn)(void *userdata, const char *id, const char *name, const char *node, enum guest_fate fate);
 /* Calls `fn` for each resource that should run, and that the offline node had when it was lost. */
 int job_ha_each_fate(Job *j, const char *lost, guest_fate_fn fn, void *userdata, struct storaged_error *err);

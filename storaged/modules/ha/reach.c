@@ -42,10 +42,13 @@ static void add_loss(Core *c, const char *storage, Loss *loss)
 
 static void on_refreshed(void *userdata)
 {
-        (void) userdata; /* a new state wakes the agent */
+        (void) userdata; /* nothing to do, because a change of the storage's state wakes the agent */
 }
 
-/* Refreshes the old statuses of shared storages. The manager relies on them, and nobody else may be asking. */
+/*
+ * Refreshes the outdated statuses of shared storages, because the HA manager relies on them, and nothing else may be
+ * refreshing them.
+ */
 static Loss refresh_storages(Core *c)
 {
         Loss loss = { 0 };

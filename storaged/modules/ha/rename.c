@@ -87,7 +87,8 @@ int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_e
         if (!name)
                 return 0;
         /*
-         * All nodes use the definition's name. So the definition changes last, and an interrupted rename is repeated.
+         * Change the cluster's definition last. All nodes take the guest's name from it, so a rename that is
+         * interrupted before then is repeated.
          */
         n = job_ha_set_domain(j, r->guest.id, name, err);
         if (n >= 0)

@@ -65,7 +65,8 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         n = job_ha_gate(j, name, entry, err);
         assert(r->gate.n_requests > 0);
         r->gate.n_requests--;
-        if (n < 0) /* the agent may retry its own start, which was admitted a moment ago */
+        /* Mark the refusal as temporary, so that the agent may retry its own start, which was allowed a moment ago. */
+        if (n < 0)
                 r->start.refusal = -EAGAIN;
         r->inspection.is_stale = r->gate.is_admitted = true;
         if (!r->job.is_running) /* a busy resource wakes the agent when its job ends */
@@ -161,7 +162,8 @@ int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
         TRY(await_agent(j, err));
         TRY(await_rename(j, name, err));
         /*
-         * Ask even if ha_is_used() is false: a call that has waited for storaged's start arrives before that is known.
+         * Run the admission check even if ha_is_used() is false. A request that was waiting for storaged to start
+         * arrives before storaged knows whether HA is used.
          */
         r = admit(j, name, choose_entry(c, name), err);
         if (r >= 0 || r == -EPERM)

@@ -88,7 +88,10 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         return portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
 }
 
-/* Checks that libvirtd answers. The call names no real domain, which a hook may have locked. A success is cached. */
+/*
+ * Checks that libvirtd answers. The query avoids real domains, because a running hook may have locked them. A success
+ * is cached.
+ */
 static int ping(Job *j, struct storaged_error *err)
 {
         static uint64_t answered_usec;
@@ -178,8 +181,8 @@ static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct sto
 }
 
 /*
- * Whether the guard has a current note about the guest's disks. No note counts while a node runs an old release, whose
- * guard would not replace a note from an earlier run of the guest.
+ * Returns whether storaged-guard has a current note that lists the guest's disks. Notes are ignored while any node runs
+ * an old release, because its guard would not replace a note from an earlier run of the guest.
  */
 static bool has_guards_note(const Core *c, const char *uuid)
 {
@@ -188,7 +191,10 @@ static bool has_guards_note(const Core *c, const char *uuid)
         return releases_are_announced(c) && inventory_has_file(c, flag_file);
 }
 
-/* Searches for newer images. The last node may not have published a snapshot or pivot, as when storaged was down. */
+/*
+ * Searches for images that are newer than the disks in the guest's definition. The guest's last node may have taken a
+ * snapshot or switched to a mirror without publishing that, as when its storaged was down.
+ */
 static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool was_elsewhere,
                           struct storaged_error *err)
 {
@@ -203,7 +209,10 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
                               .override = "set its state to disabled, and then to started" };
 
         TRY(job_ha_profile_read(j, g->id, &profile, err));
-        /* libvirt records a pivot in the definition, so mirrors matter only if this node may lack the latest one. */
+        /*
+         * Ignore the targets of block jobs (mirrors) if this node has the guest's latest definition, because libvirt
+         * records a switch to a mirror in that definition.
+         */
         if (str_eq(profile.last.node, job_get_core(j)->node) || (record->lost_s == 0 && !profile.last.has_ended_unseen))
                 strlist_deinit(&profile.last.mirrors);
         if (!was_elsewhere && profile.last.mirrors.n == 0)

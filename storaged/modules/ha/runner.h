@@ -31,7 +31,10 @@ typedef struct HaSighting {
 struct HaRunner {
         /* Gets the guest's state. Without `is_thorough`, this only finds the process, and works while libvirt hangs. */
         int (*find)(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err);
-        /* Refuses a guest that can't fail over. The profile stays unknown if this node does not have the guest. */
+        /*
+         * Prepares the guest for HA, and fails if it can't fail over. The profile in *ret stays unknown if this node
+         * does not have the guest.
+         */
         int (*adopt)(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, struct storaged_error *err);
         /*
          * Fails if the cluster's definition of the guest would not start on this node. Storages are not checked.
@@ -52,7 +55,10 @@ struct HaRunner {
          */
         int (*check_recovery)(Job *j, const HaGuest *g, const HaRecord *record, bool was_elsewhere,
                               struct storaged_error *err);
-        /* Activates the volumes, except those in `active` from a takeover. This is NULL if a hook activates them. */
+        /*
+         * Activates the guest's volumes, except those in `active`, which a takeover has activated already. This pointer
+         * is NULL if a hook activates the volumes.
+         */
         int (*activate)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
         int (*start)(Job *j, const HaGuest *g, struct storaged_error *err);
         /* Returns the guest's stop timeout outside HA, or 0 if it has none. `is_shutdown` means that the node stops. */

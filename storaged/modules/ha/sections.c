@@ -47,7 +47,10 @@ static void write_pair(const HaSection *s, const SectionPair *pair, StrBuf *b)
                 jsonw_add_uint(b, pair->key, s->max_relocate);
 }
 
-/* Adds the section's last warning as "errors". If a whole rule is ignored, the last warning says so. */
+/*
+ * Adds the section's last warning as the member "errors". The last one is chosen because it tells if the whole rule is
+ * ignored.
+ */
 static void write_errors(const HaStore *store, enum ha_file file, const HaSection *s, StrBuf *b)
 {
         static const char *const keys[HA_FILE_MAX] = { "group", "nodes", "resources" };

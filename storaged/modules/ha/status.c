@@ -104,7 +104,10 @@ static void write_node(const HaView *v, int i, StrBuf *b)
         jsonw_object_end(b);
 }
 
-/* Whether the guest runs. The owner clears `is_running` at once, but changes the outcome only when it knows why. */
+/*
+ * Returns whether the guest runs. When a guest ends, its owner node reports `is_running` as false at once, but changes
+ * the reported outcome only once it knows why the guest has ended.
+ */
 static bool is_running(const HaView *v, int i)
 {
         const HaRecord *r = &v->store.records[i];

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Pauses guests that have a virtual watchdog before storaged-guard freezes them. QEMU's clock keeps running while its
- * process is frozen, so that watchdog would fire at the thaw. A pause stops the clock. The safety of a failover does
- * not depend on this. The guard's state remembers the pause for as long as the guest's process lives.
+ * Pauses guests that have a virtual watchdog before storaged-guard freezes their processes. QEMU's clock keeps running
+ * while its process is frozen, so the virtual watchdog would fire when the process is thawed. Pausing the guest stops
+ * that clock.
+ *
+ * The safety of a failover does not depend on this. storaged-guard remembers the pause for as long as the guest's
+ * process lives.
  */
 #include "modules/ha/suspend.h"
 
@@ -125,7 +128,10 @@ static int run(Job *j, void *data, struct storaged_error *err)
                 TRY(job_each(j, guard->guests.n, AT_ONCE, resume_one, &round, err));
                 return round.is_unfinished ? BACKGROUND_E_AGAIN : 0;
         }
-        /* A guard without `majority` is of an earlier release, and would not remember the pause. */
+        /*
+         * Don't pause if storaged-guard reports no `majority`. Such a guard is of an earlier release, and would not
+         * remember the pause.
+         */
         if (guard->timeout_s == 0 || guard->majority == 0)
                 return 0;
         return now_usec() < get_due(c, guard) ? BACKGROUND_E_AGAIN

@@ -67,8 +67,8 @@ static int load_reports(Core *c, void *data, struct storaged_error *err)
 }
 
 /*
- * Whether the node's fence is finished. Only the storages in the node's record must succeed. The other storages are
- * tried once, for the guests outside HA.
+ * Returns whether fencing the node has finished. Fencing must succeed only on the storages that the node's HA record
+ * lists as able to fence it. The other storages are tried once, to protect the guests that HA does not manage.
  */
 static bool is_fence_complete(const Core *c, const HaView *v, int node)
 {
@@ -121,7 +121,7 @@ static void observe_node(Core *c, HaView *v, int node)
                 .record_usec = ha_presence_note(c, name, record->number),
                 .is_fenced = is_fenced,
                 .is_fence_complete = has_rebooted(c, v, node) || is_fence_complete(c, v, node),
-                /* A fence from before HA was used counts as manual, so the node gets marked down. */
+                /* Treat a fence from before HA was used as a manual fence, so that the manager marks the node down. */
                 .is_fenced_by_hand = is_fenced && (record->state == HA_NODE_UP ||
                                                    !fenced_is_automatic(v->fencing_state.fenced, name)),
                 .has_other_guests = v->reports[node].has_other_guests,
@@ -150,15 +150,24 @@ static int find_guest(const HaView *v, const char *id, const HaRecord *record)
         }
         if (!defined && ha_may_be_reinstalled(record, answering, v->store.policy.n_nodes))
                 defined = name_conflicts;
-        /* While the guest's last node is away, a definition elsewhere may be a leftover. */
+        /*
+         * Ignore the guest's definitions on other nodes while its last node does not answer, because they may be
+         * leftovers.
+         */
         if (record->owner != HA_NONE && !(answering & ha_node_bit(record->owner)) &&
             !ha_node_is_confirmed_off(&v->store.nodes[record->owner]))
                 defined = 0;
         found = !running && have_all_looked ? defined : running;
-        /* Both the first node and the holder of the volumes report a stopped unit. Prefer the holder. */
+        /*
+         * A stopped systemd unit is reported both by the cluster's first node and by the node that holds its volumes.
+         * Prefer the node with the volumes.
+         */
         if (!running && (found & ~held) && str_skip(id, ha_type_names[HA_TYPE_UNIT]))
                 found &= ~held;
-        /* If all nodes answer, the volumes' holder is known to lack the guest. The start asks it to release them. */
+        /*
+         * If all nodes answer, ignore that another node holds the volumes, because that node is known not to have the
+         * guest. The guest's start will ask that node to release them.
+         */
         if (__builtin_popcountll(answering) == v->store.policy.n_nodes)
                 held = 0;
         return __builtin_popcountll(found) == 1 && !(found & held) ? ha_first_node(found) : HA_NONE;
@@ -193,7 +202,7 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
         f->can_migrate = profile->can_migrate;
         f->start_order = position;
         if (position == UINT64_MAX && profile->has_order && profile->order <= UINT32_MAX)
-                f->start_order = UINT32_MAX + profile->order; /* after the guests that the policy names */
+                f->start_order = UINT32_MAX + profile->order; /* start after the guests that `guest policy` lists */
 }
 
 /* Whether the guest has a disk on this unshared storage. `add` refuses such a disk, but one may be attached later. */
@@ -221,8 +230,8 @@ static int add_storage(HaView *v, const char *id, HaNodeSet nodes)
 }
 
 /*
- * Returns the storages that resource `i` may write to. Without a profile of the guest, these are all storages that can
- * fence its node.
+ * Returns the storages that resource `i` may write to. If the guest's owner has not published its storages (HaProfile),
+ * all storages that can fence the guest's node are returned.
  */
 static const StrList *get_storages(const HaView *v, int i)
 {
@@ -284,13 +293,19 @@ static void observe_reach(Core *c, HaView *v, int i)
                 others |= node != owner && v->node_facts[node].is_answering ? ha_node_bit(node) : 0;
         for (size_t k = 0; k + f->n_optional < f->n_storages; k++)
                 others &= v->storages[f->storages[k]].active;
-        /* Restart the time for each new manager: other nodes miss changes, and may remember an earlier outage. */
+        /*
+         * Restart the outage's timer whenever the manager changes. A node that was not the manager may have missed
+         * changes, and may still remember the start of an earlier outage.
+         */
         f->cut_off_usec = ha_presence_note(c, subject, others ? 1 + ha_presence_get_manager_usec(c) : 0);
         if (!others)
                 f->cut_off_usec = 0;
 }
 
-/* Whether a lock manager may be in use. It waits for the fence of any lost node, whatever that node holds. */
+/*
+ * Returns whether a lock manager, such as DLM, may be in use. A lock manager waits until a lost node is fenced, even if
+ * that node holds no volumes.
+ */
 static bool has_shared_group(const Core *c)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
@@ -364,15 +379,18 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         votes = membership_get_device_votes(c->members);
         idle = find_idle(j, &v->store);
         options = read_options(j);
-        /* A power agent only shortens the wait, so a failover continues if the devices can't be read. */
+        /*
+         * Continue if the fence devices can't be read. A failover works without them, because switching a node off only
+         * shortens the wait.
+         */
         if (job_power_list_nodes(j, &switched, err) == -ECANCELED)
                 return -ECANCELED;
         if (job_read_policy(j, &order, err) < 0 && err->code != -EBADMSG) /* a damaged start order is ignored */
                 TRY(err->code);
         /*
-         * Get the quorum check's time only now, because reading the files may take longer than a check stays valid.
-         * Corosync reports the members on another connection, so let the event loop handle any change from before that
-         * check.
+         * Get the time of the last quorum check only now, because reading the files may take longer than a check stays
+         * valid. Corosync reports membership changes on a separate connection. So afterwards, let the event loop
+         * process any change that happened before that quorum check.
          */
         quorum_check_usec = get_quorum_check(c);
         TRY(job_sleep(j, USEC_PER_MSEC, err));

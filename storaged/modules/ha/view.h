@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A view is the input of the decisions in modules/ha-state/rules: the store, the agents' reports, the fences, and what
- * this node has observed. Any node can load a view, for the manager, a status, a plan or a command.
+ * Loads an HaView, which is the input for the decisions in modules/ha-state/rules. A view contains HA's stored
+ * configuration and records, the nodes' reports, the state of fencing, and this node's own observations.
  *
- * A command calls job_ha_view_lock(), then a function of rules/command.h on view.cluster, and then job_ha_view_write().
+ * Any node can load a view: for the manager, for the status, to predict a failover, or for a command. A command calls
+ * job_ha_view_lock(), then a function of rules/command.h on view.cluster, and then job_ha_view_write().
  */
 #include "modules/fencing/fencing-state.h"
 #include "modules/ha-state/report.h"
@@ -34,7 +35,10 @@ void ha_view_deinit(HaView *v);
 int job_ha_view_load(Job *j, HaView *ret, struct storaged_error *err);
 /* Takes HA_LOCK and loads the view, which keeps the lock. */
 int job_ha_view_lock(Job *j, HaView *ret, struct storaged_error *err);
-/* Writes the records whose number the decision has raised, those of the nodes first. Needs the lock. */
+/*
+ * Writes the records whose version number the decision has raised, the nodes' records first. The view must hold
+ * HA_LOCK.
+ */
 int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err);
 /* Like job_ha_view_write(), but these write only the records of the nodes, or only those of the resources. */
 int job_ha_view_write_nodes(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err);
@@ -46,5 +50,8 @@ int job_ha_view_write_resources(Job *j, const HaView *v, const HaDecision *d, st
  * ha_decision_deinit(). Returns 0 or -ENOMEM.
  */
 int ha_view_explain(const HaView *v, HaDecision *ret);
-/* Returns why the owner's last action on the resource failed, or why the status's node is unfit. Borrowed, or NULL. */
+/*
+ * Returns why the owner node's last action on the resource failed, or why the guest would not start on the node that
+ * `status` names. The text is borrowed, and is NULL if there is none.
+ */
 const char *ha_view_get_error(const HaView *v, int resource, HaStatus status);

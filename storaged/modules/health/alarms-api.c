@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Alarms, the targets that they are sent to, and the settings of monitoring. Each request is a job. */
+/* The routes for alarms, notification targets and the settings of monitoring. Each request runs as a job. */
 #include "access/access.h"
 #include "api/request.h"
 #include "base/try.h"

@@ -32,7 +32,7 @@ static void examine_cluster(Request *r)
 static void on_problems(void *request, const Reply *reply, const struct storaged_error *err)
 {
         const Request *r = request;
-        /* The route for one node has already required Sys.Audit. */
+        /* A request for one node needs no further check, because its route already requires Sys.Audit. */
         bool is_auditor = request_get(r, "node") || access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL);
         AUTO_JSON *rows = err ? NULL : visible_problems(r, reply->data, is_auditor);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Server-sent events. A stream is a position in the event log: nothing is queued for it, and rights are checked when an
- * event is sent, not when it happens.
+ * Streams events to clients as server-sent events. Each stream only keeps a position in the shared event log, and has
+ * no queue of its own. The user's rights are checked when an event is sent, not when it happens.
  */
 #include "access/access.h"
 #include "api/hidden.h"
@@ -63,7 +63,9 @@ static void add_head(EventStream *s, const char *type)
         strbuf_addf(&s->unsent, "id: %s\nevent: %s\ndata: ", id, type);
 }
 
-/* An event about the stream itself. `members` is JSON text that follows "node". */
+/*
+ * Adds an event about the stream itself. `members` is JSON text with further members, inserted after the member "node".
+ */
 static void add_own(EventStream *s, const char *type, const char *members)
 {
         add_head(s, type);

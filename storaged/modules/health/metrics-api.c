@@ -25,7 +25,7 @@ static bool may_see(void *userdata, const char *storage)
         return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", storage);
 }
 
-/* Calls `then` when the figures are fresh. That never waits for a storage that hangs. */
+/* Refreshes the storages' figures, and then calls `then`. The refresh never waits for a hung storage. */
 static void refresh(Request *r, reply_fn then)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

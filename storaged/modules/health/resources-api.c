@@ -287,7 +287,7 @@ static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_er
         if (!wanted && vmid >= upper)
                 return error_set(err, -EBUSY, "no guest id below %lld is free: change next-id in datacenter.cfg",
                                  (long long) upper);
-        *ret = json_object_new_string(text); /* go-proxmox fails on a number */
+        *ret = json_object_new_string(text); /* reply with a string, because the client go-proxmox fails on a number */
         return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One background task for each ticket searches for its guest. The first task that finds the guest starts another
- * background task, which watches that guest.
+ * Watches the guests that libvirt migrates to this node. Each migration ticket, which covers one volume, gets a
+ * background task that searches for the guest with that volume. The first task that finds the guest starts another
+ * background task, which watches the guest.
  */
 #include "modules/libvirt/arrival.h"
 
@@ -30,7 +31,7 @@
 
 typedef struct Arrival {
         Ticket ticket;
-        Guest guest; /* only its id and UUID; zeroed until it is found */
+        Guest guest; /* the arriving guest's id and UUID only; zeroed until the guest is found */
         enum volume_place place;
         ArrivalFacts facts;
         uint64_t source_since_usec;
@@ -42,7 +43,7 @@ enum arrival_source arrival_judge_copy(const Guest *copy)
 {
         if (!copy->is_running)
                 return SOURCE_ENDED;
-        /* Without libvirtd, the source sees the process but not its state. */
+        /* The state is missing if the source's libvirtd is down: that node then sees only the guest's process. */
         if (!copy->state)
                 return SOURCE_SILENT;
         return str_eq(copy->state, "running") ? SOURCE_RUNNING : SOURCE_PAUSED;
@@ -173,7 +174,10 @@ static int check_arrival(Job *j, Arrival *a, struct storaged_error *err)
         a->facts.source = source;
         a->facts.source_usec = now_usec() - a->source_since_usec;
         a->facts.is_running = str_eq(json_get_string(here, "status"), "running");
-        /* The answer may be late: the guest may have migrated back meanwhile. */
+        /*
+         * Check again that the migration is unfinished. The source's answer may have been slow, and the guest may have
+         * migrated back meanwhile.
+         */
         return is_open(j, a) ? take_step(j, a, arrival_next(&a->facts), err) : 0;
 }
 
@@ -259,8 +263,8 @@ static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
 }
 
 /*
- * Searches for the ticket's guest whenever no task watches that guest. A watch ends with the ticket that started it, so
- * the ticket of another disk may have to start the next watch.
+ * Searches for the guest that a migration ticket belongs to, whenever no task watches that guest. A watch ends together
+ * with the ticket that started it, so the ticket of another of the guest's disks may have to start a new watch.
  */
 static int search(Job *j, void *data, struct storaged_error *err)
 {
@@ -275,7 +279,10 @@ static int search(Job *j, void *data, struct storaged_error *err)
         return BACKGROUND_E_AGAIN;
 }
 
-/* Searches for a ticket's guest. There is one instance for each ticket, named by its volume. */
+/*
+ * Searches for the guest that a migration ticket belongs to. Each ticket has one instance of this task, named after its
+ * volume.
+ */
 static const BackgroundTask ticket_background_task = {
         .name = "watch",
         .run = search,
@@ -288,7 +295,7 @@ void arrival_watch(Core *c, const Ticket *t)
 {
         if (background_task_has(c, &ticket_background_task, t->volume) || !membership_find(c->members, t->source))
                 return;
-        /* After a failure, the recovery of tickets calls again in a second. */
+        /* A failure is ignored, because the recovery of migration tickets calls this function again a second later. */
         if (inventory_has_file(c, "/run/libvirt/libvirt-sock") || inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
                 (void) add_background_task(c, &ticket_background_task, t, NULL);
 }

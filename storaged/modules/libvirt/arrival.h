@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Keeps a guest that libvirt migrates to this node from running twice. If the last answer of a migration is lost,
- * libvirt resumes the source although the target runs. It calls no hook for that, and the ticket admits both nodes.
+ * Keeps a guest that libvirt migrates to this node from running twice.
+ *
+ * If the target's final reply in a migration is lost, libvirt resumes the guest on the source, although it already runs
+ * on the target. libvirt calls no hook when it does so, and the migration ticket still lets both nodes write to the
+ * disks.
  */
 #include "base/clock.h"
 #include "core/core.h"
@@ -11,7 +14,7 @@
 
 /* how long the source may be silent; longer than a restart of its storaged */
 #define ARRIVAL_SILENCE_USEC (2 * USEC_PER_SEC)
-/* how long to wait for the source's hook to commit the ticket; the hook has given up by then */
+/* How long to wait for libvirt's hook on the source to commit the migration ticket. The hook has given up by then. */
 #define ARRIVAL_COMMIT_USEC (15 * USEC_PER_SEC)
 
 enum arrival_source {
@@ -26,8 +29,8 @@ enum arrival_step {
         ARRIVAL_WAIT,
         ARRIVAL_PAUSE,
         ARRIVAL_RESUME,
-        ARRIVAL_END,    /* end the copy here */
-        ARRIVAL_COMMIT, /* commit the ticket, which the source's hook has failed to do */
+        ARRIVAL_END,    /* kill the guest's copy on this node */
+        ARRIVAL_COMMIT, /* commit the migration ticket, which the source's hook has failed to do */
 };
 
 /*
@@ -46,5 +49,8 @@ enum arrival_source arrival_judge_copy(const Guest *copy);
 /* Decides what to do next with the arriving guest. Does no I/O. */
 enum arrival_step arrival_next(const ArrivalFacts *f);
 
-/* Watches the guest of a ticket to this node until the ticket is committed or gone. A recovery_watch_fn. */
+/*
+ * Watches the guest that arrives here under the migration ticket `t`, until the ticket is committed or gone. This
+ * function has the type recovery_watch_fn.
+ */
 void arrival_watch(Core *c, const Ticket *t);

@@ -118,7 +118,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
         (void) e;
         if (c->is_stopping || !inventory_has_file(c, "/etc/libvirt/qemu"))
                 return;
-        cluster_files_expire(c); /* user.cfg may not have been read again yet */
+        cluster_files_expire(c); /* the cached copy of user.cfg may be outdated */
         background_task_schedule(c, &bind_rights_background_task, 0);
 }
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Keeps the bindings of user.cfg (access/bindings.h) in step with libvirt's guests. */
+/*
+ * Updates the bindings in user.cfg (access/bindings.h) when libvirt's guests change. A binding ties the permissions on
+ * a guest's name to that guest's UUID.
+ */
 #include "access/access.h"
 #include "core/job/background-task.h"
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * qemu-img pulls the disks over NBD, so a target that hangs never holds up the guest. QEMU keeps what the guest
- * overwrites meanwhile in scratch files. A full scratch would pause the guest, so we end the backup before that, which
- * also makes qemu-img fail.
+ * Exports the disks of a running libvirt guest. qemu-img reads the disks over NBD, so a hung destination never blocks
+ * the guest.
+ *
+ * Meanwhile, QEMU saves the old data of the blocks that the guest overwrites in scratch files. If those files ran out
+ * of space, the guest would be paused. So the backup is ended before that happens, which also makes qemu-img fail.
  */
 #include "modules/libvirt/export.h"
 
@@ -22,10 +24,13 @@
 typedef struct Export {
         const Guest *guest;
         const char *directory;
-        json_object *files, *backup;  /* the answers to "prepare" and "begin" */
+        json_object *files, *backup;  /* the helper's answers to the calls "prepare" and "begin" */
         bool is_over;                 /* the copying has ended */
         bool is_ended;                /* libvirt's backup has ended, or is left to the background task */
-        struct storaged_error reason; /* why the export was given up; qemu-img's resulting error may come first */
+        /*
+         * Why the export was aborted. It is kept here, because the resulting error of qemu-img may be reported first.
+         */
+        struct storaged_error reason;
 } Export;
 
 static void export_deinit(Export *x)

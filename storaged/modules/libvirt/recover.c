@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* All checks work on the cluster's records, and come before the first change. So a refusal changes nothing. */
+/*
+ * Recovers a libvirt guest of an offline node on this node. All checks use the records in the cluster directory, and
+ * run before the first change, so a refused recovery changes nothing.
+ */
 #include "modules/libvirt/recover.h"
 
 #include "base/clock.h"
@@ -34,7 +37,7 @@ typedef struct Recovery {
         json_object *fenced;  /* the record of fenced nodes (core/nodes/fenced.h) */
         FsSeen published;     /* the offline node's record of definitions */
         bool is_node_off;     /* the administrator has stated that the node is off */
-        bool is_defined_here; /* many sites define each guest on all nodes */
+        bool is_defined_here; /* the guest is already defined here; many sites define each guest on all nodes */
 } Recovery;
 
 static void recovery_free(void *data)
@@ -78,7 +81,8 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
         if (!str_eq(json_get_string(rec->record, "node"), rec->guest->node))
                 return refuse_unknown(rec, err);
         if (record_path(&c->paths, &definitions_record_kind, rec->guest->node, &path) >= 0)
-                (void) fs_look(path, &rec->published); /* without that time, each overlay counts as new */
+                /* if the file's time is unknown, every overlay counts as newer */
+                (void) fs_look(path, &rec->published);
         return fenced_load(&c->paths, &rec->fenced, err);
 }
 
@@ -109,7 +113,10 @@ static int check_name_is_free(Job *j, Recovery *rec, struct storaged_error *err)
         return 0;
 }
 
-/* Fails unless the volume can be taken. 1 if it also proves that the guest no longer writes on its node, else 0. */
+/*
+ * Fails unless this node can take the volume over. Returns 1 if the volume's state also proves that the guest no longer
+ * writes on its old node, else 0.
+ */
 static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, struct storaged_error *err)
 {
         const char *here = job_get_core(j)->node, *node = rec->guest->node, *holders[2], *volname;
@@ -131,7 +138,10 @@ static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, 
                 if (!str_eq(holders[i], node))
                         return error_set(err, -EBUSY, "node %s holds volume '%s': recover the guest there", holders[i],
                                          volume->volid);
-        /* A free volume proves nothing: the guest may have started before its storage had leases. */
+        /*
+         * A volume without a lease does not prove that the guest has stopped, because the guest may have started before
+         * its storage used leases.
+         */
         return is_cut_off || volume_is_held_by(v, here);
 }
 
@@ -152,7 +162,10 @@ static int check_volumes(Job *j, Recovery *rec, struct storaged_error *err)
         return is_proven ? 0 : node_check_gone(job_get_core(j), rec->guest->node, err);
 }
 
-/* A node publishes its list of disks before the definitions. If they differ, the node has died in between. */
+/*
+ * Fails if the offline node's published list of disks differs from the published definition. A node publishes the list
+ * first, so a difference means that it has died between the two writes.
+ */
 static int check_records_agree(const Recovery *rec, struct storaged_error *err)
 {
         GUEST_EACH_DISK_REF (disk, &rec->portable.guest) {
@@ -169,7 +182,7 @@ static int check_records_agree(const Recovery *rec, struct storaged_error *err)
         return 0;
 }
 
-/* Fails if the guest may have left the recorded images before its node could publish that. */
+/* Fails if the guest may have switched to newer images, and its node was lost before it could publish that change. */
 static int check_images(Job *j, const Recovery *rec, struct storaged_error *err)
 {
         const KnownLayers known = { .time_s = rec->published.mtime_ns / 1000 / USEC_PER_SEC,
@@ -203,8 +216,8 @@ static int check(Job *j, Recovery *rec, struct storaged_error *err)
         TRY(portable_check(&rec->portable, err));
         TRY(check_name_is_free(j, rec, err));
         /*
-         * The proof that the node no longer writes must precede the search for newer images. But a missing proof is
-         * reported last, so that nobody adds --force without having read the search's result.
+         * Verify that the offline node no longer writes before searching for newer images. If that can't be verified,
+         * report it only after the search, so that nobody adds --force without having seen the search's result.
          */
         proof = check_volumes(j, rec, &unproven);
         if (!rec->options.only_defines)
@@ -254,7 +267,7 @@ static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)
         const char *name = rec->guest->name;
         int r = take_guest(j, rec, err);
 
-        job_undo(j); /* a stopped task still finishes or reverts */
+        job_undo(j); /* finish or revert the takeover even if the task is stopped */
         if (r < 0 && !rec->is_defined_here && job_domain_do(j, name, DOMAIN_UNDEFINE, &why) < 0)
                 job_log(j, "WARN: %s", why.text);
         if (r >= 0)

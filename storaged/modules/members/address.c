@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* corosync.conf gets numeric addresses: a name could resolve differently on another node, or not at all at boot. */
+/*
+ * Parses and resolves this node's addresses for the cluster's links. corosync.conf gets numeric addresses, because a
+ * name could resolve differently on another node, or not at all during boot.
+ */
 #include "modules/members/address.h"
 
 #include <errno.h>

@@ -43,7 +43,10 @@ static int check_params(json_object *args, struct storaged_error *err)
         return link_set_parse(args, &links, err);
 }
 
-/* Without links, the node's default address serves for the cluster's only link. */
+/*
+ * Matches the new node's addresses to the cluster's links. If the node has given no links, its default address is used
+ * for the cluster's only link.
+ */
 static int match_links(Admission *a, json_object *conf, struct storaged_error *err)
 {
         const char *default_address = json_get_string(a->args, "new_node_ip") ?: a->name;
@@ -130,7 +133,9 @@ static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
                      : r;
 }
 
-/* Spends the token only after Corosync has accepted the new entry, so that a refused node can try again. */
+/*
+ * Uses up the join token, but only after Corosync has accepted the node's entry, so that a refused node can try again.
+ */
 static int spend_token(Job *j, json_object *conf, const char *secret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
@@ -191,7 +196,11 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                                  a->name);
         if (r >= 0)
                 r = drop_fence_device(j, a, err);
-        if (r >= 0 && !old) /* HA would apply the proofs about a former node of this name to the new one */
+        /*
+         * Remove the HA record of a former node with this name. HA would otherwise apply its evidence that the former
+         * node is off to the new node.
+         */
+        if (r >= 0 && !old)
                 r = job_record_remove(j, &ha_node_record_kind, a->name, NULL, err);
         return r >= 0 && secret ? spend_token(j, conf, secret, err) : r;
 }
@@ -216,8 +225,8 @@ static int hand_out(Job *j, const Admission *a, json_object **ret, struct storag
 }
 
 /*
- * With HA, refuses a node whose release does not obey HA. `pvecm addnode` gives no version, because it does not run on
- * the new node.
+ * If HA is used, refuses a node whose release does not follow HA's rules. `pvecm addnode` sends no version, because
+ * that command does not run on the new node.
  */
 static int check_release(const Core *c, const Admission *a, struct storaged_error *err)
 {
@@ -246,5 +255,5 @@ static int admit(Job *j, json_object *args, json_object **ret, struct storaged_e
         return hand_out(j, &a, ret, err);
 }
 
-/* This command is not a task, because a task's record would keep Corosync's key. */
+/* This command does not run as a task, because its result contains Corosync's key, and a task's result is stored. */
 const MemberCommand command_admit = { "addnode", "member", .is_change = true, .check = check_params, .run = admit };

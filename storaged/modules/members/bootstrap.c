@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Runs the steps that create or join a cluster. The journal is on the node's own disk, and names the next step. After a
- * crash that step runs again, or the undo runs if the journal has a `failure`.
+ * Runs the steps that create or join a cluster.
+ *
+ * A journal on the node's own disk names the next step. After a crash, that step runs again. If the journal has the
+ * member `failure`, the steps are undone instead.
  *
  * Invariant: Corosync and clusterfs are disabled while their files are replaced. So after a reboot, the node neither
- * joins the cluster with its old /etc/pve tree, nor runs standalone with the cluster's tree.
+ * joins the cluster with its old /etc/pve, nor runs standalone with the cluster's /etc/pve.
  */
 #include "modules/members/bootstrap.h"
 
@@ -167,8 +169,8 @@ static int publish(Job *j, void *plan, struct storaged_error *err)
 }
 
 /*
- * On a reload, the other nodes may raise the expected votes before this one has announced its vote. In a cluster of two
- * that costs the quorum for a moment. So this node announces it first.
+ * Announces this node's vote to Corosync before the configuration is reloaded. Otherwise the other nodes might raise
+ * the expected votes first, and a cluster of two nodes would briefly lose its quorum.
  */
 static int announce_votes(Job *j, const char *votes, struct storaged_error *err)
 {
@@ -219,7 +221,10 @@ static int restore_tree(Job *j, const char *backup, struct storaged_error *err)
         return member_file_rename(job_get_core(j), backup, BOOTSTRAP_STATE_DIR, err);
 }
 
-/* Undoes the step `adopt`. If a later step has already begun, the node keeps clusterfs, with its previous tree. */
+/*
+ * Undoes the step `adopt`, which has converted /etc/pve for clusterfs. If a later step has already begun, the node
+ * keeps using clusterfs, with the previous contents of /etc/pve.
+ */
 static int undo_adopt(Job *j, void *plan, struct storaged_error *err)
 {
         if (!str_eq(json_get_string(plan, "step"), "adopt") || !json_get_bool(plan, "was_plain", false))
@@ -330,7 +335,7 @@ static int fail(Job *j, StepRun *run, struct storaged_error *err)
         if (job_get_core(j)->is_stopping)
                 return -ECANCELED;
         if (!steps_can_undo(run)) {
-                (void) forget(j, err); /* if the journal stays, the next start tries again */
+                (void) forget(j, err); /* if the journal can't be removed, the next start of storaged tries again */
                 return error_set(err, -EIO, "this node is a member, but %s failed: %s. To finish, %s", run->step->title,
                                  why.text, (const char *) run->step->detail);
         }
@@ -346,7 +351,7 @@ static int proceed(Job *j, json_object *plan, struct storaged_error *err)
 
         if (!run.step)
                 return record_damaged(&job_get_core(j)->paths, &join_record_kind, NULL, err);
-        /* From now on the bare mount point is neither read nor changed. */
+        /* Guard the cluster directory, so that it is neither read nor changed while clusterfs is not mounted on it. */
         if (guard_set(job_get_core(j)->paths.cluster) < 0)
                 return error_oom(err);
         if (json_get_string(plan, "failure"))

@@ -13,9 +13,12 @@
 
 /* Makes the checks that create and join have in common. Changes nothing. */
 int job_bootstrap_check(Job *j, struct storaged_error *err);
-/* Runs the plan. After a failure before the node has the cluster's tree, the node gets its previous state back. */
+/*
+ * Runs the steps that create or join a cluster, as `plan` describes. If a step fails before the node has received the
+ * cluster's /etc/pve, the node's previous state is restored.
+ */
 int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err);
-/* At the start of storaged: continues what a crash has interrupted. */
+/* When storaged starts, continues creating or joining a cluster if a crash has interrupted that. */
 extern const BackgroundTask bootstrap_background_task;
 
 /*

@@ -7,11 +7,12 @@
 #include "core/nodes/everywhere.h"
 
 #define JOIN_API_VERSION 1
-#define JOIN_API_VERSION_HA 2 /* sent by a node that obeys HA. Members of every release accept it */
+/* The version that a joining node sends if it follows HA's rules. Members of every release accept this version. */
+#define JOIN_API_VERSION_HA 2
 
 typedef struct MemberCommand {
         const char *name; /* the name of the command's job or task */
-        const char *id;   /* the parameter that names its object, or NULL */
+        const char *id;   /* the parameter that names what the command acts on, or NULL */
         const char *lock; /* as in JobSpec: the cluster lock to hold, or NULL */
         bool has_task;
         bool is_sync;      /* as in JobSpec: the reply waits for the task's end */
@@ -22,7 +23,7 @@ typedef struct MemberCommand {
         int (*run)(Job *j, json_object *args, json_object **ret, struct storaged_error *err);
 } MemberCommand;
 
-/* `args` is borrowed. fn is called once, maybe before this returns. */
+/* Starts the command as a job. `args` is borrowed. `fn` is called once, possibly before this function returns. */
 void member_begin(Core *c, const MemberCommand *command, json_object *args, const char *user, reply_fn fn,
                   void *userdata);
 /*

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Changes of corosync.conf. The file is written to the cluster directory; from there each node's clusterfs hands it to
- * Corosync, and the writer's reloads all nodes a second later. Every Corosync tells the others which version it runs
- * with, so the confirmation needs neither storaged nor a certificate on the other nodes.
+ * Changes corosync.conf.
+ *
+ * The new file is written to the cluster directory. Each node's clusterfs passes it on to the local Corosync. A second
+ * later, the clusterfs of the writing node makes all nodes reload the file.
+ *
+ * Every Corosync tells the others which version of the file it uses. So confirming a change needs neither storaged nor
+ * a certificate on the other nodes.
  */
 #include "modules/members/conf.h"
 
@@ -48,7 +52,10 @@ int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err)
         return membership_is_cluster(job_get_core(j)->members) ? job_conf_read(j, ret, err) : 0;
 }
 
-/* Corosync gives most reasons only in its log, which it must therefore write to stderr. */
+/*
+ * Writes the proposed configuration to a file for Corosync to test. Logging to stderr is turned on in that file,
+ * because Corosync gives most reasons for a rejection only in its log.
+ */
 static int write_candidate(Job *j, const char *text, struct storaged_error *err)
 {
         AUTO(freep) char *verbose = NULL;
@@ -131,7 +138,7 @@ static int check_confirmed(Job *j, void *data, struct storaged_error *err)
                 return error_oom(err);
         if (behind.len == 0 && membership_get_version(job_get_core(j)->members) >= version)
                 return runtime_check_writable(j, NULL, err);
-        /* A slow node may have got the file only after the first reload. */
+        /* Reload again, because a slow node may have received the file only after the first reload. */
         if (now_usec() >= w->reload_usec) {
                 (void) job_run(j, (const char *[]) { "corosync-cfgtool", "-R", NULL }, RUNTIME_TIMEOUT_S, NULL, err);
                 w->reload_usec = now_usec() + RELOAD_AGAIN_USEC;
@@ -226,7 +233,9 @@ int conf_drop_overrides(json_object *conf)
 
         if (json_get(section, "expected_votes"))
                 json_object_object_del(section, "expected_votes");
-        /* On a reload, Corosync keeps the old value of a key that is missing. */
+        /*
+         * Set two_node to 0 instead of removing it, because on a reload Corosync keeps the old value of a missing key.
+         */
         return json_get(section, "two_node") ? coroconf_set_number(section, "two_node", 0) : 0;
 }
 

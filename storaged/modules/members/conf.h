@@ -16,8 +16,9 @@ int job_conf_read(Job *j, json_object **ret, struct storaged_error *err);
 /* Like job_conf_read(), but succeeds without a cluster, and then leaves *ret alone. */
 int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err);
 /*
- * Locks, reads and edits the file, raises config_version, verifies and writes it. Then waits until Corosync runs with
- * it on every online node, also if it was unchanged. -ETIME: it was written, but the nodes in `err` do not use it.
+ * Changes corosync.conf: locks and reads the file, calls `edit`, raises config_version, and verifies and writes the
+ * result. Then waits until Corosync uses that version on every online node, even if nothing was changed. Returns -ETIME
+ * if the file was written, but the nodes named in `err` don't use it.
  */
 int job_conf_change(Job *j, conf_edit_fn edit, void *data, struct storaged_error *err);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Each node's part in a renewal of keys. */
+/* The actions that each node runs when the cluster replaces its keys. */
 #include "core/nodes/everywhere.h"
 
 /* "check", "install", "finish" (ring-key.h) and "node-key"; ends with NULL. */

@@ -37,7 +37,10 @@ static int check_connected(Job *j, void *links, struct storaged_error *err)
         return ask(j, NULL, "links", links, err);
 }
 
-/* Copies the link from the wanted configuration; without one, removes it. */
+/*
+ * Copies the link's settings from the wanted configuration into `conf`. If there is no wanted configuration, removes
+ * the link.
+ */
 static int edit(Job *j, json_object *conf, void *data, struct storaged_error *err)
 {
         const Change *c = data;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* dlm_controld lists the members of each lockspace in configfs. */
+/* Checks for DLM lockspaces by reading configfs, where dlm_controld lists the members of each lockspace. */
 #include "modules/members/lockspaces.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
 #include "core/module.h"
 
 typedef struct MembersModuleState {
-        bool has_renewal_failed; /* renewal.c: the last attempt left work to do */
+        bool has_renewal_failed; /* the last attempt to replace the cluster's keys was incomplete (renewal.c) */
 } MembersModuleState;
 
 MembersModuleState *members_module_state(const Core *c);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Other nodes know this one by its key (cluster/trust.c), and they can't all learn of a new one at the same moment. So
- * nodes/NODE.keys names both keys while this node changes from one to the other.
+ * Replaces this node's key. Other nodes identify this node by that key (cluster/trust.c), and they can't all learn of a
+ * new key at the same moment. So the file nodes/NODE.keys lists both the old and the new key during the change.
  */
 #include "modules/members/node-key.h"
 
@@ -122,7 +122,10 @@ int job_node_key_renew(Job *j, struct storaged_error *err)
         return r;
 }
 
-/* Removes the keys outright, since the daily rotation (access/login/state.c) would keep the previous key valid. */
+/*
+ * Deletes the keys that sign login tickets. Rotating them, as is done daily (access/login/state.c), would not be
+ * enough, because a rotation keeps the previous key valid.
+ */
 int job_ticket_key_revoke(Job *j, struct storaged_error *err)
 {
         ClusterLock *lock = NULL;

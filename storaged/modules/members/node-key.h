@@ -4,7 +4,8 @@
 #include "core/job/job.h"
 
 /*
- * Replaces the certificate authority. Fails with -EBUSY while a member runs the first release, which would be cut off.
+ * Replaces the cluster's certificate authority. Fails with -EBUSY while a member runs storaged's first release, because
+ * the change would cut that member off.
  */
 int job_authority_renew(Job *j, struct storaged_error *err);
 /* Gives this node a new key and certificate. Requests between nodes continue meanwhile. */

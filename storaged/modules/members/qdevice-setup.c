@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `pvecm qdevice setup`, in two requests, between which the caller has the server sign the cluster's certificate. The
- * NSS database is built on this node and then copied to all nodes. The nicknames are those that corosync-qdevice
- * expects.
+ * Implements `pvecm qdevice setup`, which takes two requests. Between them, the caller gets the cluster's certificate
+ * signed by the quorum device's server. The NSS certificate database is built on this node, and then copied to all
+ * nodes. Its certificates have the nicknames that corosync-qdevice expects.
  */
 #include <errno.h>
 #include <sys/random.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Turns the quorum device on and off. With all nodes online the cluster is quorate without the device's vote, so the
- * section is added before the daemons start, and removed after they have stopped.
+ * Turns the quorum device on and off. Its section in corosync.conf is added before the corosync-qdevice daemons start,
+ * and removed after they have stopped. That order is safe because all nodes are online, so the cluster has quorum
+ * without the device's vote.
  */
 #include "modules/members/qdevice.h"
 

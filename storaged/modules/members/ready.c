@@ -33,7 +33,10 @@ static int make_directories(Core *c, void *node, struct storaged_error *err)
         return 0;
 }
 
-/* clusterfs applies a change only after it has received the tree. */
+/*
+ * Creates this node's directories in /etc/pve. Success shows that clusterfs has received the cluster's files, because
+ * it accepts no change before then.
+ */
 int ready_check_tree(Job *j, void *unused, struct storaged_error *err)
 {
         TRY(runtime_check_writable(j, unused, err));

@@ -11,7 +11,7 @@ static int work_of_join(json_object *record, Work w, WorkList *list)
         return work_list_add(list, &w);
 }
 
-/* Lists an unfinished renewal. The record's text is the name of the next step. */
+/* Lists an unfinished renewal of the cluster's keys. The record's text is the name of the next step. */
 static int work_of_renewal(json_object *record, Work w, WorkList *list)
 {
         (void) record;

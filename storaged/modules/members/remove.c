@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `pvecm delnode`. A node that still runs loses its vote first, so that the others keep their quorum when it goes, and
- * it never has one alone. After a crash the command can be repeated; once the node is out, the keys renew themselves.
+ * Implements `pvecm delnode`.
+ *
+ * A node that is still running loses its vote first. That way the other nodes keep their quorum when it leaves, and it
+ * can never have a quorum by itself.
+ *
+ * After a crash, the command can be repeated. Once the node is removed, the cluster's keys are replaced automatically.
  */
 #include <errno.h>
 
@@ -120,8 +124,8 @@ static int check_idle(Job *j, const char *name, bool is_online, struct storaged_
 }
 
 /*
- * Refuses to remove a node with HA resources, even with --force: the proofs that let a guest start elsewhere are kept
- * in the record of a member.
+ * Refuses to remove a node that has HA resources, even with --force. Its guests may start elsewhere only with evidence
+ * that they have stopped, and HA keeps that evidence only in the records of cluster members.
  */
 static int check_no_ha_guests(Job *j, const char *name, struct storaged_error *err)
 {

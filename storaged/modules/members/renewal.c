@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Renews the cluster's keys after a node is removed. The file leaving/NODE announces the removal. Once that node has
- * left Corosync's ring and can't read new keys, its line moves to the file removed-nodes, and the file `renewal` names
- * the next step. Every step may be repeated. Each daemon checks for these files when the membership changes, and
- * retries with growing pauses.
+ * Replaces the cluster's keys after a node is removed.
+ *
+ * The file leaving/NODE announces the removal. The renewal waits until that node has left Corosync's membership, and so
+ * can't read the new keys. Then the node's line moves to the file removed-nodes, and the file `renewal` names the next
+ * step.
+ *
+ * Every step can safely be repeated. Each storaged checks for these files when the membership changes, and retries with
+ * growing pauses.
  */
 #include "modules/members/renewal.h"
 
@@ -39,7 +43,7 @@
 
 typedef struct Rotation {
         const ClusterLock *lock;
-        const Step *first; /* the step at which this run began, which the record names already */
+        const Step *first; /* the step at which this run began; the file `renewal` already names it */
 } Rotation;
 
 static int renew_ticket_key(Job *j, void *rotation, struct storaged_error *err)
@@ -219,7 +223,7 @@ static bool is_record(const char *file)
         return file[0] != '.' && !strstr(file, ".tmp.");
 }
 
-/* Returns 1 if a renewal is unfinished, 0 if not, or the error of the cluster directory. */
+/* Returns 1 if a key renewal is unfinished, 0 if not, or a negative errno if the cluster directory can't be read. */
 static int has_work(const Core *c, bool is_patient)
 {
         AUTO(freep) char *dir = NULL, *next = NULL;
@@ -265,7 +269,9 @@ int renewal_check_done(const Core *c, struct storaged_error *err)
 static int continue_renewal(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        /* Wait longer after two checks without an answer, unless the file system hangs. */
+        /*
+         * Give the cluster directory more time to answer after two checks have timed out, unless it is known to hang.
+         */
         bool is_patient = background_task_get_pause(c, &renewal_background_task) >= 4 * PAUSE_USEC &&
                           guard_get_silence_usec() == 0;
         int r = has_work(c, is_patient);

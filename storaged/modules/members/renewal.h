@@ -19,10 +19,10 @@ int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clea
  * task's log then says what it waits for.
  */
 int job_renewal_run(Job *j, struct storaged_error *err);
-/* -EBUSY while a renewal is incomplete. Waits only for a moment. */
+/* Returns -EBUSY while a renewal of the cluster's keys is incomplete. Blocks only briefly. */
 int renewal_check_done(const Core *c, struct storaged_error *err);
 
-/* Completes a renewal that any node has left unfinished. */
+/* Completes a key renewal that any node has left unfinished. */
 extern const BackgroundTask renewal_background_task;
-/* Schedules a check for an unfinished renewal, after a short delay. */
+/* Schedules a check for an unfinished key renewal, after a short delay. */
 void renewal_schedule(Core *c);

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A reload makes all nodes of a ring read their key file and change to it together. But a node that reboots halfway
- * starts with another key than the others use, and the cluster may lose its quorum. So the change depends neither on
- * Corosync nor on the cluster directory: each node that has the new key keeps a copy, and passes it to all members over
- * TLS until they are in one ring again.
+ * Replaces Corosync's key. A ring is the set of nodes that Corosync currently connects. A reload makes all nodes of a
+ * ring read their key file and switch to the new key together.
+ *
+ * But a node that reboots during the change starts with a different key than the others use, and the cluster may lose
+ * its quorum. So the change relies on neither Corosync nor the cluster directory. Each node that has the new key keeps
+ * a copy, and sends it to all members over TLS until they form one ring again.
  *
  * Invariant: a ring is reloaded only when all its nodes have the new key.
  */
@@ -47,7 +49,7 @@ bool ring_key_is_pending(const Core *c)
 
 /* --- installing a new key on this node */
 
-/* -EBUSY if a key other than this one is pending. */
+/* Returns -EBUSY if this node is still changing to a Corosync key other than `key`. */
 static int check_pending(Job *j, const char *key, struct storaged_error *err)
 {
         AUTO(freep) char *pending = NULL;
@@ -136,7 +138,7 @@ static int spread(Job *j, const char *key, struct storaged_error *err)
         if (missing < 0)
                 return missing;
         (void) fault_point("rotate.corosync-key.reloaded");
-        /* A node that dropped out just now has missed the reload. */
+        /* Check again that all nodes are online, because a node that has just dropped out has missed the reload. */
         TRY(conf_check_online(c, conf, err));
         return job_key_action(j, "finish", key, NULL, err);
 }

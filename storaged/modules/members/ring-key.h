@@ -11,7 +11,8 @@
 const char *ring_key_get_file(const Core *c, json_object *conf);
 
 /*
- * Replaces the key. Needs a cluster lock, and all members. Returns RING_KEY_E_NONE if there is no key file to replace.
+ * Replaces Corosync's key. The caller must hold a cluster lock, and all members must be online. Returns RING_KEY_E_NONE
+ * if there is no key file to replace.
  */
 int job_ring_key_renew(Job *j, struct storaged_error *err);
 /* True while this node has a new key that others may lack. */
@@ -21,7 +22,7 @@ int job_ring_key_resume(Job *j, struct storaged_error *err);
 
 /* --- the actions that each node runs during a key change */
 
-/* -EBUSY while this node has a pending key. */
+/* Returns -EBUSY while this node has a pending key, that is, a new Corosync key that other nodes may lack. */
 int job_ring_key_check(Job *j, struct storaged_error *err);
 /* Notes the key as pending, and writes it to Corosync's key file. -EBUSY if another one is pending. */
 int job_ring_key_install(Job *j, const char *key, struct storaged_error *err);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The running Corosync of this node. It is asked through its tools: unlike a library call, they can be ended if
- * Corosync hangs.
+ * Queries this node's running Corosync. Its command-line tools are used instead of its libraries, because a tool can be
+ * killed if Corosync hangs.
  */
 #include "core/job/job.h"
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The services must not be storaged's children: they would inherit its sandbox and end with it. */
+/*
+ * Controls the cluster's services through a service manager. They must not run as storaged's children, because they
+ * would inherit its sandbox and end with it.
+ */
 #include "modules/members/services.h"
 
 #include <errno.h>
@@ -49,10 +52,16 @@ static int start_unit(Job *j, const char *unit, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        /* Several starts in a row would hit the unit's rate limit. This fails if the unit is not loaded. */
+        /*
+         * Reset the unit's start counter, because several starts in a row would hit systemd's rate limit. Errors are
+         * ignored, since the reset fails if the unit is not loaded.
+         */
         (void) systemctl(j, "reset-failed", unit, &why);
         TRY(systemctl(j, "start", unit, err));
-        /* dlm.service requires Corosync: systemd stops it with Corosync, but does not start it again. */
+        /*
+         * Start DLM too, if it is enabled. dlm.service requires Corosync, so systemd stops it with Corosync, but does
+         * not start it again.
+         */
         if (str_eq(unit, SERVICE_COROSYNC) && systemctl(j, "is-enabled", "dlm", &why) >= 0 &&
             systemctl(j, "start", "dlm", &why) < 0)
                 job_log(j, "warning: can't start dlm.service: %s", why.text);
@@ -97,8 +106,8 @@ static const char *get_option(const char *verb)
         if (str_eq(verb, "kill"))
                 return "--signal=KILL";
         /*
-         * Ignore dependencies: during a shutdown, systemd orders the unit's stop after storaged's, which would wait for
-         * it.
+         * Ignore dependencies when stopping a unit. During a shutdown, systemd would stop the unit only after storaged
+         * has stopped, while storaged waits for the unit.
          */
         return str_eq(verb, "stop") ? "--job-mode=ignore-dependencies" : "--no-ask-password";
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A token is a file in the cluster directory that holds its expiry. Its name is a hash of the secret and Corosync's
- * key. So the file does not reveal the secret, and a token that a node has made is void once that node has been
- * removed.
+ * Creates and checks join tokens. Each token is stored as a file in the cluster directory that contains its expiry
+ * time.
+ *
+ * The file's name is a hash of the token's secret and Corosync's key, so the file does not reveal the secret.
+ * Corosync's key is replaced when a node is removed, which invalidates any token that the removed node has created.
  */
 #include "modules/members/token.h"
 

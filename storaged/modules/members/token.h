@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Tokens that admit one node within 15 minutes. */
+/* Join tokens. Each token lets one node join the cluster, and is valid for 15 minutes. */
 #include "core/job/job.h"
 
 /* -EACCES unless the secret is that of a valid token. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Autostart keeps its progress in a record below /run, so the record lasts until the next reboot. */
+/*
+ * Starts the libvirt guests that have autostart set. The progress is stored in a record below /run, which lasts until
+ * the next reboot.
+ */
 #include "modules/migration/autostart.h"
 
 #include "base/alloc.h"
@@ -60,8 +63,10 @@ static int load(const Core *c, Autostart *ret, struct storaged_error *err)
         return r < 0 || !record ? r : json_struct_read(fields, record, ret, err);
 }
 
-/* Stores the background task's progress. The queue may have changed since the background task has read it, and stays as
- * it is. */
+/*
+ * Stores autostart's progress, but keeps the stored queue of guests that wait for quorum. That queue may have changed
+ * since the background task read it.
+ */
 static int store(const Core *c, const Autostart *a, struct storaged_error *err)
 {
         AUTO(autostart_deinit) Autostart stored = { 0 };
@@ -159,7 +164,10 @@ void autostart_note_refusal(const Core *c, const char *name, int code)
 {
         AUTO(autostart_deinit) Autostart a = { 0 };
 
-        /* A volume is missing until its share is mounted, or its LUN has appeared. */
+        /*
+         * -ENOENT also counts as temporary, because a volume is missing until its share is mounted or its LUN has
+         * appeared.
+         */
         if (!domain_may_start_later(code) && code != -ENOENT)
                 return;
         if (load(c, &a, NULL) < 0)
@@ -242,8 +250,8 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
 }
 
 /*
- * Fails while this node is still fenced. The guest must wait, since it has only one try, and a node is unfenced only
- * after its boot.
+ * Fails while this node is still fenced, so that the guest's start waits. A node is unfenced only after it has booted,
+ * and a start before then would waste the guest's only attempt.
  */
 static int check_not_fenced(Job *j, const Guest *g, struct storaged_error *err)
 {

@@ -3,19 +3,19 @@
 #include "core/job/background-task.h"
 
 /*
- * Starts libvirt's guests with autostart, once for each boot, in the order of `guest policy`. libvirt tries that
- * itself, but too early: there is no quorum yet, or a storage is not active. Its hook leaves such a guest to this
- * background task.
+ * Starts the libvirt guests that have autostart set, once for each boot, in the order of `guest policy`. libvirt tries
+ * to start them itself, but too early, when there is no quorum yet or a storage is not active. libvirt's hook refuses
+ * such a start, and leaves the guest to this background task.
  */
 extern const BackgroundTask autostart_background_task;
 
-/* -EBUSY if the guest's turn has not come yet. */
+/* Returns -EBUSY if the guest has to wait for its turn in the autostart order. */
 int autostart_check(const Core *c, const char *name, struct storaged_error *err);
 /* Notes that libvirt's hook has refused the guest with this error. */
 void autostart_note_refusal(const Core *c, const char *name, int code);
 /*
- * Has the background task start the guest once there is quorum. The service libvirt-guests, for example, tries a start
- * only once.
+ * Queues the guest to be started once there is quorum. This is needed because a caller such as the service
+ * libvirt-guests tries a start only once.
  */
 int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err);
 /*

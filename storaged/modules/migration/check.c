@@ -16,7 +16,7 @@
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
 
-#define CHECKPOINTS_SIZE_MAX (256u << 10) /* half of what the target accepts as a journal */
+#define CHECKPOINTS_SIZE_MAX (256u << 10) /* half the size limit of a migration journal on the target */
 
 int migration_check_target(const Core *c, const char *target, struct storaged_error *err)
 {

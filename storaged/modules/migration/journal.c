@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The journals are on the nodes, so that a guest is handed over even if the cluster directory stalls just then. */
+/*
+ * Stores the journals that record each migration's progress. They are on the nodes' own disks, so that a guest can be
+ * handed over even while the cluster directory stalls.
+ */
 #include "modules/migration/journal.h"
 
 #include "base/alloc.h"

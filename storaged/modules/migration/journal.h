@@ -13,7 +13,7 @@
 enum migration_state {
         /* The states of the source node. */
         MIGRATION_SENDING,
-        MIGRATION_HANDING, /* the source's copy has ended in this migration, and the source confirms that */
+        MIGRATION_HANDING, /* the migration has ended the source's copy, and the source confirms that to the target */
         MIGRATION_ABORTING,
         MIGRATION_RESTORING, /* the source holds the disks again */
         /* The states of the target node. */
@@ -22,8 +22,8 @@ enum migration_state {
         MIGRATION_COMMITTING,
         MIGRATION_SETTLING, /* the target now holds the disks */
         /*
-         * The target has taken the guest. This state is kept until the source knows it, because a missing journal means
-         * "never resumed".
+         * The target has taken over the guest. The journal is kept in this state until the source has learned that,
+         * because a missing journal would mean that the guest was never resumed.
          */
         MIGRATION_TAKEN,
         MIGRATION_STATE_MAX,
@@ -60,7 +60,7 @@ typedef struct Migration {
         char *xml;                /* the guest's definition */
         json_object *snapshots;   /* see snapshots.h; or NULL */
         json_object *checkpoints; /* the checkpoints of the guest's backups, for storaged-libvirt; or NULL */
-        StrList volumes;          /* the volumes that have tickets */
+        StrList volumes;          /* the volumes that have migration tickets */
         VEC(LocalDisk) disks;
         VEC(LocalMedium) media;
 } Migration;
@@ -69,14 +69,14 @@ typedef VEC(Migration) Migrations;
 
 void migration_deinit(Migration *m);
 void migrations_deinit(Migrations *l);
-/* Fills a zeroed journal. -EBADMSG, -ENOMEM. */
+/* Parses a migration's journal into the zeroed *ret. Fails with -EBADMSG or -ENOMEM. */
 int migration_from_json(json_object *o, Migration *ret, struct storaged_error *err);
 /* Returns the journal as new JSON, or NULL if memory is short. */
 json_object *migration_to_json(const Migration *m);
 bool migration_is_outgoing(const Migration *m);
 /*
- * Returns true if the migration controls the guest, so that nobody else may start the guest, or commit or abort its
- * tickets.
+ * Returns true if the migration controls the guest. Nothing else may then start the guest, or commit or abort the
+ * migration tickets of its volumes.
  */
 bool migration_has_guest(const Migration *m);
 
@@ -84,7 +84,7 @@ bool migration_has_guest(const Migration *m);
 int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err);
 /* Replaces *ret with the journal of this id. Fails with -ENOENT if there is none. */
 int migration_load(const Core *c, const char *id, Migration *ret, struct storaged_error *err);
-/* Finds the migration that has the guest, and fills the zeroed *ret. Returns 1, or 0 if there is none. */
+/* Finds the migration that controls the guest `name`, and fills the zeroed *ret. Returns 1, or 0 if there is none. */
 int migration_find(const Core *c, const char *name, Migration *ret, struct storaged_error *err);
 int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err);
 int migration_forget(const Core *c, const Migration *m, struct storaged_error *err);

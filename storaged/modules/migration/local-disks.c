@@ -60,7 +60,7 @@ static const char *find_flaw(const DiskRef *n, const Source *s, const char *stor
         if (s->snapshots.n > 0)
                 return "its snapshots can't go along: delete them first";
         if (path_is_device(n->path ?: "") &&
-            str_eq(n->format, "qcow2")) /* libvirt's mirror can't wait for an extension */
+            str_eq(n->format, "qcow2")) /* libvirt's copy can't wait for the logical volume to grow */
                 return "it is qcow2 on LVM: move it to a shared storage";
         if (!str_eq(n->format, s->stat.format))
                 return "its definition names another format than its storage";

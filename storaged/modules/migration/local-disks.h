@@ -9,7 +9,7 @@
 #include "modules/migration/journal.h"
 #include "wire/guest.h"
 
-/* On the source: adds the guest's local volumes and files, and their slots. */
+/* Runs on the source node. Adds the guest's local volumes and files to the migration, and lists their drive slots. */
 int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migration *m, StrList *slots,
                             struct storaged_error *err);
 /* Adds the guest's local ISO images, and the local backing files of its shared disks, as media. */
@@ -22,7 +22,10 @@ int local_disks_lock(Core *c, const Migration *m, LocalOpLocks *ret, struct stor
 void local_op_locks_deinit(LocalOpLocks *holds);
 /* Checks on the target that it can take the local disks. */
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
-/* Fails if a medium that the guest has open differs here. Other differences are appended to `warnings`. */
+/*
+ * Compares the guest's local ISO images and backing files with the files on this node. Fails if a file that the guest
+ * has open differs. Other differences are appended to `warnings`.
+ */
 int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, struct storaged_error *err);
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);
 /* Lets the guest's QEMU open the new volumes. Call this once the guest is defined on the target. */
@@ -35,7 +38,7 @@ int local_disks_rewrite(Migration *m, struct storaged_error *err);
 /* Describes the local disks for storaged-libvirt as [{"slot", "to"}]. Returns NULL if out of memory. */
 json_object *local_disks_describe(const Migration *m);
 /*
- * Frees this node's copies. Call this only once the journal is gone: a second attempt might find another volume under
- * the same name.
+ * Frees this node's copies of the guest's local disks. Call this only after the migration's journal is removed, so that
+ * it is never repeated: a second attempt might delete another volume that has got the same name.
  */
 void job_local_disks_free(Job *j, const Migration *m);

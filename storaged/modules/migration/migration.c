@@ -55,7 +55,7 @@ int migration_list(Core *c, json_object **ret, struct storaged_error *err)
         VEC_EACH (m, &all) {
                 AUTO_JSON *row = NULL;
 
-                free(TAKE(m->xml)); /* a definition may have passwords */
+                free(TAKE(m->xml)); /* leave the definition out, because it may contain passwords */
                 row = migration_to_json(m);
                 if (json_add_bool01(row, "outgoing", migration_is_outgoing(m)) < 0 ||
                     json_add_bool01(row, "busy", migration_has_guest(m)) < 0 || json_push(rows, TAKE(row)) < 0)
@@ -96,7 +96,10 @@ static int abandon(Job *j, const char *id, struct storaged_error *err)
         if (!migration_is_outgoing(&m))
                 return m.state == MIGRATION_TAKEN ? 0 : abandon_incoming(j, &m, err);
         free(relay_stop(c, &m));
-        /* The target may have our confirmation and run the guest, even if it has not committed the tickets yet. */
+        /*
+         * Commit the migration tickets if the handover has begun. The target may then have our confirmation and run the
+         * guest, even if it has not committed the tickets yet.
+         */
         TRY(job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err));
         return migration_forget(c, &m, err);
 }
@@ -115,8 +118,8 @@ int job_migration_abandon(Job *j, const char *name, struct storaged_error *err)
 /* --- continuing unfinished migrations in the background */
 
 /*
- * Continues one journal. The source is asked before the lock is taken, or its confirmation would have to wait while the
- * guest is paused.
+ * Continues one unfinished migration. The source is queried before the journal's lock is taken. Otherwise the source's
+ * request to resume the guest would have to wait for that lock while the guest is paused.
  */
 static int work_on(Job *j, void *id, struct storaged_error *err)
 {

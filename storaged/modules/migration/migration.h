@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Moves a libvirt guest from this node to another one: a running guest with its memory, a stopped one as a definition.
- * Both nodes keep a journal, and finish or undo a migration by themselves after a crash. The target resumes the guest
- * only on the source's word that its own copy has ended as a result of this migration.
+ * Migrates a libvirt guest from this node to another. A running guest moves with its memory. For a stopped guest, only
+ * the definition moves.
+ *
+ * Both nodes record their progress in a journal, and finish or undo the migration by themselves after a crash. The
+ * target resumes the guest only after the source has confirmed that its own copy has ended as a result of this
+ * migration.
  */
 #include "core/job/background-task.h"
 
@@ -15,10 +18,10 @@ typedef struct MigrationRequest {
         const char *guest; /* its name, id or UUID */
         const char *target;
         const char *type;    /* "secure" or "insecure" */
-        const char *network; /* CIDR */
+        const char *network; /* the network to migrate over, in CIDR notation */
         const char *user;    /* NULL: root@pam */
         bool is_online;      /* if false, a running guest is refused */
-        bool is_forced;      /* if false, a guest with devices of this node is refused */
+        bool is_forced;      /* if false, a guest that uses passed-through host devices is refused */
         bool with_local_disks;
         bool restores_snapshots; /* the caller restores snapshots that are too large to send, from the cluster's copy */
         bool has_bwlimit;
@@ -39,8 +42,8 @@ enum migration_outcome {
 };
 
 /*
- * Checks and migrates, with log and progress in the job's task, whether or not the guest is under HA. Stopping the task
- * cancels it. *ret is set in any case; the result is 0 only with MIGRATION_MOVED.
+ * Checks and migrates a guest, whether or not HA manages it. The log and the progress go to the job's task, and
+ * stopping that task cancels the migration. *ret is always set. Returns 0 only if *ret is MIGRATION_MOVED.
  */
 int job_migrate_guest(Job *j, const MigrationRequest *request, enum migration_outcome *ret, struct storaged_error *err);
 
@@ -63,7 +66,10 @@ enum migration_role migration_get_role(Core *c, const char *name);
  */
 int job_migration_abandon(Job *j, const char *name, struct storaged_error *err);
 
-/* Whether a migration will decide the volume's ticket, which must not expire then. */
+/*
+ * Returns whether an unfinished migration will commit or abort the volume's migration ticket. If so, the ticket must
+ * not expire.
+ */
 bool migration_has_volume(Core *c, const char *volid);
 /* The rows of GET /nodes/{node}/guests/migrations; a new reference. */
 int migration_list(Core *c, json_object **ret, struct storaged_error *err);

@@ -12,7 +12,7 @@
 extern const Route migrate_routes[];       /* migrate-api.c */
 extern const Route guest_migrate_routes[]; /* guest-migrate-api.c */
 
-/* Tells the recovery of tickets where the guest of a ticket is. */
+/* Finds out where the guest of a migration ticket is, for the code that recovers unfinished tickets. */
 static int locate_guest(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err)
 {
         *ret = TICKET_GUEST_MIGRATING;

@@ -47,8 +47,8 @@ int migration_check_alone(const Core *c, const char *name, struct storaged_error
 }
 
 /*
- * Waits for the list of members: after a start, Corosync may report the quorum first, and this node then seems to be
- * the only member.
+ * Returns false until the list of members has settled. After a start, Corosync may report the quorum before the
+ * members, and the other node would then seem to have been removed.
  */
 bool migration_has_lost_peer(const Core *c, const Migration *m)
 {
@@ -56,7 +56,7 @@ bool migration_has_lost_peer(const Core *c, const Migration *m)
                !membership_find(c->members, migration_is_outgoing(m) ? m->target : m->source);
 }
 
-/* The journal as the target gets it. NULL: out of memory. */
+/* Returns the migration's journal as the JSON that is sent to the target, or NULL if out of memory. */
 static json_object *journal_for_target(const Migration *m)
 {
         json_object *journal = migration_to_json(m);
@@ -86,8 +86,8 @@ static int decide_one(Job *j, const Migration *m, const MigrateCall *what, struc
 
         TRY(job_read_records(j, what->volume, &v, err));
         /*
-         * Leave a ticket from another source alone. While this node was down, the guest may have been recovered
-         * elsewhere, and may be migrating to the same target again.
+         * Don't touch a migration ticket that has another source node. While this node was down, the guest may have
+         * been recovered elsewhere, and may be migrating to the same target again.
          */
         if (what->op != MIGRATE_PREPARE && v->ticket.state != TICKET_NONE && !str_eq(v->ticket.source, m->source))
                 return 0;

@@ -134,7 +134,7 @@ void preconditions_get(Core *c, const char *guest, const char *target, bool with
                 .name = "migrate-check", .id = guest, .run = run, .data = q, .free_data = question_free
         };
 
-        if (q) { /* run() reports a failure */
+        if (q) { /* if the allocation has failed, run() reports that */
                 q->guest = strdup(guest);
                 q->with_local_disks = with_local_disks;
                 (void) snprintf(q->target, sizeof(q->target), "%s", target ?: "");

@@ -148,7 +148,7 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
 
 /* --- discarding an incoming guest after a failed migration */
 
-/* Removes this node's copy and its journal. Aborting the tickets is left to the source. */
+/* Removes this node's copy of the guest, and the migration's journal. The source aborts the migration tickets. */
 static int discard(Job *j, const Migration *m, struct storaged_error *err)
 {
         AUTO(freep) char *relay_error = relay_stop(job_get_core(j), m);
@@ -176,7 +176,7 @@ int job_receive_end(Job *j, Migration *m, struct storaged_error *err)
         return m->state == MIGRATION_TAKEN ? migration_forget(job_get_core(j), m, err) : 0;
 }
 
-/* --- resuming the guest on the target and committing its tickets */
+/* --- resuming the guest on the target, and committing its migration tickets */
 
 /* Checks that no other node has taken the disks since the source stopped its copy of the guest. */
 static int check_disks(Job *j, const Migration *m, struct storaged_error *err)
@@ -218,8 +218,8 @@ static void set_checkpoints(Job *j, const Migration *m)
 }
 
 /*
- * Stores the source's definition, which has the edits made during the copy. Keeps the definition here if the guest has
- * got a snapshot on this node since.
+ * Defines the guest here with the source's final definition, which includes any edits made during the migration. The
+ * local definition is kept instead if a snapshot was taken on this node since the guest arrived.
  */
 static int update_definition(Job *j, const Migration *m, struct storaged_error *err)
 {
@@ -231,7 +231,7 @@ static int update_definition(Job *j, const Migration *m, struct storaged_error *
                 return r;
         r = d.is_persistent ? domain_xml_has_switched(m->xml ?: "", d.xml) : 0;
         if (r > 0 &&
-            /* the source's definition may be the newer one */
+            /* Compare with the running guest too, because the source's definition may be the newer one. */
             (status = domain_read_file(job_get_core(j), "run", m->name)))
                 r = domain_xml_has_switched(m->xml, status);
         if (r > 0)
@@ -255,8 +255,8 @@ static int define(Job *j, const Migration *m, struct storaged_error *err)
 }
 
 /*
- * Decides about a copy that has ended, and may have run. The guest stays here if only this node has the latest writes
- * to its local disks, or knows of its new snapshot.
+ * Decides which node keeps a guest whose incoming copy has ended, and may have run before that. The guest stays on this
+ * node if only this node has the latest writes to its local disks, or knows of a new snapshot.
  */
 static int take_ended(Job *j, const Migration *m, struct storaged_error *err)
 {
@@ -302,7 +302,10 @@ static int resume(Job *j, Migration *m, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%s", why.text) : RECEIVE_E_REFUSED;
 }
 
-/* Commits the tickets. The guest already runs, so a slow storage does not lengthen its pause. */
+/*
+ * Commits the migration tickets. This is done after the guest was resumed, so that a slow storage does not lengthen its
+ * pause.
+ */
 static int commit(Job *j, Migration *m, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -337,7 +340,9 @@ static int take_confirmation(Job *j, Receiver *v, json_object *answer, struct st
                 return json_add_string(answer, "refused", "the target has given it up") < 0 ? error_oom(err) : 0;
         if (r >= 0 && m.state == MIGRATION_WAITING) {
                 m.has_autostart = v->source_journal.has_autostart;
-                /* A disk may have been taken out of the definition meanwhile. */
+                /*
+                 * Only -ENOMEM counts as a failure, because a disk may have been removed from the definition meanwhile.
+                 */
                 r = str_set(&m.xml, v->source_journal.xml) < 0 || local_disks_rewrite(&m, err) == -ENOMEM
                             ? error_oom(err)
                             : migration_enter(c, &m, MIGRATION_RESUMING, err);
@@ -356,7 +361,10 @@ static int take_confirmation(Job *j, Receiver *v, json_object *answer, struct st
 
 /* --- continuing in the background, without a request from the source */
 
-/* Whether the source still needs the target's part. A silent source may need it, until it counts as gone. */
+/*
+ * Returns whether the source still needs the target to take part in the migration. A source that does not answer is
+ * assumed to need it, until that node counts as gone.
+ */
 static bool is_awaited(Job *j, const Migration *m)
 {
         const NodeCall call = {

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Starts and stops a migration's storaged-relay. The relay works in RELAY_DIRECTORY/ID, which holds its sockets for
- * libvirt and for the guest's memory. It runs while the file `running` exists there. That file contains the guest's
- * UUID, for the hook of release 0.3.0.
+ * Starts and stops storaged-relay, the process that carries a migration's data between the nodes.
+ *
+ * The relay works in RELAY_DIRECTORY/ID, which holds its sockets for libvirt and for the guest's memory. It runs as
+ * long as the file `running` exists there. That file contains the guest's UUID, which the libvirt hook of release 0.3.0
+ * reads.
  */
 #include "modules/migration/journal.h"
 

@@ -15,7 +15,7 @@ typedef struct SourceFacts {
 enum source_verdict { VERDICT_WAIT, VERDICT_HAND_OVER, VERDICT_ABORT };
 
 enum source_verdict migration_judge(const SourceFacts *f);
-/* Whether a guest that ran before its migration is started afresh, now that it is not active. */
+/* Returns whether to boot a guest again that ran before its migration, but has now ended for the reason `end`. */
 bool migration_restarts(enum domain_end end);
 
 /* Counts the host devices that a guest's definition passes through. `xml` must be formatted as libvirt prints it. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The source of a migration. begin() sets it going; from then on advance() derives each step from the journal and from
- * libvirt, in the same way for the task and for the background task that takes over after a crash.
+ * The source node's side of a migration. begin() starts the migration. After that, advance() derives each step from the
+ * migration's journal and from libvirt's state. The same code therefore serves both the user's task and the background
+ * task that takes over after a crash.
  */
 #include <inttypes.h>
 
@@ -30,7 +31,7 @@
 typedef struct Sender {
         Migration *m;
         const MigrationRequest *request; /* NULL after a crash */
-        QmpHold hold;                    /* the process that has called libvirt */
+        QmpHold hold;                    /* the helper process that makes the migration call to libvirt */
         LocalOpLocks op_locks;
         Limit *limit;
         sd_event_source *traces, *timer; /* the event sources of watch_traces() */
@@ -60,7 +61,7 @@ static void note_failure(Sender *s, int code, const char *text)
                 (void) error_set(&s->failure, code, "%s", text);
 }
 
-/* Calls the agent for libvirt about the guest. `args` is borrowed; `args` and `ret` may be NULL. */
+/* Asks the libvirt helper process to run `op` for the guest. `args` is borrowed; `args` and `ret` may be NULL. */
 static int ask_libvirt(Job *j, Sender *s, const char *op, json_object *args, json_object **ret,
                        struct storaged_error *err)
 {
@@ -128,8 +129,8 @@ static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, stru
 }
 
 /*
- * Deactivates the volumes of a stopped guest, which have leases only if they were activated by hand. By now the journal
- * keeps the guest from starting.
+ * Deactivates the volumes of a stopped guest, which have leases only if they were activated by hand. That is safe,
+ * because the migration's journal already keeps the guest from starting.
  */
 static int release_stopped(Job *j, const Migration *m, const StrList *volumes, struct storaged_error *err)
 {
@@ -164,7 +165,7 @@ static int prepare(Job *j, Sender *s, json_object *args, const StrList *idle, st
         return migration_enter(job_get_core(j), m, MIGRATION_HANDING, err);
 }
 
-/* Fills `args` with what the target needs to know, and asks it whether the guest fits. */
+/* Fills `args` with what the target node needs to know, and asks that node whether it can run the guest. */
 static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_object *args, struct storaged_error *err)
 {
         AUTO_JSON *options = NULL, *needs = NULL, *job = NULL, *far = NULL;
@@ -247,7 +248,11 @@ static int poll_libvirt(Job *j, Sender *s, struct storaged_error *err)
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *news = NULL;
         SourceFacts f = { 0 };
-        bool is_calling; /* libvirt's call is still running, so the helper has already waited a moment */
+        /*
+         * libvirt's migration call is still running, which means that the helper has already waited a moment in this
+         * poll.
+         */
+        bool is_calling;
         int r = ask_libvirt(j, s, "migrate-look", NULL, &news, err);
 
         if (r < 0 || s->m->state != MIGRATION_SENDING)
@@ -323,7 +328,7 @@ static int watch_traces(Job *j, void *sender, struct storaged_error *err)
 {
         Sender *s = sender;
 
-        job_undo(j); /* a stopped task waits for libvirt's answer, too */
+        job_undo(j); /* wait for libvirt's answer even if the task is stopped */
         s->traces = s->traces ?: traces_watch(job_get_core(j), &s->timer);
         while (!traces_show_departure(job_get_core(j), s->m)) {
                 if (!s->is_polling)
@@ -348,8 +353,8 @@ static int watch(Job *j, Sender *s, struct storaged_error *err)
         if (s->unseen.code < 0)
                 return error_set(err, s->unseen.code, "%s", s->unseen.text);
         /*
-         * Poll again after stopping the relay: the call of a killed process may have reached libvirtd only now, and no
-         * later call can succeed.
+         * Poll libvirt again after stopping the relay. The migration call of a killed helper may have reached libvirtd
+         * only just now. Once the relay is stopped, no later call can succeed.
          */
         if (s->verdict == VERDICT_ABORT) {
                 stop_relay(j, s);
@@ -373,8 +378,8 @@ static void report_end(Job *j, const Migration *m)
 }
 
 /*
- * Tells the target to resume the guest. Until the target answers, the guest may run there, so only a target that was
- * removed from the cluster is given up.
+ * Tells the target to resume the guest. As long as the target has not answered, the guest may be running there. So the
+ * source gives up only if the target was removed from the cluster.
  */
 static int hand_over(Job *j, Sender *s, struct storaged_error *err)
 {
@@ -414,8 +419,8 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
 }
 
 /*
- * Resumes the source's copy, and aborts the tickets. That needs no answer from the target, which never resumes its copy
- * unconfirmed.
+ * Resumes the guest on the source, and aborts the migration tickets. That needs no answer from the target, which never
+ * resumes its copy without the source's confirmation.
  */
 static int take_back(Job *j, Sender *s, struct storaged_error *err)
 {
@@ -428,7 +433,7 @@ static int take_back(Job *j, Sender *s, struct storaged_error *err)
         local_op_locks_deinit(&s->op_locks);
         if (r < 0 && r != -ESRCH)
                 return r;
-        report_end(j, m); /* comes first, since the target's QEMU may have locked the images */
+        report_end(j, m); /* tell the target first, because its QEMU may have locked the images */
         r = d.is_active && !d.is_running ? job_migration_resume(j, m, err) : 0;
         if (r >= 0)
                 r = job_migration_decide(j, m, MIGRATE_ABORT, err);

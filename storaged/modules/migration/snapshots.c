@@ -8,7 +8,11 @@
 #include "modules/guest/domain/portable.h"
 #include "wire/json-rows.h"
 
-#define SENT_SIZE_MAX (192u << 10)    /* the target accepts a journal of 512 KiB, which also has the checkpoints */
+/*
+ * The most snapshot data that is sent. The target accepts a migration journal of 512 KiB, which must also hold the
+ * checkpoints.
+ */
+#define SENT_SIZE_MAX (192u << 10)
 #define STORED_SIZE_MAX (1024u << 10) /* the most that the cluster's copy of a guest holds */
 
 /* *ret becomes {"snapshots", "current"?}, and stays NULL if the guest has no snapshot. */
@@ -61,7 +65,8 @@ int job_migration_detach_snapshots(Job *j, Migration *m, struct storaged_error *
 
         TRY(read_snapshots(j, m->name, &current, err));
         if (!json_object_equal(current, m->snapshots)) {
-                json_object_put(TAKE(m->snapshots)); /* otherwise the undo would bring a deleted snapshot back */
+                /* Drop the outdated list, or undoing the migration would restore a deleted snapshot. */
+                json_object_put(TAKE(m->snapshots));
                 return error_set(err, -EAGAIN, "its snapshots have just changed: try again");
         }
         if (!m->snapshots)

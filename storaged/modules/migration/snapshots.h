@@ -12,7 +12,12 @@
 int job_migration_read_snapshots(Job *j, const MigrationRequest *request, Migration *m, struct storaged_error *err);
 /* Whether the snapshots fit into a request to the target. */
 bool migration_can_send_snapshots(const Migration *m);
-/* Takes the snapshots off the guest. The journal must be stored already. */
+/*
+ * Removes the snapshots' descriptions from libvirt. The migration's journal, which keeps them, must already be stored.
+ */
 int job_migration_detach_snapshots(Job *j, Migration *m, struct storaged_error *err);
-/* Puts the journal's snapshots back, beside any that the guest has. Can be repeated. */
+/*
+ * Defines the snapshots from the migration's journal in libvirt again, in addition to any that the guest has. Can be
+ * repeated.
+ */
 int job_migration_attach_snapshots(Job *j, const Migration *m, struct storaged_error *err);

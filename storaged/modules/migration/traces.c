@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt stores the phase `confirm3` in the domain's status file once the target has all of the memory. From then on
- * it never resumes the copy here, not even after a restart. It ends QEMU, runs the hook, and removes the file; so what
- * the hook has seen there is noted.
+ * Detects from libvirt's files that a migrating guest has left this node.
+ *
+ * libvirt writes the phase `confirm3` to the domain's status file once the target has all of the memory. From then on,
+ * libvirt never resumes the guest here, not even after a restart. It ends QEMU, runs the hook, and removes the status
+ * file. Because the file disappears, storaged records what the hook has seen in it.
  */
 #include "modules/migration/traces.h"
 
@@ -84,8 +86,10 @@ static int on_change(sd_event_source *source, int fd, uint32_t revents, void *ti
 }
 
 /*
- * libvirt replaces or removes the status file; the end of QEMU closes the PID file. Not with sd_event_add_inotify():
- * others watch this directory for fewer events, and sd-event spins forever on one that only a removed watch wanted.
+ * Watches for libvirt replacing or removing the domain's status file, and for the PID file being closed when QEMU ends.
+ *
+ * sd_event_add_inotify() can't be used here. Other code watches the same directory for fewer kinds of event, and
+ * sd-event loops forever on an event that only a removed watch had asked for.
  */
 sd_event_source *traces_watch(const Core *c, sd_event_source **timer)
 {

@@ -15,7 +15,10 @@ sd_event_source *traces_watch(const Core *c, sd_event_source **timer);
 bool traces_show_departure(const Core *c, const Migration *m);
 /* Whether libvirt has paused the guest for the last part of the copy. */
 bool traces_show_pause(const Core *c, const Migration *m);
-/* Updates the journal's definition and autostart, which may have been edited meanwhile. */
+/*
+ * Updates the guest's definition and autostart flag in `m` from libvirt's files, because both may have been edited
+ * during the migration.
+ */
 void traces_read_definition(const Core *c, Migration *m);
 
 /*
@@ -25,7 +28,7 @@ void traces_read_definition(const Core *c, Migration *m);
 int traces_note_departure(const Core *c, const Migration *m, struct storaged_error *err);
 /*
  * The next two functions record and check the guest's arrival on the target. That distinguishes the start of the
- * incoming copy from the start of an old definition, which the ticket would also admit.
+ * incoming guest from a start with an old local definition, which the migration ticket would also allow.
  */
 int traces_note_arrival(const Core *c, const Migration *m, struct storaged_error *err);
 bool traces_show_arrival(const Core *c, const Migration *m);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Short forms of the calls that every step of a move makes, and the reporting of a move's progress. */
+/* Wrappers for the calls that every step of a volume move makes, and functions that report a move's progress. */
 #include "modules/move/parts.h"
 
 #include <sys/param.h>

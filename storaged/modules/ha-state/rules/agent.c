@@ -114,7 +114,10 @@ static enum ha_step next_as_owner(const HaRecord *r, const HaNodeRecord *n, bool
         case HA_STATE_STOPPED:
                 return HA_STEP_REPORT;
         case HA_STATE_STARTED:
-                if (is_running || n->is_on_standby) /* a node is still on standby if arming has failed */
+                /*
+                 * Don't start the guest if the node is still on standby, because arming its watchdog has then failed.
+                 */
+                if (is_running || n->is_on_standby)
                         return HA_STEP_REPORT;
                 return ha_gate_admits(r, n, r->owner, HA_ENTRY_START) ? HA_STEP_START : HA_STEP_WAIT;
         case HA_STATE_REQUEST_STOP:
@@ -139,7 +142,10 @@ enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, c
                 return HA_STEP_WAIT;
         if (local->copy == HA_COPY_INCOMING)
                 return HA_STEP_DISCARD;
-        /* Keep the local definition: it may name unpublished layers, so the guest may be sent back here. */
+        /*
+         * Keep the local definition of a guest that has failed over from this node. The definition may name disk layers
+         * that were never published, in which case the guest may be sent back here.
+         */
         if (has_failed_over_from_here && r->state == HA_STATE_STARTED && local->copy == HA_COPY_NONE)
                 return HA_STEP_WAIT;
         /*
@@ -161,8 +167,8 @@ enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f)
         if (r->state == HA_STATE_NEW || r->is_released)
                 return HA_ORPHAN_KEEP;
         /*
-         * Release a guest that is being recovered here by hand. Otherwise the old record would get the guest killed
-         * once it is in resources.cfg again.
+         * Release the guest from HA if an administrator is recovering it here by hand. Otherwise, once the guest is in
+         * resources.cfg again, its record would still name the old owner, and the guest would be killed here.
          */
         if (f->is_defined_here)
                 return HA_ORPHAN_RELEASE;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The rules that each node applies itself: changes to its own record, the next step for a resource, and whether a guest
- * may start. The records must be current, so call these functions only with quorum. They do no I/O.
+ * The rules that each node's HA agent applies: how to change the node's own HA record, what to do next for a resource,
+ * and whether a guest may start. These functions do no I/O. Call them only while the node has quorum, because the
+ * records that they get must be current.
  */
 #include "modules/ha-state/rules/cluster.h"
 
@@ -30,11 +31,14 @@ void ha_node_stand_by(HaNodeRecord *n);
 /* Records a shutdown. The node stops its guests once ha_node_is_stopping() holds, or when it has no quorum. */
 void ha_node_begin_shutdown(HaNodeRecord *n, enum ha_shutdown_policy policy, bool is_reboot);
 /*
- * Records that no guest of the node uses an HA volume any more. The next join counts as a boot, because a soft reboot
- * keeps the boot id.
+ * Records that the node has left HA, and that none of its guests uses an HA volume any more. The node's next join
+ * counts as a new boot even if the boot id is the same, because a soft reboot keeps that id.
  */
 void ha_node_leave(HaNodeRecord *n);
-/* Records that the power agent has reported `off`. `fences` is the record's count from before the agent was called. */
+/*
+ * Records that the power agent has reported the node as `off`. `fences` is the value of n->fences from before the power
+ * agent was called.
+ */
 void ha_node_note_off(HaNodeRecord *n, uint64_t fences);
 
 /*
@@ -55,7 +59,10 @@ typedef struct HaLocal {
         enum ha_copy copy;
         bool is_defined;
         bool is_busy; /* a start, stop or migration is under way, even one of an earlier storaged */
-        /* The last order that the node has answered. Store it before answering, so that it survives a restart. */
+        /*
+         * The number of the manager's last order that the node has answered. Store the number before answering, so that
+         * it survives a restart of storaged.
+         */
         uint64_t answered;
 } HaLocal;
 
@@ -73,7 +80,10 @@ enum ha_step {
         HA_STEP_EVICT,   /* kill and undefine a guest that belongs to another node */
 };
 
-/* Whether the guest runs on node `self`, or is about to. A node on standby then joins again. */
+/*
+ * Returns whether the guest needs the watchdog of node `self`, because it runs there or is about to. A node on standby,
+ * whose watchdog is off, must then join HA again.
+ */
 bool ha_needs_watchdog(const HaRecord *r, int self, const HaLocal *local);
 /* Returns the next step of node `self` for the resource. The node's guard must not be paused. */
 enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, const HaLocal *local);
@@ -82,7 +92,7 @@ enum ha_entry {
         HA_ENTRY_START,
         HA_ENTRY_INCOMING, /* a migration arrives, or resumes once the source has confirmed that its copy is gone */
         HA_ENTRY_RESUME,   /* the guest resumes after an I/O error */
-        HA_ENTRY_MANUAL,   /* a start of a domain that HA has not ordered; it passes whatever state is requested */
+        HA_ENTRY_MANUAL,   /* a domain's start that HA has not ordered; allowed in any requested state */
 };
 
 /* Whether the records let the guest run on node `self`. A guest under HA's control also needs ha_guard_consents(). */
@@ -92,7 +102,8 @@ bool ha_gate_admits(const HaRecord *r, const HaNodeRecord *n, int self, enum ha_
 
 enum ha_orphan_fate {
         HA_ORPHAN_KEEP,
-        HA_ORPHAN_RELEASE, /* release the guest as the state `ignored` does; only then may the guard forget it */
+        /* Release the guest from HA's control, as the state `ignored` does. Only then may storaged-guard forget it. */
+        HA_ORPHAN_RELEASE,
         HA_ORPHAN_FORGET,
 };
 

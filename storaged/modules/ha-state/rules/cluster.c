@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The names of states and reasons, and what the reasons mean. */
+/* Provides the names of HA's states, and the texts that explain why a resource is not in its requested state. */
 #include "modules/ha-state/rules/cluster.h"
 
 const char *const ha_state_names[HA_STATE_MAX] = {
@@ -144,8 +144,9 @@ bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f)
 }
 
 /*
- * Elects the HA manager. The current manager is preferred, because a new manager restarts every wait. A fenced node is
- * the last resort: it can switch the power and raise alarms, but can neither fence nor unfence.
+ * Elects the HA manager. The current manager is preferred, because a new manager starts all waiting periods again. A
+ * fenced node is the last resort: it can switch other nodes' power and raise alarms, but can neither fence nor unfence
+ * nodes on the storages.
  */
 int ha_elect(HaNodeSet alive, HaNodeSet fenced, HaNodeSet claiming)
 {

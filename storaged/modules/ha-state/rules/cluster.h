@@ -36,7 +36,7 @@ enum ha_shutdown {
         HA_SHUTDOWN_MIGRATE,
 };
 
-/* The kinds of proof that a guest no longer runs on its previous node, or can't write from there. */
+/* The kinds of evidence ("proof") that a guest no longer runs on its previous node, or can't write from there. */
 enum ha_proof {
         HA_PROOF_NONE,
         HA_PROOF_WATCHDOG, /* the node has been lost for so long that it is paused or reset, or it was on standby */
@@ -53,13 +53,14 @@ typedef struct HaNodeRecord {
         enum ha_node_state state;
         char boot_id[40];
         uint64_t boots;      /* the number of boots in which the node has joined */
-        unsigned watchdog_s; /* the timeout that the driver has set, or 0 if disarmed */
-        bool is_on_standby;  /* the watchdog is off, as the node runs no HA guest; a start needs a new join */
+        unsigned watchdog_s; /* the watchdog's timeout as its driver has set it, or 0 if disarmed */
+        /* The watchdog is off, because the node runs no HA guest. The node must join HA again before it starts one. */
+        bool is_on_standby;
         bool is_in_maintenance;
         enum ha_shutdown shutdown;
         bool is_freeze_brief;                  /* with HA_SHUTDOWN_FREEZE, the guests wait only for HA_REBOOT_S */
         bool is_evacuated;                     /* with HA_SHUTDOWN_MIGRATE, all movable guests have left */
-        enum ha_proof proof;                   /* the proof that a node that is down runs no guests */
+        enum ha_proof proof;                   /* if the node is down: how it is known that the node runs no guests */
         uint64_t fences;                       /* the number of fences so far, which identifies the current fence */
         uint64_t fenced_s[HA_FENCES_PER_HOUR]; /* the Unix times of the last fences, the latest first */
 } HaNodeRecord;
@@ -117,8 +118,8 @@ enum ha_state {
 typedef struct HaRecord {
         uint64_t number;
         /*
-         * Identifies the manager's current order. It changes whenever the owner has something new to do, and the
-         * owner's report repeats the number.
+         * Identifies the manager's current order, which is its instruction to the owner node. The number changes
+         * whenever the owner has something new to do, and the owner's report repeats it.
          */
         uint64_t order;
         enum ha_state state;
@@ -130,7 +131,10 @@ typedef struct HaRecord {
         int target;
         int wish;               /* the target that a command has requested, until the move begins */
         int home;               /* the node that the guest has left because of maintenance */
-        uint64_t boots;         /* the owner's boot count at the time of the order; a reboot ends a start order */
+        /*
+         * The owner's boot count when the manager gave its order. An order to start is void after the owner's reboot.
+         */
+        uint64_t boots;
         int origin;             /* the node from which the guest has failed over, until the guest runs again */
         int rescued_from;       /* the source of the last failover, for display; valid if rescued_fence is set */
         uint64_t rescued_fence; /* the fence count of rescued_from at that failover, or 0 if there was none */
@@ -140,12 +144,16 @@ typedef struct HaRecord {
          */
         uint64_t published_s, lost_s;
         HaNodeSet tried;   /* the nodes where a start of the guest, or its evacuation to them, has failed */
-        HaNodeSet lacking; /* the nodes in `tried` that were unfit then; they get another try once they are fit */
+        /*
+         * The nodes in `tried` on which a check had predicted the failure. Each gets another try once it passes the
+         * check.
+         */
+        HaNodeSet lacking;
         unsigned restarts, relocations, failed_moves;
         int stop_timeout_s;            /* the timeout of a stop command, or HA_NONE for the default */
         bool is_requested_target_live; /* the command was migrate, not relocate */
         bool is_commanded;             /* a command has requested the current move */
-        bool is_evacuating;            /* failed_moves counts moves off a node in maintenance */
+        bool is_evacuating;            /* `failed_moves` currently counts attempts to leave a node in maintenance */
         bool is_queued;                /* the guest has a node, and waits for its turn to start */
         bool is_guarded;     /* the owner has confirmed that it has the guest, and that its guard would pause it */
         bool is_released;    /* HA does not control the guest at present */
@@ -169,7 +177,7 @@ enum ha_outcome {
         HA_OUTCOME_MOVED,   /* the migration's target has resumed the guest */
 };
 
-/* The owner's answer to an order. */
+/* The owner node's answer to an order of the HA manager, such as to start the guest. */
 typedef struct HaReport {
         uint64_t order;
         enum ha_outcome outcome;
@@ -190,8 +198,9 @@ typedef struct HaFacts {
         uint64_t cut_off_usec; /* since when the guest has lacked its disks while another node has the storages, or 0 */
         uint64_t order_usec;   /* when the record was first read with its present `order` and `is_queued`, or 0 */
         /*
-         * The answering node on which the guest runs. Otherwise the only node on which the guest is defined, unless a
-         * silent node may hold its volumes, because the definition may be a leftover. Otherwise HA_NONE.
+         * The node on which the guest was found, or HA_NONE. This is the answering node that runs the guest. If there
+         * is none, it is the only node that defines the guest. A definition may be a leftover, so it is ignored if a
+         * node that does not answer may hold the guest's volumes.
          */
         int found_on;
         const int *storages;
@@ -282,7 +291,7 @@ extern const char *const ha_reason_names[HA_REASON_MAX];
 
 /* Writes the status's reason to `buf` as a readable clause, or "" if there is no reason. Returns `buf`. */
 const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status, char *buf, size_t size);
-/* The owner's answer to the record's present order. */
+/* Returns the outcome that the owner node has reported for the manager's current order. */
 enum ha_outcome ha_get_outcome(const HaRecord *r, const HaFacts *f);
 /* Whether the node stops its guests because it shuts down. */
 bool ha_node_is_stopping(const HaNodeRecord *n);
@@ -294,5 +303,8 @@ bool ha_waits_for_node(const HaRecord *r, const HaNodeRecord *n, int node);
 bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f);
 /* Chooses the manager among the `alive` nodes, or returns HA_NONE. The `claiming` nodes say that they are manager. */
 int ha_elect(HaNodeSet alive, HaNodeSet fenced, HaNodeSet claiming);
-/* Marks the node down, without a proof yet. The caller raises the record's number. */
+/*
+ * Marks the node as down, without any evidence yet that its guests have stopped. The caller raises the record's version
+ * number.
+ */
 void ha_node_set_down(HaNodeRecord *n);

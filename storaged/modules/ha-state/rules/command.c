@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A command only stores its request in the record, for the manager to carry out. So it survives a change of manager. */
+/*
+ * Implements administrators' HA commands. A command only stores its request in the HA records, and the manager carries
+ * it out later. The request therefore survives a change of manager.
+ */
 #include "modules/ha-state/rules/command.h"
 
 #include <limits.h>

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The commands that change records. Each command either fails with a reason, or returns a decision without actions,
- * which any node may write as the manager would (decide.h). `ret` starts zeroed, and always needs ha_decision_deinit().
- * These functions do no I/O.
+ * The administrators' commands that change HA's records. These functions do no I/O.
+ *
+ * Each command either fails with a reason, or returns an HaDecision that has changed records but no actions. Any node
+ * may write that decision in the same way as the manager (decide.h). `ret` must start zeroed, and always needs
+ * ha_decision_deinit().
  */
 #include "modules/ha-state/rules/decide.h"
 

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A decision works on a copy of the records, in stages: the nodes (nodes.c), the evidence about each resource
- * (evidence.c), the choice of nodes (steer.c), and last the order of the starts. It remembers nothing between calls, so
- * any node can take over at any time.
+ * Computes the HA manager's decision on a copy of the stored records, in four stages. First, nodes are marked down or
+ * up (nodes.c). Second, each resource's state is updated from what is known about its guest (evidence.c). Third, nodes
+ * are chosen for the resources (steer.c). Last, the starts are put in order.
+ *
+ * Nothing is remembered between calls, so any node can take over as the manager at any time.
  */
 #include "modules/ha-state/rules/decide.h"
 
@@ -127,7 +129,10 @@ static int steer_all(HaRound *round)
         return 0;
 }
 
-/* Whether the guest is about to run. A guest that waits for a proof, a node or a retry delays no other guest. */
+/*
+ * Returns whether the guest is about to run, and so delays the guests after it in the start order. That is not the case
+ * while it waits for a node, for a retry, or for evidence that its old copy has stopped.
+ */
 static bool is_starting(const HaRound *round, int i)
 {
         const HaRecord *r = &round->d->records[i];

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Computes the manager's decision from the cluster's state: new records, actions and reasons. This does no I/O.
+ * Computes the HA manager's decision from the cluster's state. A decision consists of new records, actions such as
+ * fencing, and the reasons why resources wait. This does no I/O.
  *
- * The manager decides after every event, after its own writes, and at `wake_usec`. Then it takes the lock, and drops
- * the decision unless ha_cluster_is_unchanged(). It writes the records whose number has changed, those of the nodes
- * first, and may die between any two. Only then does it carry out the actions. It also reconciles the records of
- * resources that are no longer configured: see ha_judge_orphan().
+ * The manager makes a decision after every event, after its own writes, and at `wake_usec`. It then takes HA_LOCK, and
+ * discards the decision unless ha_cluster_is_unchanged() holds. Next, it writes the records whose version number has
+ * changed, the nodes' records first. It may crash between any two writes. It carries out the actions only after the
+ * writes.
+ *
+ * The manager also cleans up the records of resources that are no longer configured: see ha_judge_orphan().
  */
 #include "modules/ha-state/rules/cluster.h"
 
@@ -19,7 +22,7 @@
  */
 #define HA_CUT_OFF_S 90u
 #define HA_REBOOT_S 600u /* the wait for a node to return from a reboot */
-#define HA_STABLE_S 60u  /* a guest that ends sooner has failed to start */
+#define HA_STABLE_S 60u  /* a guest that ends within this time of its start counts as a failed start */
 
 enum ha_action_kind {
         /* Every decision repeats these actions until they have had their effect. Each runs once at a time per node. */

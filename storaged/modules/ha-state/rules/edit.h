@@ -20,9 +20,9 @@ typedef struct HaEdit {
 extern const char *const ha_file_nouns[HA_FILE_MAX]; /* each file's noun in Proxmox VE's errors, which clients match */
 
 /*
- * Applies an edit to `texts`, the files from which `policy` was made, and appends the new texts to `ret`. The caller
- * writes the changed files in this order. A change that would be partly ignored is refused, but the removal of a
- * resource never is.
+ * Applies an edit to `texts`, the files from which `policy` was made, and appends each file's new text to its buffer in
+ * `ret`. The caller writes the changed files in the order of that array. An edit is refused if HA would ignore a part
+ * of it, but the removal of a resource is never refused for that reason.
  */
 int ha_edit_apply(const HaEdit *edit, char *const texts[HA_FILE_MAX], const HaPolicy *policy, StrBuf ret[HA_FILE_MAX],
                   struct storaged_error *err);

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Makes the changes of state that need no choice of node. This file keeps a guest from running twice: a guest leaves
- * its owner only if the owner reports it gone, has shut down, or is proven to neither run it nor write to its disks.
+ * Makes those changes of a resource's state that don't require choosing a node.
  *
- * Whenever it is not known whether the guest runs, the resource enters `stopped`, where the owner only reports. A
- * migration whose source no longer has the guest always ends at the target, which may have resumed the guest.
+ * This file keeps a guest from running twice. A guest is taken from its owner node in only three cases: the owner
+ * reports that the guest is gone, the owner has shut down, or the owner is proven to neither run the guest nor write to
+ * its disks.
+ *
+ * Whenever it is unknown whether the guest runs, the resource enters the state `stopped`, in which the owner only
+ * reports the guest's state. If a migration's source no longer has the guest, the target always becomes the owner,
+ * because it may have resumed the guest.
  */
 #include "modules/ha-state/rules/round.h"
 
@@ -77,8 +81,8 @@ static void release(const Case *k)
 }
 
 /*
- * Moves the record to the node where the guest is found, until an owner has confirmed the guest. Returns true if
- * nothing else may happen to the resource in this round.
+ * Makes the node where the guest is found the resource's owner, as long as no owner has confirmed that it has the
+ * guest. Returns true if this decision must make no further change to the resource.
  */
 static bool follow(const Case *k)
 {
@@ -92,8 +96,8 @@ static bool follow(const Case *k)
                         return true;
                 }
                 /*
-                 * Number the orders from the current time, so that reports about an earlier resource of this name don't
-                 * match.
+                 * Start the numbers of the manager's orders at the current time, so that they don't match the numbers
+                 * in old reports about an earlier resource of the same name.
                  */
                 r->order = k->round->c->wall_usec > r->order ? k->round->c->wall_usec : r->order;
                 r->is_guarded = false;
@@ -237,7 +241,7 @@ static void take_request(const Case *k)
 
 /* --- recovering resources whose owner is lost or has shut down */
 
-/* Returns a node on which an unguarded guest may be running unnoticed, or HA_NONE. */
+/* Returns a node on which a guest that is not registered with storaged-guard may be running unnoticed, or HA_NONE. */
 static int find_unaccounted_node(const HaRound *round)
 {
         for (int i = 0; i < round->c->policy->n_nodes; i++) {
@@ -261,7 +265,8 @@ static enum ha_proof prove_not_running(const Case *k)
                 *k->status = (HaStatus) { HA_REASON_UNGUARDED, unaccounted };
         else if (n->state == HA_NODE_LEFT)
                 return HA_PROOF_LEFT;
-        else if (n->state == HA_NODE_UP && is_member) /* the node was down when the resource entered `fence` */
+        /* The node was down when the resource entered the state `fence`. It is up again, so it has rebooted. */
+        else if (n->state == HA_NODE_UP && is_member)
                 return HA_PROOF_REBOOT;
         else if (n->proof != HA_PROOF_NONE)
                 return n->proof;
@@ -274,8 +279,9 @@ static enum ha_proof prove_not_running(const Case *k)
 }
 
 /*
- * Returns the proof that the old copy can't write. A paused guest's writes may still wait in its node's kernel, so a
- * storage that can fence must have done so. With any other storage, the guard has let the watchdog reset the node.
+ * Returns the kind of evidence that the guest's copy on its old node can't write. A paused guest's writes may still be
+ * queued in that node's kernel, so each storage that can fence the node must have done so. If a storage can't fence,
+ * storaged-guard has let the watchdog reset the node instead.
  */
 static enum ha_proof prove_not_writing(const Case *k, enum ha_proof does_not_run)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The guard trusts a request of storaged only if the quorum checks have had no gap since storaged read the records.
- * storaged may stall between reading and acting, while the node is lost, loses its guests, and returns.
+ * Implements the rules of storaged-guard. The guard trusts a request from storaged only if the quorum checks have
+ * succeeded without a gap since storaged read the HA records. The reason is that storaged may stall between reading and
+ * acting. In that time, the node may drop out of the cluster, lose its guests to other nodes, and return.
  */
 #include "modules/ha-state/rules/guard.h"
 

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The rules of the guard, which holds a node's watchdog and pauses its HA guests when the node loses the cluster. These
- * functions do no I/O.
+ * The rules of storaged-guard, which holds a node's watchdog and pauses the node's HA guests when it loses the cluster.
+ * These functions do no I/O.
  *
- * With a timeout of W, the guests are paused W - 3 s after the last successful quorum check, or the node is reset 1.5 s
- * after W at the latest. The other nodes rely on that from W + 2 s on. A restarted guard must continue with the same
- * HaGuard, and with the open watchdog, because opening the device would feed it.
+ * Let W be the watchdog's timeout, counted from the last successful quorum check. Either the guests are paused at W - 3
+ * s, or the node is reset by W + 1.5 s. From W + 2 s on, the other nodes rely on one of the two having happened.
+ *
+ * A restarted guard must continue with the same HaGuard. It must also keep the open watchdog descriptor, because
+ * opening the device again would restart the timer.
  */
 #include "modules/ha-state/rules/cluster.h"
 
@@ -31,7 +33,8 @@ typedef struct HaGuard {
 typedef struct HaGuardFacts {
         uint64_t now_usec;
         bool are_guests_paused; /* no HA guest is running or starting */
-        bool can_be_fenced;     /* by the node's record, every storage on which it holds a volume can fence it */
+        /* Every storage on which the node holds a volume can fence the node, according to the node's HA record. */
+        bool can_be_fenced;
 } HaGuardFacts;
 
 typedef struct HaGuardVerdict {
@@ -54,10 +57,12 @@ bool ha_guard_consents(const HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
  */
 bool ha_guard_resume(HaGuard *g, uint64_t asked_usec, uint64_t now_usec);
 /*
- * Returns whether to thaw a guest that was frozen at `held_usec` to let the other nodes first receive a note about its
- * disks. The note's return to this node counts only with a recent quorum check, because a node in a minority also
- * receives its own notes. Later quorum checks are enough by themselves, so that a lost note can't keep a guest frozen
- * in a healthy cluster.
+ * Returns whether to thaw a guest that was frozen at `held_usec`. The guest was frozen so that the other nodes receive
+ * a message (a "note") about its disks before it continues.
+ *
+ * The guest is thawed if the message has come back to this node and a quorum check has succeeded recently. That check
+ * is needed because a node in a minority also receives its own messages. Quorum checks that succeed later are also
+ * enough by themselves, so that a lost message can't keep a guest frozen in a healthy cluster.
  */
 bool ha_guard_ends_hold(const HaGuard *g, uint64_t held_usec, bool has_note_returned, uint64_t now_usec);
 /* The shortest timeout that ha_guard_check_timeout() accepts. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A lost node is marked down and fenced, and comes up again after a reboot.
+ * Decides the state of each node. A lost node is marked down and fenced, and is marked up again after a reboot.
  *
- * A node's absence is counted up to the manager's last quorum check, not up to now, because the node may have returned
- * since, unnoticed. That quorum check must be later than the reading of the node's record, because the node may thaw
- * its guests until the record says `down`.
+ * A node's absence is counted only up to the manager's last quorum check, because the node may have returned unnoticed
+ * since then. That quorum check must have happened after the node's record was read, because the node may thaw its
+ * guests for as long as its record does not say `down`.
  */
 #include "modules/ha-state/rules/round.h"
 
@@ -146,7 +146,10 @@ void ha_judge_node(HaRound *round, int node)
         }
         if (n->state != HA_NODE_DOWN)
                 return;
-        /* A node that is only paused keeps its locks until it is fenced, as it may still finish a storage command. */
+        /*
+         * Break the node's cluster locks. If the node may be merely paused, wait until it is fenced, because it could
+         * still finish a storage command.
+         */
         if (f->has_locks && (n->proof == HA_PROOF_WATCHDOG ? f->is_fence_complete : n->proof != HA_PROOF_NONE))
                 act(round, HA_ACTION_BREAK_LOCKS, node);
         if (n->proof == HA_PROOF_REBOOT) {

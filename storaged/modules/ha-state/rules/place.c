@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Requirements remove nodes from the candidates, and may leave none. Preferences then narrow the set, but never empty
- * it. The members of a bundle are placed one by one, each with the requirements of all, and follow the first member
- * that moves.
+ * Chooses the node for an HA resource. First, requirements remove nodes from the candidates, and may leave none.
+ * Preferences then narrow the remaining set, but never empty it.
+ *
+ * A bundle is a set of resources that must run on the same node. Its members are placed one by one, each with the
+ * requirements of all members. Once one member moves, the others follow it.
  *
  * A resource "holds" the nodes where it may be running or is moving to. A resource that is about to start only "claims"
- * its node. A claim keeps other resources away if they have a choice, but never displaces a running resource.
+ * its node. A claim keeps other resources off that node if they can run elsewhere, but never displaces a running
+ * resource.
  */
 #include "modules/ha-state/rules/place.h"
 
@@ -24,10 +27,15 @@ typedef struct Constraints {
          * there.
          */
         HaNodeSet unfit;
-        HaNodeSet heading, stuck; /* the other members' destinations, and the nodes of immovable members */
+        /*
+         * The destinations of the other resources that must run together with this one, and the nodes of those that
+         * can't move.
+         */
+        HaNodeSet heading, stuck;
         bool has_failback;
         uint64_t memory, memory_on[HA_NODES_MAX];
-        uint64_t weights[HA_NODES_MAX]; /* how strongly the other members draw the resource to each node */
+        /* How strongly each node is preferred because of the resources that must run together with this one. */
+        uint64_t weights[HA_NODES_MAX];
 
         /* The nodes that are used, being left, or claimed by resources that must run apart from this resource. */
         HaNodeSet taken, vacated, claimed;
@@ -160,7 +168,10 @@ static int find_conflict(const HaPlacer *p, const Constraints *s, HaNodeSet set)
         return HA_NONE;
 }
 
-/* Removes the nodes that lack a storage. A running guest may stay while it reaches its disks, whatever the status. */
+/*
+ * Removes the nodes on which a required storage is not active. A running guest's own node stays allowed while the guest
+ * reaches its disks, whatever status the storage reports there.
+ */
 static HaStatus require_storages(const HaPlacer *p, const Constraints *s, HaNodeSet *set)
 {
         VEC_EACH (i, &s->bundle->members) {
@@ -251,7 +262,10 @@ static HaNodeSet prefer_priority(const Constraints *s, HaNodeSet set)
         return best;
 }
 
-/* Returns the nodes of the set that have the most members of the bundle, or an empty set if no node has any. */
+/*
+ * Returns the nodes of the set that have the most resources that must run together with this resource. The result is
+ * empty if no node has any.
+ */
 static HaNodeSet with_most_members(const Constraints *s, HaNodeSet set)
 {
         HaNodeSet best = 0;

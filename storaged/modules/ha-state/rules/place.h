@@ -7,7 +7,7 @@
 
 typedef struct HaPlacer {
         const HaCluster *cluster;
-        const HaRecord *records; /* the records as decided so far */
+        const HaRecord *records; /* the resources' records, with the current decision's changes so far */
         HaNodeSet online;        /* the nodes that are up and answer */
         HaNodeSet draining;      /* the nodes that are in maintenance or shut down */
         int n_moving;

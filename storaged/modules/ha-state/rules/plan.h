@@ -5,7 +5,7 @@
 
 typedef struct HaFate {
         int resource;
-        int from, to;    /* `to` is HA_NONE if the resource stays, and does not run */
+        int from, to;    /* the resource's old and new node; `to` is HA_NONE if it would stay down on `from` */
         HaStatus status; /* why the resource stays */
         bool is_lost;    /* the resource should run, and would not */
 } HaFate;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The configuration in the form that placement needs: names are indexes, groups and node rules are one thing, and
- * resources to keep together are bundles. A rule that conflicts with earlier rules is left out and reported. These
- * functions do no I/O.
+ * Converts HA's configuration into the form that the placement of resources needs. Names are replaced by indexes.
+ * Groups and node-affinity rules both become an HaNodeRule. Resources that must run together form an HaBundle. A rule
+ * that conflicts with earlier rules is left out and reported. These functions do no I/O.
  */
 #include <stdint.h>
 
@@ -57,7 +57,8 @@ typedef struct HaPolicy {
         int n_resources;
         HaBundle *bundles;
         HaNodeRule *rules;
-        IgnoredLines ignored[HA_FILE_MAX]; /* the ignored lines, in addition to those in HaConfig */
+        /* the lines that the policy ignores, besides those that the parser ignores */
+        IgnoredLines ignored[HA_FILE_MAX];
 } HaPolicy;
 
 /*
@@ -72,5 +73,8 @@ void ha_policy_deinit(HaPolicy *p);
 int ha_policy_find_node(const HaPolicy *p, const char *name);
 /* The index of the resource with this id, or HA_NONE. */
 int ha_policy_find_resource(const HaPolicy *p, const char *id);
-/* Checks a new or changed section. Returns -EINVAL if `after` ignores something that `before` does not. */
+/*
+ * Checks a new or changed configuration section by comparing the policies before and after the change. Returns -EINVAL
+ * if `after` ignores a part of the configuration that `before` does not.
+ */
 int ha_policy_check_change(const HaPolicy *before, const HaPolicy *after, struct storaged_error *err);

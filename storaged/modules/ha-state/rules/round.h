@@ -15,16 +15,22 @@ typedef struct HaRound {
 void ha_round_act(HaRound *round, HaAction action);
 /* Whether the time `usec` has come. If not, the manager is woken at that time. */
 bool ha_round_is_due(HaRound *round, uint64_t usec);
-/* Puts the resource into a state, with a new order for its owner. Ends a move. */
+/* Sets the resource's state, and issues a new order to its owner node. This ends any move of the resource. */
 void ha_round_enter(HaRound *round, int resource, enum ha_state state, int owner);
-/* Whether the owner is about to start the resource. Disarming waits for the start, so no move stays half done. */
+/*
+ * Returns whether the owner node is about to start the resource. Disarming HA waits for such a start, so that no move
+ * is left half done.
+ */
 bool ha_round_is_start_pending(const HaRound *round, int resource);
 /* Resets the record's counts of failed starts and moves. */
 void ha_record_forget_failures(HaRecord *r);
 
-/* Stage 1: marks a node down or up, and proves that its guests don't run. */
+/* Stage 1: marks a node as down or up, and records any evidence that a down node's guests no longer run. */
 void ha_judge_node(HaRound *round, int node);
-/* Whether the node was lost on standby, and is not marked down. Such a node runs no HA guest until it joins again. */
+/*
+ * Returns whether the node was lost while on standby (watchdog off), and is not marked down. Such a node runs no HA
+ * guest until it joins HA again.
+ */
 bool ha_node_is_out_on_standby(HaRound *round, int node);
 /* Whether the node could reboot without harm to the quorum, or to guests outside HA. */
 bool ha_node_can_be_spared(const HaRound *round, int node);
@@ -36,7 +42,10 @@ uint64_t ha_node_get_grace(const HaCluster *c, int node);
 uint64_t ha_node_get_return(const HaCluster *c, int node);
 /* Returns when a lost node will be marked down, or, if it is down, when its watchdog has certainly expired. */
 uint64_t ha_node_get_deadline(const HaCluster *c, const HaNodeRecord *n, int node);
-/* Stage 2: the changes of state that follow from reports, requests and proofs. */
+/*
+ * Stage 2: updates a resource's state from its owner's report, from administrators' requests, and from evidence that
+ * the guest has stopped on a lost node.
+ */
 void ha_take_evidence(HaRound *round, int resource);
-/* Stage 3: the changes of state that need a choice of node. */
+/* Stage 3: makes the changes of a resource's state for which a node has to be chosen. */
 void ha_steer(HaRound *round, int resource);

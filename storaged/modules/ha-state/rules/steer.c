@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The changes of state that need a choice of node: starts, moves, recoveries, and what follows a failed start. Nothing
- * here bears on safety. Every repetition is counted, so that a cluster without faults comes to rest.
+ * Makes the changes of a resource's state for which a node has to be chosen: starts, moves, recoveries, and retries
+ * after a failed start. Nothing here is needed to keep a guest from running twice. All retries are counted and limited,
+ * so that guests eventually stop moving in a cluster without faults.
  */
 #include "modules/ha-state/rules/round.h"
 
@@ -141,7 +142,10 @@ static void recover(HaRound *round, int i, enum ha_request request)
                 queue_start(round, i, choice.node);
         } else {
                 ha_round_enter(round, i, HA_STATE_STOPPED, choice.node);
-                round->placer.guests[choice.node]++; /* otherwise all stopped guests would go to one node */
+                /*
+                 * Count the guest on its chosen node. Otherwise all stopped guests would be assigned to the same node.
+                 */
+                round->placer.guests[choice.node]++;
         }
 }
 
@@ -206,7 +210,11 @@ static void keep_running(HaRound *round, int i)
                 (void) try_move(round, i, choice.node);
         else if (choice.status.reason != HA_REASON_NONE)
                 round->d->statuses[i] = choice.status;
-        else if (round->placer.n_moving == 0) /* another guest's move may hide the better node until that move fails */
+        /*
+         * Reset the count of failed moves only while no guest is moving. Another guest's move may make the better node
+         * look unavailable until that move fails.
+         */
+        else if (round->placer.n_moving == 0)
                 r->failed_moves = 0;
 }
 
@@ -219,8 +227,8 @@ static bool lacks_storage(const HaCluster *c, int i, int node)
 }
 
 /*
- * Restarts a guest that has lost its disks, but only if some node could start it. That may be the guest's own node, if
- * only the open files are dead.
+ * Restarts a guest that has lost access to its disks, but only if some node could start it. That may be the guest's own
+ * node, if the storage works there and only the guest's open files have become unusable.
  */
 static void rescue(HaRound *round, int i)
 {
@@ -288,7 +296,8 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
          */
         if (unfit && outcome == HA_OUTCOME_BLOCKED && !has_fit_alternative(round, i))
                 unfit = 0;
-        if (outcome == HA_OUTCOME_ENDED) /* a guest that could not migrate may still start elsewhere */
+        /* Reset the count of failed moves, because a guest that could not migrate may still start on another node. */
+        if (outcome == HA_OUTCOME_ENDED)
                 r->failed_moves = 0;
         if (outcome == HA_OUTCOME_RUNNING) {
                 r->is_queued = false;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest is affected if its configuration refers to the storage, and it is on the node that has the problem. A node
- * that is offline affects all guests that it had. */
+/*
+ * Finds the guests that a problem affects. A storage's problem affects a guest if the guest's configuration refers to
+ * that storage, and the guest is on the node that has the problem. An offline node affects all guests that it had.
+ */
 #include "modules/health/doctor/affects.h"
 
 #include <errno.h>
@@ -67,8 +69,8 @@ static int add_resource(void *affects, const char *id, const char *name, const c
 }
 
 /*
- * Lists what became of the lost node's guests. Returns NULL if a record can't be read, since a part of the list would
- * pass for the whole.
+ * Lists what became of the lost node's guests. Returns NULL if a record can't be read, because a partial list would be
+ * mistaken for a complete one.
  */
 static json_object *list_fates(Job *j, const char *lost)
 {
@@ -110,8 +112,8 @@ void job_affects_describe(Job *j, const char *lost, StrBuf *text)
 }
 
 /*
- * Adds the guests to the rows about offline nodes. Each list is read once, since all nodes report the same offline
- * nodes. Does nothing without quorum, as this node's records are then outdated.
+ * Adds the affected guests to the problems that report offline nodes. Each offline node's guests are read only once,
+ * although all nodes report that node. Does nothing without quorum, because this node's records are then outdated.
  */
 static void add_to_offline_nodes(Job *j, json_object *rows)
 {

@@ -38,8 +38,9 @@ static json_object *list_storage(Round *round, const char *storage)
 }
 
 /*
- * Returns -ENOENT if the volume is missing, and 0 if it is usable or its storage can't answer. A list leaves out the
- * content types that are not enabled, so an unlisted volume is looked up by itself.
+ * Checks that a volume exists. Returns -ENOENT if it is missing, and 0 if it is usable or its storage can't answer. A
+ * volume that is not in the storage's list is looked up individually, because that list omits the content types that
+ * are not enabled.
  */
 static int probe(Round *round, const char *volid, char storage[static STORAGE_ID_MAX], struct storaged_error *why)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The examination of this node: the list of problems, the doctor's own checks, and the alarms that neither explains. */
+/*
+ * Runs the doctor on this node. The result combines the node's known problems, the findings of the doctor's own checks,
+ * and any open alarms that match none of those.
+ */
 #include "modules/health/doctor/examination.h"
 #include "core/module.h"
 #include "modules/health/doctor/problem-views.h"
@@ -32,8 +35,8 @@ static bool is_reported_by(json_object *alarm, const char *node)
 }
 
 /*
- * Adds the open alarms that no row explains. An alarm that this node reports is only a note: the node was just
- * examined, so that alarm is about to end.
+ * Adds the open alarms that match none of the doctor's findings. An alarm that this node itself has raised gets only
+ * the severity "info": the doctor has just found no such problem here, so the alarm is about to end.
  */
 static void check_alarms(Doctor *d)
 {

@@ -26,7 +26,7 @@ void check_network(Doctor *d); /* Checks the network connections to the other no
 /* Runs all checks of this node, and adds their findings as rows (doctor-problems.c). */
 void doctor_examine(Doctor *d);
 void doctor_examine_own(Doctor *d);
-/* Of the rows of all nodes, removes those that repeat an alarm. */
+/* Removes the rows that only repeat an alarm from the combined findings of all nodes. */
 void doctor_drop_repeated_alarms(Doctor *d);
 
 /*
@@ -37,7 +37,7 @@ void check_guests(Doctor *d);
 
 /* Sends a GET request for `path` to all online nodes, and collects their answers (doctor-cluster.c). */
 void doctor_ask_nodes(Job *j, const char *path, Answers *ret);
-/* Adds the rows of each node's own checks. A job_part whose data is the Doctor. */
+/* Adds the findings of each node's own checks. This function has the type job_part, and `data` is the Doctor. */
 int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err);
 
 /* --- the entry points that the API's routes call */
@@ -52,7 +52,10 @@ void doctor_run_all(Core *c, reply_fn fn, void *userdata);
  * warning or an error, no node should restart its daemons now.
  */
 void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata);
-/* work-list.c: the unfinished work (job/work.h) of the cluster, or that whose journals are on this node. */
+/*
+ * Replies with the unfinished work (job/work.h) of the whole cluster. Without `is_cluster`, lists only the work that is
+ * recorded in this node's own journals. Defined in work-list.c.
+ */
 void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata);
 /*
  * Lists the files that clusterfs has set aside because this node changed them while it was cut off from the majority.

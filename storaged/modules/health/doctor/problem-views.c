@@ -37,7 +37,10 @@ static void refresh_status(Job *j, const char *storage, bool is_patient)
         (void) job_call_wait(call, NULL, NULL, NULL, &err);
 }
 
-/* Whether the storage, or any storage if it is NULL, has a volume group. Any LUN may then have a copy of that group. */
+/*
+ * Returns whether the storage, or any storage if `storage` is NULL, is on a volume group. If so, all LUNs are relevant,
+ * because any of them may hold a copy of that group.
+ */
 static bool has_group(const Core *c, const char *storage)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
@@ -165,7 +168,8 @@ static int health_run(Job *j, void *data, json_object **ret, struct storaged_err
                 findings = json_object_new_array();
         n_own = json_count_rows(findings);
         PROBLEMS_EACH (p, &list) {
-                bool is_old_finding = p->is_cached && p->alarm.name; /* the plugin has just answered again */
+                /* Skip the plugin's cached findings, because it has just returned fresh ones. */
+                bool is_old_finding = p->is_cached && p->alarm.name;
 
                 if (!is_old_finding && !is_among(findings, n_own, p) && add_finding(findings, p) < 0)
                         return error_oom(err);

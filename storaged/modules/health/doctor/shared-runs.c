@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Lets many callers share one run of the doctor. The run begins after they have asked, so that it shows what they have
- * just repaired. */
+/*
+ * Lets many callers share one run of the doctor. A caller only gets the result of a run that began after its request,
+ * so that the result reflects any repair that the caller has just made.
+ */
 #include "base/clock.h"
 #include "base/macro.h"
 #include "modules/health/doctor/examination.h"
@@ -39,7 +41,7 @@ static void on_examined(void *userdata, const Reply *reply, const struct storage
 
 static void run_for_waiting(void)
 {
-        static bool is_own; /* runs with and without the shared records take turns */
+        static bool is_own; /* alternates between runs that check the cluster's shared records and runs that don't */
         Caller *callers;
 
         if (n_runs == RUNS_MAX || (!waiting && !waiting_for_own))

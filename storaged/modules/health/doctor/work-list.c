@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The list of unfinished work, and the checks that follow from the table of records: damage, and work that is stuck. */
+/*
+ * Lists unfinished work, and implements the doctor's checks for damaged records and stuck work. Both are driven by the
+ * table of record kinds.
+ */
 #include <time.h>
 
 #include "base/try.h"
@@ -17,7 +20,10 @@
 
 #define STUCK_S 600
 
-/* Loads this node's journals. The journal of a move does not name its task, so running moves are looked up. */
+/*
+ * Loads the unfinished work from this node's journals. The journal of a volume move does not name its task, so the task
+ * is looked up among the running moves.
+ */
 static int load_own(Core *c, WorkList *list, struct storaged_error *err)
 {
         int r = work_list_load(list, &c->paths, RECORD_ON_NODE, c->node, err);
@@ -42,8 +48,8 @@ static bool is_online(const Core *c, const char *node)
 }
 
 /*
- * Corrects the state of work whose task has ended: a record still says "running" after its task was killed. If the task
- * has succeeded, it did so after the record was read.
+ * Corrects the state of work whose task has failed or is gone, because the work's record still says "running" after the
+ * task was killed. A task that has succeeded needs no correction: it was still running when the record was read.
  */
 static void check_task(Job *j, Work *w)
 {

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Raises, ends and sends alarms. Alarms are recorded in two ledgers, one for the cluster and one for this node. The
- * cluster's ledger is locked only if a round would change it, and never while a notification is sent. The local ledger
- * is kept in memory, so that a node can still report that its disk is full.
+ * Raises, ends and sends alarms.
+ *
+ * Alarms are stored in two lists, called ledgers: one for the cluster and one for this node. The cluster's ledger is
+ * locked only if a periodic check would change it, and never while a notification is being sent. The local ledger is
+ * kept in memory, so that a node can still report that its own disk is full.
  */
 #include "modules/health/monitor/alarms.h"
 
@@ -30,7 +32,7 @@
 #define SENDING_USEC (LEDGER_CLAIM_S / 3 * USEC_PER_SEC)
 #define SUMMARY_MAX 600 /* limits an alarm's summary, so that all alarms fit into one cluster file */
 
-/* Changes a copy of a ledger. May be called twice. */
+/* A callback that edits `ledger`, a copy of the stored list of alarms. It may be called twice for one change. */
 typedef int (*ledger_edit_fn)(json_object *ledger, void *data);
 
 int alarms_init(Monitor *m)
@@ -83,7 +85,9 @@ static void log_missing(json_object *these, json_object *from, int level, const 
         }
 }
 
-/* Replaces the ledger with `new`, whose reference it takes, and logs and publishes the differences. */
+/*
+ * Replaces the list of alarms in *ledger with `new`, and takes over that reference. Logs and publishes the differences.
+ */
 static void replace(Monitor *m, json_object **ledger, json_object *old, json_object *new)
 {
         AUTO_JSON *before = json_object_new_array(), *after = json_object_new_array();
@@ -96,7 +100,7 @@ static void replace(Monitor *m, json_object **ledger, json_object *old, json_obj
         *ledger = new;
 }
 
-/* Applies the edit to a copy of the ledger. Returns 1 and the copy in *ret if anything has changed, else 0. */
+/* Applies `edit` to a copy of the list of alarms. Returns 1 and the copy in *ret if anything has changed, else 0. */
 static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *copy = NULL;
@@ -115,7 +119,7 @@ static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_o
 typedef struct Saving {
         OffloadJob work;
         char *path;
-        json_object *ledger; /* a copy that belongs to the saving thread */
+        json_object *ledger; /* a copy of the list of alarms, owned by the thread that saves it */
         int error;
 } Saving;
 
@@ -234,7 +238,7 @@ static int edit_ledger(Job *j, bool is_local, ledger_edit_fn edit, void *data, s
 
 typedef struct Findings {
         Report report;               /* its `found` is set later, to `local` or `shared` */
-        json_object *local, *shared; /* the findings for the local ledger, and for the cluster's */
+        json_object *local, *shared; /* the problems for this node's list of alarms, and for the cluster's list */
         bool is_quorate;
         int n_left_out;
         json_object *suspects;
@@ -287,7 +291,8 @@ static void read_forecasts(Job *j, Monitor *m)
         call = last ? job_call_new(j, &err, "reading the history") : NULL;
         if (!call)
                 return;
-        history_query_forecast(m, last, job_call_on_reply, call); /* queries are answered in order */
+        /* Queries are answered in order, so waiting for the last one waits for all. */
+        history_query_forecast(m, last, job_call_on_reply, call);
         (void) job_call_wait(call, NULL, NULL, NULL, &err);
 }
 
@@ -324,8 +329,8 @@ static int make_report(Findings *f, Problems *list)
 }
 
 /*
- * Runs the checks, and fills the zeroed `f`. A problem counts only when every round has seen it for the configured
- * delay.
+ * Runs the checks, and fills the zeroed `f`. A problem counts only once every periodic check has found it for the
+ * duration of the configured delay.
  */
 static int run_checks(Job *j, Findings *f, struct storaged_error *err)
 {
@@ -342,7 +347,7 @@ static int run_checks(Job *j, Findings *f, struct storaged_error *err)
         return 0;
 }
 
-/* --- updating the alarms and sending the due notifications, once per round */
+/* --- periodically updating the alarms, and sending the notifications that are due */
 
 typedef struct Update {
         Monitor *monitor;
@@ -371,7 +376,9 @@ static int record_deliveries(json_object *ledger, void *data)
         return ledger_reconcile(ledger, &u->report, u->outbox);
 }
 
-/* Sends the outbox. A notification that is not sent stays due, and is tried again in the next round. */
+/*
+ * Sends the notifications in `outbox`. One that can't be sent stays due, and is retried after the next periodic check.
+ */
 static void send_all(Job *j, json_object *outbox)
 {
         AUTO(strlist_deinit) StrList failed = STRLIST_INIT;
@@ -434,7 +441,8 @@ int job_alarms_update(Job *j, struct storaged_error *err)
                 r = update_ledger(j, &f, false, err);
         if (r < 0 && r != -ECANCELED)
                 log_warning("can't update the alarms: %s", err->text);
-        if (r < 0 && r != -ETIMEDOUT) /* the lock of a dead node expires by itself */
+        /* A timeout does not count as a write error, because a dead node's lock expires by itself. */
+        if (r < 0 && r != -ETIMEDOUT)
                 a->write_error = *err;
         if (f.n_left_out > 0 && !a->is_overflowing)
                 log_warning("too many alarms: %d more will be raised when others have ended", f.n_left_out);

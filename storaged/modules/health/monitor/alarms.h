@@ -1,35 +1,41 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The alarms of the cluster: evaluated in each round, recorded in ledgers (ledger.h), and sent. */
+/* Evaluates the cluster's alarms in each periodic check, stores them (ledger.h), and sends their notifications. */
 #include "core/job/job.h"
 
 typedef struct Monitor Monitor;
 
 typedef struct Alarms {
-        json_object *shared; /* the cluster's ledger as it was last read */
+        json_object *shared; /* the cluster's stored list of alarms, as it was last read */
         /*
-         * The local ledger. On a single node it has all alarms. In a cluster it has only those that explain why the
-         * cluster's ledger can't be accessed.
+         * This node's own list of alarms. On a single node it has all alarms. In a cluster it has only those that
+         * explain why the cluster's list can't be accessed.
          */
         json_object *local;
-        json_object *suspects; /* the problems found in every round since a time: {id: CLOCK_MONOTONIC} */
-        struct storaged_error read_error, write_error; /* the errors of reading and writing the cluster's ledger */
+        /* Since when each problem has been found without a break: {id: time on CLOCK_MONOTONIC}. */
+        json_object *suspects;
+        struct storaged_error read_error, write_error; /* the errors of accessing the cluster's list of alarms */
         bool is_overflowing;
-        bool is_sending; /* notifications are being sent. A stop should wait, or the next daemon sends them again */
+        /*
+         * Notifications are being sent. storaged should not stop meanwhile, or it sends them again after its restart.
+         */
+        bool is_sending;
 } Alarms;
 
-/* Reads the local ledger. 0 or -ENOMEM. */
+/* Reads this node's stored list of alarms. Returns 0 or -ENOMEM. */
 int alarms_init(Monitor *m);
-/* Frees the ledgers; it saves nothing. */
+/* Frees the lists of alarms without saving them. */
 void alarms_deinit(Alarms *a);
 /* Whether this node reports an open alarm, and so has to go on checking until the alarm ends. */
 bool alarms_are_open(const Monitor *m);
 /* Forgets since when each problem was seen. While monitoring is paused, it is unknown whether a problem persists. */
 void alarms_forget_suspects(Monitor *m);
-/* The reply of GET /cluster/alarms from what is known. New reference; NULL: out of memory. */
+/*
+ * Builds the reply of GET /cluster/alarms from the alarms in memory. Returns a new reference, or NULL if out of memory.
+ */
 json_object *alarms_to_json(const Monitor *m);
 
-/* Reads the cluster's ledger. After a failure, the previous copy stays. */
+/* Reads the cluster's stored list of alarms. After a failure, the previous copy stays in use. */
 void job_alarms_read(Job *j);
 /* Runs the checks, raises and ends alarms, and sends what is due. */
 int job_alarms_update(Job *j, struct storaged_error *err);

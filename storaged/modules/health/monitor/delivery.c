@@ -90,8 +90,8 @@ static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error
 }
 
 /*
- * Builds the message. Chat services show its member "text". Only "text" names guests, since the readers of the alarm
- * may have no right to see them.
+ * Builds a notification's JSON message. Chat services show its member "text". Guests are named only there, not in the
+ * alarm itself, because users who can read the alarm may have no right to see those guests.
  */
 static json_object *message_new(Job *j, const char *event, json_object *alarm)
 {
@@ -139,8 +139,8 @@ static Sending *sending_new(Job *j, json_object *target, const char *event, json
 }
 
 /*
- * Adds the HTTP proxy from datacenter.cfg. Uses the last known one if the file can't be read, since the alarm may be
- * about just that.
+ * Adds the HTTP proxy from datacenter.cfg. If the file can't be read, the last known proxy is used, because the alarm
+ * to be sent may report exactly that failure.
  */
 static int add_proxy(Job *j, Sending *s)
 {

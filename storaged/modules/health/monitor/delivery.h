@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Sends a notification to a target, by a process of its own. */
+/* Sends a notification to a mail server, webhook or script. Each delivery runs in a separate process. */
 #include "core/job/job.h"
 #include "core/problem/problem.h"
 
@@ -18,7 +18,7 @@ void delivery_deinit(Delivery *d);
 
 /*
  * Sends one notification. `event` is raised, repeated, acknowledged, ended or test. `alarm` is a row of GET
- * /cluster/alarms. Neither JSON object is used after the wait has begun.
+ * /cluster/alarms. `target` and `alarm` need to stay valid only until the job first waits.
  */
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err);
 /* Sends a made-up alarm. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reports stopped drains, which keep their storages closed to new volumes. The doctor reports them, too, but only to
- * users with Sys.Audit.
+ * Reports drains (moves of all volumes off a storage) that have stopped, because their storages still refuse new
+ * volumes. The doctor reports them, too, but only to users with Sys.Audit.
  */
 #include "base/guard.h"
 #include "core/job/record.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A ring that is bounded in events and in bytes. It never waits for a reader, so a slow one costs no memory. */
+/*
+ * Keeps the latest events in a ring buffer that is limited in both events and bytes. Old events are dropped without
+ * waiting for readers, so a slow reader costs no memory.
+ */
 #include "modules/health/monitor/event-log.h"
 
 #include <errno.h>

@@ -54,8 +54,8 @@ EventLog *event_log_new(void);
 /* Frees the log, which may be NULL, and returns NULL. */
 EventLog *event_log_free(EventLog *l);
 /*
- * Appends an event, and drops old ones as needed. If the event can't be stored, or `data` is NULL, every reader is
- * reset.
+ * Appends an event, and drops old ones as needed. If the event can't be stored, or `data` is NULL, every reader gets a
+ * reset, which tells it that events are missing.
  */
 void event_log_add(EventLog *l, EventType type, json_object *data, bool is_relayed);
 /* Returns the event at this position, or NULL if it was dropped or is still to come. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Events are only made while somebody wants them, so a daemon without listeners has no work and no timer here. */
+/*
+ * Publishes this node's events. Events are generated only while a client or another node listens, so a daemon without
+ * listeners does no work and runs no timer for them.
+ */
 #include "modules/health/monitor/events.h"
 
 #include "base/alloc.h"
@@ -15,7 +18,7 @@
 #include "wire/json.h"
 #include "wire/volname.h"
 
-#define WAKE_USEC (10 * USEC_PER_MSEC) /* a burst of events costs each listener one write */
+#define WAKE_USEC (10 * USEC_PER_MSEC) /* delays waking the listeners, so that a burst of events takes one write */
 #define HEARTBEAT_USEC (15 * USEC_PER_SEC)
 #define LINGER_USEC (120 * USEC_PER_SEC)
 #define CHANGES_USEC (100 * USEC_PER_MSEC)
@@ -148,7 +151,8 @@ static int on_changes(sd_event_source *source, uint64_t usec, void *userdata)
                 AUTO_JSON *status = NULL;
 
                 if (task_store_status(m->core->tasks, m->events->tasks.items[i], &status, NULL) >= 0)
-                        json_object_object_del(status, "result"); /* a result may have any size */
+                        /* leave the task's result out, because it may be very large */
+                        json_object_object_del(status, "result");
                 events_add(m, EVENT_TASK, status, true);
         }
         strlist_deinit(&m->events->tasks);

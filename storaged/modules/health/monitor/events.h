@@ -49,7 +49,7 @@ void events_add(Monitor *m, EventType type, json_object *data, bool is_relayed);
 void events_publish(Monitor *m, EventType type, const StrBuf *data);
 /* Tells listeners that events of that node may be missing. */
 void events_reset(Monitor *m, const char *node, const char *reason);
-/* Resets the listeners if user.cfg has changed. */
+/* If user.cfg has changed, sends the listeners a reset event, because their rights may have changed. */
 void events_check_rights(Monitor *m);
 /* Publishes an event for an action on a volume. `volname` is "" if the action concerns the whole storage. */
 void events_report_volume(Monitor *m, const char *storage, const char *action, const char *volname);

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The problems of a volume group that a storage's worker can't see, because it has only its own devices on one node. */
+/*
+ * Reports the problems of a volume group that the storage's worker process can't detect, because the worker sees only
+ * that storage's devices, and only on one node.
+ */
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "core/problem/problem.h"

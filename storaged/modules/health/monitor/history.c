@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The history asks no storage and has no timer: it records each status that the daemon gets anyway. Only the current
- * minute is in memory. It is written when a later sample arrives or the daemon stops, so a crash loses that one point.
+ * Records the storages' usage and latency over time. This file queries no storage and has no timer: it records each
+ * status that the daemon gets anyway.
+ *
+ * Only the current minute's samples are in memory. They are written when a sample of a later minute arrives, or when
+ * the daemon stops. A crash therefore loses only that minute.
  */
 #include "modules/health/monitor/history.h"
 
@@ -35,7 +38,10 @@ typedef struct FileWork {
         Forecast forecast;
         int error;
 
-        /* The following members describe a query. Without `fn`, the work writes the sample instead. */
+        /*
+         * The following members describe a query. If `fn` is NULL, this work item is no query, and writes the sample
+         * instead.
+         */
         Timeframe timeframe; /* the timeframe to read; N_TIMEFRAMES asks for the forecast */
         bool is_max;
         struct storaged_space space;

@@ -70,7 +70,10 @@ static int count(DeadHolders *h, const DeadLease *l)
         return VEC_PUSH(&h->found, new);
 }
 
-/* Counts the dead holders again. If they differ, announces the storages of both the old and the new result. */
+/*
+ * Recounts the leases that offline nodes hold on each storage. If the counts have changed, publishes the status of the
+ * storages in both the old and the new result.
+ */
 static void recount(Monitor *m)
 {
         DeadHolders *h = m->holders;
@@ -89,8 +92,8 @@ static void recount(Monitor *m)
 }
 
 /*
- * Marks the matching leases for reading again. `name` is a lease's file or a volume. A very long file name ends with ~
- * and a hash, and may match any lease.
+ * Marks the leases that match `name` for reading again. `name` is a volume, or the name of a lease's file. A very long
+ * file name is shortened to end with ~ and a hash, so such a name may match any lease.
  */
 static bool flag_for_recheck(DeadHolders *h, const char *name)
 {
@@ -138,7 +141,7 @@ static int read_all(Job *j, Monitor *m, struct storaged_error *err)
                         strlist_append(&s.online, members[i].name);
         }
         h->n_scans++;
-        /* Without quorum, this node is the one that is cut off, so no other holder counts as dead. */
+        /* Look for offline nodes only with quorum. Without quorum, this node is the one that is cut off. */
         if (membership_is_cluster(c->members) && membership_is_quorate(c->members))
                 r = job_each_held_volume(j, add_if_dead, &s, err);
         if (c->is_stopping)
@@ -160,8 +163,8 @@ static int read_all(Job *j, Monitor *m, struct storaged_error *err)
 /* --- reading single leases again that may have been taken over */
 
 /*
- * Marks the first lease of each holder for reading again, which shows whether the holder has any left. pmxcfs reports
- * no changes of leases.
+ * Marks the first lease of each offline node on each storage for reading again, to find out whether the node still
+ * holds any. This is needed because pmxcfs, Proxmox VE's cluster file system, does not report changes of leases.
  */
 static void flag_first_leases(DeadHolders *h, const DeadLease *like)
 {

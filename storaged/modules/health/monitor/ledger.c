@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Updates the ledger, which is the record of all alarms. There is no leader: each node merges its own findings, and
- * sends the notifications that it can claim. Only a node that currently sees a problem raises or repeats its alarm, and
- * an alarm ends only on evidence that the problem is gone.
+ * Updates the stored list of all alarms, called the ledger.
+ *
+ * No node is the leader. Each node merges its own findings into the ledger. Before a node sends an alarm's
+ * notifications, it claims the alarm in the ledger, so that no other node sends them too. Only a node that currently
+ * sees a problem raises or repeats its alarm, and an alarm ends only on evidence that the problem is gone.
  */
 #include "modules/health/monitor/ledger.h"
 
@@ -57,7 +59,7 @@ bool ledger_names_node(json_object *ledger, const char *node)
         return false;
 }
 
-/* Shares the listed members with `to`. `keys` ends with NULL. */
+/* Adds the members of `from` that `keys` lists to `to`, by reference. `keys` ends with NULL. */
 static int copy_members(json_object *to, json_object *from, const char *const *keys)
 {
         for (; *keys; keys++)
@@ -101,8 +103,8 @@ static int add_stamp(json_object *to, const char *key, const char *what, const c
 }
 
 /*
- * Returns the distance from a stored time to now, in either direction, so that a time from a wrong clock blocks nothing
- * for ever.
+ * Returns the absolute difference between a stored time and now. Using the absolute value keeps a future time from a
+ * wrong clock from blocking anything for ever.
  */
 static uint64_t seconds_from(json_object *o, const char *key, int64_t now)
 {
@@ -151,8 +153,9 @@ static void withdraw(const char *id, json_object *alarm, const Report *report)
 }
 
 /*
- * Whether this node is the first online one that reports the alarm. Only that node sets the text: nodes describe a
- * shared problem in different words, and must not overwrite each other in every round.
+ * Returns whether this node is the first online node that reports the alarm. Only that node sets the alarm's text.
+ * Nodes describe a shared problem in different words, and would otherwise overwrite each other's text in every periodic
+ * check.
  */
 static bool is_first_reporter(json_object *alarm, const Report *report)
 {
@@ -206,8 +209,8 @@ static int add_alarm(json_object *ledger, const char *id)
 }
 
 /*
- * Whether another alarm with this code fits. One code gets a quarter of the ledger, so that a thousand storages on one
- * full disk hide no other problem.
+ * Returns whether the stored list of alarms has room for another alarm with this code. Each code may fill only a
+ * quarter of the list, so that a thousand storages on one full disk don't crowd out other problems.
  */
 static bool has_space(json_object *ledger, const char *code)
 {
@@ -244,7 +247,7 @@ int ledger_merge(json_object *ledger, const Report *report)
 
 /* --- deciding which notifications are due, and recording the sent ones */
 
-/* Returns the event that the target has to be sent for this alarm, or NULL. */
+/* Returns the kind of notification, such as "raised", that is due to `target` for this alarm, or NULL if none is. */
 static const char *due_event(json_object *alarm, json_object *target, bool is_seen, uint64_t repeat_s, int64_t now)
 {
         json_object *sent = json_get(json_get(alarm, "sent"), json_get_string(target, "name"));

@@ -15,9 +15,10 @@
 #include "modules/health/monitor/notify-config.h"
 
 #define LEDGER_ALARMS_MAX 256
-#define LEDGER_CLAIM_S 180 /* after this time, another node takes over from one that died while it was sending */
+/* After this time, another node sends the notifications of a node that has died while it was sending them. */
+#define LEDGER_CLAIM_S 180
 
-/* What one node has found in one round. */
+/* The problems that one node has found in one periodic check. */
 typedef struct Report {
         const char *node;
         int64_t now;
@@ -32,27 +33,31 @@ typedef struct Report {
 } Report;
 
 /*
- * Builds a ledger from its stored record, which may be NULL, and leaves out damaged entries. Returns NULL if out of
- * memory.
+ * Builds the list of alarms from its stored record, which may be NULL, and leaves out damaged entries. Returns NULL if
+ * out of memory.
  */
 json_object *ledger_from_record(json_object *record);
-/* Whether a node reports that alarm. */
+/* Returns whether the alarm `id` is open, which means that at least one node reports it. */
 bool ledger_is_open(json_object *ledger, const char *id);
-/* Whether that node reports an alarm. */
+/* Returns whether `node` reports any of the alarms. */
 bool ledger_names_node(json_object *ledger, const char *node);
 /* Appends the open alarms as GET /cluster/alarms shows them. */
 int ledger_list(json_object *ledger, json_object *rows);
 
-/* Raises and ends alarms. Returns how many did not fit, or -ENOMEM. */
+/*
+ * Raises and ends alarms according to one node's report. Returns the number of alarms that did not fit into the list,
+ * or -ENOMEM.
+ */
 int ledger_merge(json_object *ledger, const Report *report);
 /* Marks an alarm as acknowledged. Fails with -ENOENT if the alarm is not open. */
 int ledger_acknowledge(json_object *ledger, const char *id, const char *user, int64_t now);
 /*
- * Appends the notifications that this node has to send to `outbox`, as {target, event, alarm}, and claims their alarms.
+ * Appends the notifications that this node has to send to `outbox`, as {target, event, alarm}. Marks their alarms as
+ * claimed by this node, so that no other node sends the same notifications.
  */
 int ledger_claim(json_object *ledger, const Report *report, const NotifyConfig *config, json_object *outbox);
 /*
- * Records the notifications in `outbox` that have "is_sent" as delivered, and releases this node's claims on their
- * alarms.
+ * Records the notifications in `outbox` that have "is_sent" as delivered. Also removes the claims with which
+ * ledger_claim() has reserved their alarms for this node.
  */
 int ledger_reconcile(json_object *ledger, const Report *report, json_object *outbox);

@@ -105,7 +105,11 @@ void problems_of_luns(Problems *list)
                       .alarm.name = "multipathd-down" };
         bool is_known = luns && !json_get(inventory, "stale") && lun_watch_is_following(m), has_map = false;
 
-        if (!is_known || error) { /* only multipathd knows what its checkers found */
+        /*
+         * Neither raise nor end the alarms without current data, because only multipathd knows its path checkers'
+         * results.
+         */
+        if (!is_known || error) {
                 problem_undecided(list, "path-lost", NULL);
                 problem_undecided(list, "lun-failed", NULL);
         }
@@ -131,7 +135,8 @@ static const char *find_failure(json_object *lun, bool is_active)
 {
         const char *state = json_get_string(lun, "state");
 
-        if (str_eq(state, "missing")) /* if the storage is active, it no longer needs the LUN */
+        /* A missing LUN is no failure if the storage is active, because the storage then no longer needs that LUN. */
+        if (str_eq(state, "missing"))
                 return is_active ? NULL : "this node no longer sees it";
         if (str_eq(state, "failed") || str_eq(state, "changed"))
                 return json_get_string(lun, "reason") ?: state;

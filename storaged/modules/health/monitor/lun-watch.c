@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* While the node is monitored or a storage is on a LUN, each event of the kernel leads to a new inventory, which is
- * compared with the last one. */
+/*
+ * Tracks the state of this node's LUNs. After each kernel event, the LUNs are listed again and compared with the
+ * previous list. This is done only while the node is monitored, or while a storage is on a LUN.
+ */
 #include "modules/health/monitor/lun-watch.h"
 
 #include "base/clock.h"
@@ -56,8 +58,8 @@ void lun_watch_init(Monitor *m)
 }
 
 /*
- * Saves the lost paths for the next daemon, which can't see paths that the kernel has deleted, and would end their
- * alarm.
+ * Saves the lost paths across a restart of storaged. The restarted daemon can't see paths that the kernel has deleted,
+ * and would otherwise end their alarm.
  */
 static int save_losses(Monitor *m, struct storaged_error *err)
 {

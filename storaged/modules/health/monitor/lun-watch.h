@@ -12,7 +12,10 @@ typedef struct WatchedLun {
         uint64_t state; /* a fingerprint of the LUN's last state */
         bool is_listed;
         uint64_t n_paths, n_active;
-        /* While paths are lost: how many there were, since when (CLOCK_MONOTONIC), and their timeout. Else 0. */
+        /*
+         * While paths are lost: the number of paths before the loss, the time of the loss (CLOCK_MONOTONIC), and the
+         * paths' timeout. Otherwise all are 0.
+         */
         uint64_t n_expected, lost_usec, timeout_s;
         char wwid[];
 } WatchedLun;
@@ -35,9 +38,9 @@ void lun_watch_deinit(LunWatch *w);
  * changed.
  */
 void lun_watch_update(Monitor *m, json_object *inventory);
-/* Whether each change leads to a new inventory. If not, the last one may be outdated. */
+/* Returns whether the inventory of LUNs is read again after each change. If not, the last inventory may be outdated. */
 bool lun_watch_is_following(const Monitor *m);
-/* Has the LUNs read soon, unless the last inventory is still current. */
+/* Schedules a new inventory of the LUNs, unless the last one is still current. */
 void lun_watch_request(Monitor *m);
-/* Waits for a current inventory. */
+/* Waits until the inventory of LUNs is current. */
 void job_lun_watch_read(Job *j);

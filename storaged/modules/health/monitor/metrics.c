@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A value that is not known is left out, never reported as zero. Every sample has the label `node`. */
+/*
+ * Formats this node's metrics for Prometheus. An unknown value is left out, never reported as zero. Every sample has
+ * the label `node`.
+ */
 #include "modules/health/monitor/metrics.h"
 
 #include "base/clock.h"

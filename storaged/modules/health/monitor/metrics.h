@@ -11,5 +11,5 @@ typedef struct MetricsQuery {
         void *userdata;
 } MetricsQuery;
 
-/* Appends what is known, without waiting. 0 or -ENOMEM. */
+/* Appends the metrics that are already known to `to`, without waiting. Returns 0 or -ENOMEM. */
 int metrics_format(Monitor *m, const MetricsQuery *query, StrBuf *to);

@@ -107,13 +107,16 @@ static void on_file(Monitor *m, const char *name)
                 dead_holders_request(m);
         if (!name || str_eq(name, "user.cfg"))
                 events_check_rights(m);
-        /* Request a round when HA's resources or node records change, so that a failover raises its alarm at once. */
+        /*
+         * Run the monitoring checks when HA's resources or node records change, so that a failover raises its alarm at
+         * once.
+         */
         const bool is_ha_file = name && (str_eq(name, "ha/resources.cfg") || str_skip(name, "priv/storaged/ha/nodes/"));
         if (is_ha_file && ha_is_used(m->core))
                 rounds_request(m);
         /*
-         * pmxcfs does not say which file has changed. A monitored node reads notifications.cfg in its next round
-         * anyway.
+         * `name` is NULL with pmxcfs, which does not say which file has changed. Then read notifications.cfg only if
+         * the node is not monitored, because a monitored node reads it in its next periodic check anyway.
          */
         if (name ? str_eq(name, NOTIFY_FILE) : !rounds_are_wanted(m))
                 rounds_request(m);

@@ -13,7 +13,7 @@
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 
-/* Starts monitoring. storaged-notify is expected beside the worker. */
+/* Starts monitoring. The program storaged-notify must be in the same directory as `worker_path`. */
 int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, describe_guests_fn describe_guests);
 /*
  * Ends monitoring. Call this after the jobs and the links to other nodes have ended, and before tasks and locks are

@@ -98,7 +98,7 @@ void problems_of_releases(Problems *list)
         }
 }
 
-/* Reports a failure to read or write the cluster's ledger of alarms, which each round tries. */
+/* Reports a failure to read or write the cluster's stored list of alarms. Each periodic check accesses that list. */
 void problems_of_cluster_directory(Problems *list)
 {
         const Monitor *m = health_module_state(list->core)->monitor;
@@ -124,8 +124,8 @@ static void check_certificate(Problems *list, Problem p, bool is_known, int64_t 
         p.alarm.name = "certificate-expires";
         p.severity = end <= now ? SEVERITY_ERROR : SEVERITY_WARNING;
         /*
-         * Leave the alarm undecided just after the start, because the first round runs before the certificates are
-         * read.
+         * Neither raise nor end the alarm just after storaged's start, because the first check runs before the
+         * certificates are read.
          */
         if (!is_known && m && now_usec() - m->start_usec < 60 * USEC_PER_SEC)
                 problem_undecided(list, p.alarm.name, p.alarm.object);

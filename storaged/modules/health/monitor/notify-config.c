@@ -86,7 +86,8 @@ enum { WEBHOOK = 1, SMTP = 2, SCRIPT = 4, SETTINGS = 8, ANY_TARGET = WEBHOOK | S
 typedef struct NotifyProperty {
         const char *key;
         unsigned types;
-        bool (*is_valid)(const char *text); /* NULL: any text, or a number if `max` is set */
+        /* validates a value; if NULL, any text is valid, or a number if `max` is set */
+        bool (*is_valid)(const char *text);
         const char *expected;
         uint64_t min, max;
         bool is_required, is_secret, is_list;

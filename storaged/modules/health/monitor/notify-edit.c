@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Comments and the sections of later releases survive an edit. The result is parsed again to check it. */
+/*
+ * Edits the text of notifications.cfg. Comments, and sections that only later releases know, are preserved. The edited
+ * text is parsed again to validate it.
+ */
 #include "modules/health/monitor/notify-edit.h"
 
 #include <errno.h>

@@ -93,6 +93,7 @@ int job_notify_file_edit(Job *j, const NotifyEdit *edit, struct storaged_error *
 
         if (r < 0 || c->is_stopping)
                 return r;
-        (void) everywhere_ask(c, &tell); /* pmxcfs reports changes only of files that it knows */
+        /* Tell all nodes of the change, because pmxcfs reports changes only of the files that it knows. */
+        (void) everywhere_ask(c, &tell);
         return take_text(health_module_state(c)->monitor, new.data, new.len, err);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The checks of problem/problem.h that rest on what the daemon knows already. None of them waits. */
+/* The checks for problems (problem/problem.h) that use only what the daemon already knows, and so never wait. */
 #include "core/config/config.h"
 #include "core/problem/problem.h"
 
@@ -17,7 +17,7 @@ void problems_of_workers(Problems *list);
 void problems_of_luns(Problems *list);
 /* Reports the problems of the storage's LUNs. Returns what is wrong with a LUN that can't be used, or NULL. */
 const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
-/* Reports drains that have stopped and keep their storage closed (drain-problems.c). */
+/* Reports drains that have stopped, and whose storages still refuse new volumes (drain-problems.c). */
 void problems_of_drains(Problems *list);
 
 /* Reports the problems of all storages (storage-problems.c). */

@@ -7,8 +7,10 @@
 #include <json-c/json.h>
 #include <stdbool.h>
 
-/* Appends {code, severity, summary, action?} for each check in any text. Returns how many are errors, or -ENOMEM.
- * Fuzzed. */
+/*
+ * Appends {code, severity, summary, action?} to `findings` for each health check in `reason`, which may be any text.
+ * Returns the number of errors among them, or -ENOMEM. This parser is fuzz-tested.
+ */
 int reason_add_checks(const char *reason, json_object *findings);
 /* Whether that health check says that guests can't write their disks, although the storage answers. */
 bool reason_locks_guests_out(const char *code);

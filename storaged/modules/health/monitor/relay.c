@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node with listeners subscribes at every other node, and renews that as a sign of life. Those nodes then post their
- * own events to it in batches. A batch is never repeated: after a failure the next one reports a gap, and listeners
- * get a reset. At most one request of each kind is under way to a node, so a dead one delays only itself.
+ * Forwards events between nodes.
+ *
+ * A node that has listening clients subscribes to every other node, and renews each subscription to show that it is
+ * alive. The other nodes then post their own events to it in batches.
+ *
+ * A failed batch is never sent again. Instead, the next batch reports a gap, and the listeners get a reset event. At
+ * most one subscription and one batch are in flight to each node, so a dead node delays no other node.
  */
 #include "modules/health/monitor/relay.h"
 
@@ -24,7 +28,7 @@
 #define LEASE_USEC (3 * RENEW_USEC)
 #define RETRY_MIN_USEC (100 * USEC_PER_MSEC)
 #define RETRY_MAX_USEC (3 * USEC_PER_SEC)
-#define BATCH_PAUSE_USEC (100 * USEC_PER_MSEC) /* each batch costs a TLS handshake */
+#define BATCH_PAUSE_USEC (100 * USEC_PER_MSEC) /* the pause between batches, because each costs a TLS handshake */
 #define BATCH_BYTES (128u << 10)
 
 typedef struct RelayPeer {
@@ -180,7 +184,8 @@ int relay_receive(Monitor *m, const char *node, const char *events, bool has_gap
                 json_object *item = json_object_array_get_idx(batch, i);
                 int type = event_type_from_name(json_get_string(item, "type"));
 
-                if (type >= 0) /* drop the types of later releases, since we don't know who may see them */
+                /* Drop event types that only later releases know, because this node can't tell who may see them. */
+                if (type >= 0)
                         events_add(m, (EventType) type, json_get(item, "data"), false);
         }
         return 0;
@@ -196,7 +201,10 @@ static char *subscribers_dir(const Monitor *m)
         return dir;
 }
 
-/* Records the subscription for the next daemon. If that fails, events continue at the subscriber's next renewal. */
+/*
+ * Saves the subscription, so that it survives a restart of storaged. If saving fails, events resume after a restart
+ * when the subscriber next renews.
+ */
 static void note_subscription(const RelayPeer *p)
 {
         AUTO(freep) char *dir = subscribers_dir(p->monitor), *path = NULL;

@@ -10,7 +10,7 @@ typedef struct Relay {
         sd_event_source *timer;
 } Relay;
 
-/* Takes over the subscriptions that the last daemon served. */
+/* Restores the other nodes' subscriptions from before storaged's restart. */
 void relay_resume(Monitor *m);
 /* Frees the peers. Call this after the links to other nodes have ended. */
 void relay_deinit(Relay *r);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Polls the storages of a monitored node, because a disk that fills up sends no event. Each round refreshes every
- * status, requests an inspection of the storages, and evaluates the alarms.
+ * Polls the storages of a monitored node, because a disk that fills up sends no event. Each pass, called a round,
+ * refreshes every storage's status, requests an inspection of the storages, and evaluates the alarms.
  *
- * An inspection makes the expensive queries: a storage's health checks, and the number of its volumes. It queries one
- * storage at a time, so that a thousand storages need only one worker. It is a separate background task, so that a slow
- * storage delays no alarm about the others. Only active storages are inspected, and none is activated for this.
+ * An inspection makes the expensive queries: it runs a storage's health checks, and counts its volumes. It queries one
+ * storage at a time, so that a thousand storages need only one worker process. It runs as a separate background task,
+ * so that a slow storage delays no alarm about the others. Only active storages are inspected, and no storage is
+ * activated for an inspection.
  */
 #include "modules/health/monitor/rounds.h"
 
@@ -26,10 +27,15 @@
 #include "modules/health/monitor/storage-watch.h"
 #include "wire/json-rows.h"
 
-#define PATIENCE_USEC (4 * USEC_PER_SEC) /* a round's wait for answers; longer than a status call's timeout */
+/* How long a periodic check waits for the storages' answers. This is longer than the timeout of a status call. */
+#define PATIENCE_USEC (4 * USEC_PER_SEC)
 #define SCRAPED_FOR_USEC (600 * USEC_PER_SEC)
 #define DELAY_USEC (200 * USEC_PER_MSEC)
-#define TIMEOUT_USEC (60 * USEC_PER_SEC) /* as for a user's request: a timeout marks the storage as unresponsive */
+/*
+ * The timeout of a storage query. It is as long as for a user's request, because exceeding it marks the storage as
+ * unresponsive.
+ */
+#define TIMEOUT_USEC (60 * USEC_PER_SEC)
 #define INTERVALS_WHEN_HEALTHY 10
 #define CHECKS_MAX 32u
 
@@ -41,7 +47,10 @@ static bool is_scraped(const Monitor *m)
 
 bool rounds_are_wanted(const Monitor *m)
 {
-        /* On Proxmox VE a round also finds the built-in target, whose package may be installed at any time. */
+        /*
+         * On Proxmox VE, always assume a notification target. The package with the built-in target may be installed at
+         * any time, and the periodic check is what detects it.
+         */
         bool has_targets = m->config.n_usable > 0 || schema_is_beside_pve(m->core->schema);
         bool has_readers = m->events->log || is_scraped(m);
 
@@ -69,7 +78,9 @@ static bool is_asking(const Monitor *m)
         return m->rounds->n_refreshing > 0 || background_task_is_running(m->core, &inspection_background_task);
 }
 
-/* Called when a refresh or an inspection has ended. Wakes the round after the last one. */
+/*
+ * Called when a storage's status refresh or inspection has ended. After the last one, wakes the waiting periodic check.
+ */
 static void note_answer(Core *c)
 {
         Monitor *m = health_module_state(c)->monitor;
@@ -267,9 +278,11 @@ static void inspect_volumes(Job *j, Monitor *m, const char *id)
 }
 
 /*
- * Returns whether the storage is inspected even without monitoring. That applies to shared RBD and file storages for
- * disks. Their periodic probes trigger the inspection, because a probe alone can't show whether guests have access.
- * File storages are skipped on Proxmox VE: nothing can lock QEMU out there, and their inspection reads every image
+ * Returns whether the storage's health checks run even if the node is not monitored. That applies to shared RBD and
+ * file storages that hold disks. Their periodic status probes trigger the health checks, because a probe alone can't
+ * show whether guests have access.
+ *
+ * File storages are skipped on Proxmox VE. Nothing can deny QEMU access there, and the checks would read every image
  * while guests wait to start.
  */
 bool rounds_always_inspect(const Core *c, const StorageConfig *s)
@@ -291,8 +304,8 @@ static bool is_due(const Monitor *m, const WatchedStorage *w)
                        (w->asked_usec == 0 ||
                         now_usec() - w->asked_usec >= (w->locks_guests_out ? 1 : INTERVALS_WHEN_HEALTHY) * interval);
         /*
-         * A storage with a failed health check is inspected in every round, so that its alarm is based on more than one
-         * answer.
+         * After a failed health check, inspect the storage in every periodic check, so that its alarm is based on more
+         * than one result.
          */
         return w->inspected_usec == 0 || now_usec() - w->inspected_usec >= INTERVALS_WHEN_HEALTHY * interval ||
                (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds->begun_usec);
@@ -345,7 +358,7 @@ static void on_refreshed(void *userdata)
 {
         Core *c = userdata;
 
-        if (!health_module_state(c)->monitor) /* the storages outlive the monitor */
+        if (!health_module_state(c)->monitor) /* a refresh may finish after monitoring has been closed */
                 return;
         health_module_state(c)->monitor->rounds->n_refreshing--;
         note_answer(c);
@@ -383,7 +396,9 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         return job_alarms_update(j, err);
 }
 
-/* Schedules the next round on a fixed grid, so that the history misses no minute. */
+/*
+ * Schedules the next periodic check at a fixed rhythm that does not drift, so that the usage history misses no minute.
+ */
 static void plan_next_round(Core *c)
 {
         uint64_t interval = health_module_state(c)->monitor->config.interval_s * USEC_PER_SEC;

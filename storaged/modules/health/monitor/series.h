@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Usage and latency of one storage at five resolutions, in a fixed size. This is also the layout of its file. Pure. */
+/*
+ * Holds the usage and latency of one storage at five time resolutions. The struct has a fixed size, and is also the
+ * layout of the history file. These functions do no I/O.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 

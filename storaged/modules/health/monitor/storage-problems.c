@@ -83,7 +83,10 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
                 return;
         }
         summary = problem_text(list, "it is %d%% full", (int) percent);
-        /* Guests only read ISO images and templates, and a read-only library of them is always full. */
+        /*
+         * Mark a full storage as degraded only if it has contents that are written. Guests only read ISO images and
+         * templates, and a read-only storage for them is always full.
+         */
         p.reason = percent >= FULL_DEGRADED_PERCENT && (s->contents & WRITTEN_CONTENTS) ? summary : NULL;
         if (w->forecast.full)
                 p.alarm.text =
@@ -111,8 +114,8 @@ static void add_check(Problems *list, const StorageConfig *s, json_object *check
 }
 
 /*
- * Adds the findings of the last inspection. A storage that locks guests out is only degraded: guests with another user,
- * or with disks of their own, may start.
+ * Adds the findings of the storage's last health checks. A storage that denies guests access counts only as degraded,
+ * because guests that run as another user, or have disks of their own, may still start.
  */
 static void add_inspected(Problems *list, const StorageConfig *s, const WatchedStorage *w, json_object *current)
 {
@@ -176,7 +179,8 @@ static void check_holders(Problems *list, const StorageConfig *s)
                                         "--force` on their new node",
                                         h->node, command_name_argument(only, "VOLUME"));
                 /*
-                 * Name a volume only in this kind of list, because other users may lack the right to see every volume.
+                 * Name a volume only for the doctor, because the users of other problem lists may lack the right to see
+                 * every volume.
                  */
                 if (list->use == PROBLEMS_EXAMINED)
                         problem_add(list, &p, "node '%s' is away and holds %u volume(s), including '%s'", h->node,

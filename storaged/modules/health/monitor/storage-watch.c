@@ -101,7 +101,10 @@ static json_object *describe_lun(const Monitor *m, json_object *lun)
 
         if (json_copy_members(row, lun, keys) < 0)
                 return NULL;
-        /* The inventory lacks the paths that the kernel has deleted. */
+        /*
+         * Show the remembered number of paths, because the inventory of LUNs lacks the failed paths that the kernel has
+         * deleted.
+         */
         if (w && w->n_expected > w->n_paths)
                 JSON_SET(row, J_UINT("n_paths", w->n_expected),
                          J_IF(str_eq(json_get_string(lun, "state"), "ok"), J_STRING("state", "degraded")));
@@ -109,8 +112,8 @@ static json_object *describe_lun(const Monitor *m, json_object *lun)
 }
 
 /*
- * Keeps a LUN without paths with its storage. Nothing can be read from such a LUN, so only the last inventory shows its
- * owner.
+ * Keeps a LUN that has lost all its paths assigned to its storage. Nothing can be read from such a LUN, so only the
+ * previous inventory shows which storage it belongs to.
  */
 static void keep_lost_luns(const Monitor *m, const WatchedStorage *w, json_object *by_storage)
 {
@@ -155,7 +158,10 @@ static void add_troubled_maps(const Monitor *m, json_object *to)
         }
 }
 
-/* Assigns the LUNs that resemble a volume group to its storage. Returns whether there are any. */
+/*
+ * Records for each storage the LUNs that have a copy of its volume group, or another group of the same name. Returns
+ * whether there are any.
+ */
 static bool take_lookalikes(Monitor *m, json_object *luns)
 {
         AUTO_JSON *by_storage = json_object_new_object();
@@ -325,7 +331,7 @@ void storage_watch_take_status(Monitor *m, const char *id)
 
 static void on_refreshed(void *userdata)
 {
-        (void) userdata; /* storage_watch_take_status() has the result */
+        (void) userdata; /* nothing to do, because storage_watch_take_status() receives the result */
 }
 
 static int on_touched(sd_event_source *source, uint64_t usec, void *userdata)

@@ -10,7 +10,8 @@ typedef struct Monitor Monitor;
 typedef struct WatchedStorage {
         LIST_ENTRY(WatchedStorage) entry;
         StrMapEntry by_id;
-        uint64_t definition, location, state; /* fingerprints, by which changes are noticed */
+        /* hashes of the storage's definition, location and state, to detect changes */
+        uint64_t definition, location, state;
         uint64_t published_used, published_total, published_usec;
         bool is_touched;   /* a volume has changed, so the status is to be refreshed */
         json_object *luns; /* the LUNs that the storage is on, as its status shows them; or NULL */
@@ -22,7 +23,7 @@ typedef struct WatchedStorage {
         SeriesPoint minute; /* samples that are not in the history yet */
         Forecast forecast;
 
-        uint64_t inspected_usec; /* 0: an inspection is due */
+        uint64_t inspected_usec; /* when the health checks and volume count last ran, or 0 if they are due */
         char *health;            /* JSON array of the checks that warn or fail; NULL: unknown */
         /*
          * The time of the last inspection, or 0 if an inspection is due. A change of volumes does not reset this time.

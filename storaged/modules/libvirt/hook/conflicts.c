@@ -22,7 +22,7 @@
 #include "wire/traits.h"
 #include "wire/volname.h"
 
-#define EMPTY_OVERLAY_BYTES (256 << 10) /* four clusters: the header, and the tables that each image has */
+#define EMPTY_OVERLAY_BYTES (256 << 10) /* the size of an empty qcow2 file: four clusters for header and tables */
 
 typedef struct Start {
         const Guest *guest;
@@ -61,8 +61,9 @@ static bool is_shared_here(const Core *c, const char *volid)
 }
 
 /*
- * Whether `path` may be this loose file. The same name may exist on a local disk, so the path's end alone counts only
- * if the storage is unknown.
+ * Returns whether `path` may be the file that `volid` names, which lies on a storage but is not named like a volume. A
+ * local disk may have a file of the same name. So a match of only the end of the path counts only if the storage's
+ * directory is unknown.
  */
 static bool is_loose_file(const Core *c, const char *volid, const char *path)
 {
@@ -144,7 +145,11 @@ static int check_stray(Job *j, const DiskRef *disk, struct storaged_error *err)
 typedef struct Versions {
         const char *ours, *theirs;
         bool is_ours_above;  /* our file is an overlay of the other node's file */
-        bool is_theirs_last; /* the other definition has changed last, which decides for a device, as it has no mtime */
+        /*
+         * The other node's definition was changed more recently. This decides which device is newer, because devices
+         * have no mtime.
+         */
+        bool is_theirs_last;
 } Versions;
 
 static int is_theirs_newer(void *data, atomic_bool *is_ending, struct storaged_error *err)
@@ -220,8 +225,9 @@ static int check_disks(Job *j, const Start *s, struct storaged_error *err)
 /* --- conflicts with the guests that run on other nodes */
 
 /*
- * Whether the other guest uses the volume exclusively. A process does not show <shareable/>, so its definition decides,
- * or a lease that is tied to it.
+ * Returns whether the other node's guest uses the volume exclusively. A QEMU process does not show libvirt's
+ * <shareable/> flag. So the answer comes from the guest's published definition, or else from a lease that is tied to
+ * the process.
  */
 static bool claims_alone(const Start *s, const Guest *other, const VolumeRecords *v)
 {
@@ -246,7 +252,10 @@ static int judge_other_guest(const Start *s, const DiskRef *ours, const Guest *o
 
         if (!theirs || (is_same && s->is_arriving))
                 return 0;
-        /* Clones share their base device without a lease, so no lease keeps such a guest from running twice. */
+        /*
+         * Refuse a clone that already runs on the other node. Clones share their base device without a lease, so no
+         * lease keeps such a guest from running twice.
+         */
         const bool is_base_device = ours->role == DISK_REF_BACKING && path_is_device(ours->path ?: "");
         if (is_same && theirs->is_attached && is_base_device)
                 return error_set(err, -EBUSY, "it already runs on node '%s'", other->node);

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Conflicts between a guest that is about to start and those of other nodes, where no lease shows them. */
+/*
+ * Detects conflicts between a guest that is about to start and the guests of other nodes, in the cases that leases
+ * don't cover.
+ */
 #include "modules/guest/inventory.h"
 
 /*

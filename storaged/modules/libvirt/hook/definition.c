@@ -91,7 +91,7 @@ static int compare_layers(Job *j, const Definition *d, const DiskRef *image, jso
         if (below || !is_closed)
                 return 0;
         TRY(ask(j, VOLUME_STAT, image->volid, &row, err));
-        /* the definition omits a clone's template */
+        /* The layers differ if the volume is a linked clone whose template is missing in the definition. */
         return strstr(json_get_string(row, "parent") ?: "", "base-") != NULL;
 }
 
@@ -115,7 +115,8 @@ static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk,
                         continue;
                 r = ask(j, VOLUME_LIST_CHAIN, n->volid, &chain, &why);
                 /*
-                 * On a file storage, a lasting error may mean a chain that storaged did not make, and does not change.
+                 * Tolerate a permanent error on a file storage. The error may come from a backing chain that storaged
+                 * has not created, and never changes.
                  */
                 const bool is_tolerated = r == -EOPNOTSUPP || (!hook_error_may_pass(r) && strchr(n->volid, '/'));
                 if (r < 0 && !is_tolerated)
@@ -130,8 +131,8 @@ static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk,
 /* --- parsing the definition and resolving its disks */
 
 /*
- * Has the agent parse the event's XML. `flatten` lists the disks whose layers are dropped; it is borrowed, and may be
- * NULL.
+ * Asks a helper process to parse the event's XML. `flatten` lists the disks whose backing layers are dropped; it is
+ * borrowed, and may be NULL.
  */
 static int read_xml(Job *j, const HookEvent *e, json_object *flatten, Definition *ret, struct storaged_error *err)
 {
@@ -194,8 +195,8 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
                 if (!late || (r < 0 && r != -ETIMEDOUT))
                         return r;
                 /*
-                 * Later events don't wait: the recognized disks get or lose their leases now, and the other disks
-                 * later.
+                 * Don't wait for the storage in the events after `prepare`. The disks that were recognized get or lose
+                 * their leases now, and the other disks later.
                  */
                 if (e->operation > HOOK_PREPARE)
                         return 0;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The definition with which libvirt is about to run a guest, and the mistakes in it that would damage a volume. */
+/*
+ * Reads the definition with which libvirt is about to run a guest, and checks it for mistakes that would damage a
+ * volume.
+ */
 #include "modules/guest/inventory.h"
 #include "modules/libvirt/hook/event.h"
 

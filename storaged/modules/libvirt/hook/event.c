@@ -100,8 +100,9 @@ static int note(Core *c, const HookEvent *e, struct storaged_error *err)
 }
 
 /*
- * Records the events that the hook has kept. An event that fails stays, and so do the later events of its guest.
- * Returns only a failure of the guest `uuid`, or of any guest if that is NULL.
+ * Records the events that libvirt's hook has queued while storaged did not answer. An event that can't be recorded
+ * stays queued, together with the later events of its guest. Only a failure for the guest `uuid` is returned, or for
+ * any guest if `uuid` is NULL.
  */
 static int note_kept(Core *c, const char *uuid, struct storaged_error *err)
 {

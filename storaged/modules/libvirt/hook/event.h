@@ -21,7 +21,7 @@ typedef struct HookEvent {
         char *name, *uuid, *xml;
         char *reason;       /* HOOK_RELEASE: "migrated", "saved" and others; "-" from older releases of libvirt */
         char *job, *phase;  /* HOOK_STOPPED: what libvirt was doing with the guest */
-        uint64_t time_usec; /* since 1970 */
+        uint64_t time_usec; /* the time of the event, in microseconds since 1970 */
         char *boot;         /* the boot id; together with `clock`, it orders the events of a guest */
         uint64_t clock;
         bool was_booted; /* HOOK_STARTED: neither restored nor migrated */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Handles libvirt's hook events so that the node on which a guest runs holds the leases of its disks. Only the events
- * `prepare` and `restore` can be refused; the other events handle each volume on a best-effort basis. modules/migration
- * handles the tickets of `pvesm guest migrate`.
+ * Handles the events of libvirt's hook, so that the node on which a guest runs holds the leases of its disks.
+ *
+ * Only the events `prepare` and `restore` can be refused. For the other events, each volume is handled on a best-effort
+ * basis. During `pvesm guest migrate`, the migration tickets are handled by modules/migration instead.
  */
 #include "modules/libvirt/hook/hook.h"
 
@@ -45,8 +46,8 @@
 /* If an event is older than this, the leases may no longer be those that the guest had when it was saved. */
 #define FRESH_USEC (30 * USEC_PER_SEC)
 /*
- * The longest time from libvirt's announcement of an incoming guest to its start. The shorter limit is for a source of
- * 0.3.0, which can't confirm that it is migrating.
+ * The longest time from libvirt's announcement of an incoming guest to the guest's start. The shorter limit applies if
+ * the source node runs release 0.3.0, which can't confirm that it is migrating the guest.
  */
 #define ANNOUNCED_USEC (600 * USEC_PER_SEC)
 #define UNCONFIRMED_USEC (30 * USEC_PER_SEC)
@@ -148,7 +149,8 @@ static int ask_for_ticket(Job *j, Hook *h, const GuestVolume *v, const VolumeRec
                 r = job_node_call(j, &call, NULL, err);
         }
         /*
-         * Ignore the failure if a ticket to this node already exists, because the administrator may have prepared it.
+         * Ignore the failure if a migration ticket to this node already exists, because the administrator may have
+         * prepared it.
          */
         return r < 0 && volume_is_migrating(records) && str_eq(records->ticket.target, h->core->node) ? 0 : r;
 }
@@ -185,8 +187,8 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
         if (!has_ticket && is_kept_for_another(j, h, v))
                 return 0;
         /*
-         * Commit the ticket if the guest has migrated. Older releases of libvirt give no reason ("-"); a guest that has
-         * ended on the source is then assumed to have migrated.
+         * Commit the migration ticket if the guest has migrated. Older releases of libvirt don't say why a guest has
+         * ended (the reason is "-"). A guest that has ended on the source node is then assumed to have migrated.
          */
         if (place == HELD_LEAVING || place == HELD_ARRIVING)
                 return decide_ticket(j, v,
@@ -194,13 +196,16 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
                                              ? MIGRATE_COMMIT
                                              : MIGRATE_ABORT,
                                      err);
-        /* The guest was refused here, so its ticket would only keep it from migrating to another node. */
+        /*
+         * The guest was refused on this node. Abort its migration ticket to this node, which would otherwise keep the
+         * guest from migrating elsewhere.
+         */
         if (place == HELD_ELSEWHERE && has_ticket)
                 return str_eq(records->ticket.target, here) ? decide_ticket(j, v, MIGRATE_ABORT, err) : 0;
         r = call_volume(j, VOLUME_DEACTIVATE, v, err);
         if (r != -EBUSY || !has_ticket)
                 return r;
-        /* Abort the ticket, because the guest has ended before the target node joined the migration. */
+        /* Abort the migration ticket, because the guest has ended before the target node joined the migration. */
         TRY(decide_ticket(j, v, MIGRATE_ABORT, err));
         return call_volume(j, VOLUME_DEACTIVATE, v, err);
 }
@@ -211,7 +216,7 @@ static int add_lease(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords 
         return records && saved_add_lease(&h->saved, records, h->core->node) < 0 ? error_oom(err) : 0;
 }
 
-/* Asks the volume's holder to release it. The holder refuses if a guest uses the volume. */
+/* Asks the node that holds the volume's lease to release it. That node refuses if a guest uses the volume. */
 static int ask_to_release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
                           struct storaged_error *err)
 {
@@ -309,8 +314,9 @@ static int on_release(Job *j, Hook *h, struct storaged_error *err)
 }
 
 /*
- * Only notes the announcement; on_prepare() asks for the tickets. libvirt also announces an offline migration, after
- * which nothing starts, and a ticket would then stay open for any other guest.
+ * Records that libvirt has announced an incoming migration. The migration tickets are requested only later, by
+ * on_prepare(). The reason is that libvirt also announces offline migrations, after which no guest starts. A ticket
+ * would then stay open, and any other guest could use it.
  */
 static int on_migrate(Job *j, Hook *h, struct storaged_error *err)
 {
@@ -332,7 +338,10 @@ static int on_restore(Job *j, Hook *h, struct storaged_error *err)
 {
         if (TRY(job_memory_check(j, &h->event, &h->saved, &h->volumes, err)) == MEMORY_E_ELSEWHERE) {
                 TRY(for_all(j, h, ask_to_release, err));
-                /* From now on the memory counts as saved here, so a restore that fails can be repeated. */
+                /*
+                 * Record the leases as if the memory had been saved on this node, so that a failed restore can be
+                 * repeated.
+                 */
                 TRY(note_leases(j, h, err));
         }
         note_restore(h, true);
@@ -340,8 +349,8 @@ static int on_restore(Job *j, Hook *h, struct storaged_error *err)
 }
 
 /*
- * Whether the guest has to wait for its turn of autostart. Autostart waits for quorum, which a guest on local volumes
- * does not need.
+ * Returns whether the guest has to wait for its turn in storaged's autostart. Autostart waits for quorum. A guest with
+ * only local volumes needs no quorum, and so does not have to wait while the quorum is missing.
  */
 static bool has_to_queue(const Hook *h)
 {
@@ -370,7 +379,10 @@ static bool may_be_revert(const Hook *h)
                domain_xml_has_switched(stored, h->event.xml ?: "") != 0;
 }
 
-/* Whether `virsh start` would do what libvirt is trying. A revert, an arrival or a restore from a file is different. */
+/*
+ * Returns whether libvirt is making an ordinary start, which `virsh start` could repeat. That excludes reverting to a
+ * snapshot, an incoming migration, and restoring from a file.
+ */
 static bool is_plain_start(const Hook *h)
 {
         const HookEvent *e = &h->event;
@@ -465,7 +477,7 @@ static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
         return r;
 }
 
-/* Activates the volumes again once QEMU runs, since only then is it known which client of the storage QEMU is. */
+/* Activates the volumes again once QEMU runs, because QEMU's identity as a client of the storage is known only then. */
 static int on_running(Job *j, Hook *h, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -520,7 +532,10 @@ static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
 
                 if (v->lease == DISK_REF_LEASE_KEEP)
                         TRY(job_guest_volume_state(j, v->volid, &state, err));
-                /* A golden image is active without a lease, and its lock would keep other nodes from writing to it. */
+                /*
+                 * Also release a golden image, which is a base device that clones only read. It is active without a
+                 * lease, and its lock would keep other nodes from writing to it.
+                 */
                 const bool is_golden_image = !state.is_held && state.is_contested && is_base_device(v);
                 if (is_golden_image && h->event.operation == HOOK_RELEASE)
                         v->lease = DISK_REF_LEASE_READ;
@@ -627,7 +642,7 @@ void hook_call(Core *c, const char *event, reply_fn fn, void *userdata)
                 return;
         }
         h->core = c;
-        /* libvirt may have started after storaged, so that nothing watches its guests yet. */
+        /* Start tracking the running guests. If libvirt was started after storaged, nothing watches its guests yet. */
         background_task_schedule(c, &follow_background_task, 0);
         job_begin(c, &(JobSpec) { "hook", h->event.name, .run = run, .data = h, .free_data = hook_free }, fn, userdata);
 }

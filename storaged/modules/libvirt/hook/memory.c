@@ -40,8 +40,8 @@ static int refuse(const Core *c, const HookEvent *e, enum saved_verdict verdict,
 }
 
 /*
- * Checks the record of `holder`, or of all nodes if that is NULL. `notes` keeps the answers for the guest's next
- * volume.
+ * Checks the memory against the record of saved memory on the node `holder`, or on all nodes if `holder` is NULL.
+ * `notes` caches the nodes' answers for the guest's next volume.
  */
 static int check_other_notes(Job *j, const HookEvent *e, const VolumeRecords *v, const char *holder, Answers *notes,
                              struct storaged_error *err)
