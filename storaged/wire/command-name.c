@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Replaces the command's name without changing users' text: only in known members, only before one of our commands, and
- * not between quotes, where sentences have names and values. "Proxmox VE's pvesm" stays. `pvecm` always stays, because
- * Proxmox VE manages the cluster wherever it is installed.
+ * Replaces the command name `pvesm` in JSON text, without changing any text that users have entered.
+ *
+ * The name is replaced only in known members, and only before one of our subcommands. It is not replaced between
+ * quotes, where messages have names and values, nor in the phrase "Proxmox VE's pvesm". `pvecm` is never replaced,
+ * because Proxmox VE manages the cluster wherever it is installed.
  */
 #include "wire/command-name.h"
 
@@ -139,8 +141,9 @@ static bool is_key(Span string, const char *end)
 }
 
 /*
- * Returns whether a member holds one of storaged's sentences. "errors" has a sentence for each parameter. "values" has
- * the parts of a sentence, which are mostly users' text.
+ * Returns whether the JSON member `key`, inside the member `outer`, holds a message that storaged has written. The
+ * members of "errors" do: it has a message for each parameter. The members of "values" are the variable parts of a
+ * message, which are mostly users' text.
  */
 static bool holds_sentence(Span outer, Span key, bool has_help)
 {

@@ -48,7 +48,7 @@ void domain_xml_unescape(char *text)
                 }
 }
 
-/* The domain's own UUID comes before its metadata and devices. */
+/* Takes the first UUID in the XML, because the domain's own UUID precedes any in its metadata and devices. */
 void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE])
 {
         const char *domain = xml ? strstr(xml, "<domain ") : NULL, *element = domain ? strstr(domain, "<uuid>") : NULL;
@@ -128,7 +128,8 @@ int domain_xml_read_disks(const char *xml, DomainDisks *ret)
 
         domain_xml_read_uuid(xml, ret->uuid);
         ret->is_taking_snapshot = domain_xml_is_taking_snapshot(xml);
-        while ((end = strstr(xml, "<devices>"))) /* jobs and metadata come first, and may name disks, too */
+        /* Skip to the last <devices>, because the jobs and metadata before it may name disks, too. */
+        while ((end = strstr(xml, "<devices>")))
                 xml = end + 1;
         for (; r >= 0 && (xml = strstr(xml, "<disk ")) && (end = strstr(xml, "</disk>")); xml = end)
                 r = add_disk(xml, end, ret);

@@ -5,9 +5,9 @@
 
 #define DOMAIN_UUID_SIZE 37
 #define DOMAIN_STATUS_MAX (16u << 20)
-#define EXPORT_DEFINITION "domain.xml" /* in the directory of an export */
+#define EXPORT_DEFINITION "domain.xml" /* the file with the domain's definition in the directory of an exported guest */
 
-/* An image is a path, or the name of a volume in a pool or on the network. */
+/* One disk of a libvirt domain. Its images are given as paths, or as names of volumes in a pool or on the network. */
 typedef struct DomainDisk {
         char *slot, *image;
         char *mirror; /* the image to which a block job may pivot; or NULL */
@@ -27,7 +27,10 @@ void domain_disks_deinit(DomainDisks *d);
 const DomainDisk *domain_disks_find(const DomainDisks *d, const char *slot);
 /* Reads the domain's disks into a zeroed struct. Returns 0 or -ENOMEM. */
 int domain_xml_read_disks(const char *xml, DomainDisks *ret);
-/* Whether a disk has got another image, as by a snapshot or a pivot. 1, 0 or -ENOMEM. */
+/*
+ * Compares two versions of a domain's XML. Returns 1 if a disk has switched to another image, as after a snapshot or a
+ * block job's pivot, 0 if not, or -ENOMEM.
+ */
 int domain_xml_has_switched(const char *before, const char *after);
 /* Whether the image is a disk, a layer of one, or the target of a copy. */
 bool domain_xml_has_source(const char *xml, const char *image);

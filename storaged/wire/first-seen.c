@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* *memory has the form {SOURCE: {KEY: time}}. If an allocation fails, a problem only looks newer than it is. */
+/*
+ * Remembers when each problem was first reported. The caller's *memory has the form {SOURCE: {KEY: time}}. A failed
+ * allocation is ignored, because it only makes a problem look newer than it is.
+ */
 #include "wire/first-seen.h"
 
 #include "wire/json-rows.h"

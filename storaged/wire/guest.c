@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * In a guest's JSON, "needs" lists all disk references. "disks", "volumes" and "open" are derived from that list, and
- * are the only lists in the journals of release 0.2.0. The helper processes that talk to guests
- * (storaged/helpers/guest) answer in the same form.
+ * Queries a guest's disk references, and converts guests to and from JSON.
+ *
+ * In the JSON, the member "needs" lists all disk references. The members "disks", "volumes" and "open" are derived from
+ * that list. Journals from release 0.2.0 have only these three lists. The helper processes that talk to guests
+ * (storaged/helpers/guest) answer with the same JSON.
  */
 #include "wire/guest.h"
 
@@ -140,8 +142,8 @@ const char *disk_ref_role_to_string(enum disk_ref_role role)
 }
 
 /*
- * For a machine version below 10.0, Proxmox VE passes the drives with -drive, and refuses snapshot chains. It does not
- * check an EFI disk.
+ * Returns true for a Proxmox VE guest with a machine version below 10.0. Proxmox VE passes such a guest's drives with
+ * -drive, and refuses snapshot chains for them. An EFI disk is exempt, because Proxmox VE does not check it.
  */
 bool disk_ref_rules_out_chains(const Guest *g, const DiskRef *n)
 {
@@ -264,14 +266,18 @@ bool disk_ref_is_in_use(const Guest *g, const DiskRef *n)
                 return true;
         if (!disk_ref_is_current(n) || (!g->is_running && !g->is_unasked))
                 return false;
-        /* Many nodes may define a libvirt guest, so only the lease shows whether the volume is in use. */
+        /*
+         * Don't count a libvirt guest of which only the definition is known. Many nodes may have that definition, so
+         * only the volume's lease shows whether the volume is in use.
+         */
         if (g->is_unasked && g->owner == GUEST_LIBVIRT)
                 return false;
         if (g->is_unasked || g->is_container || g->problem)
                 return true;
         /*
-         * A disk that QEMU does not show is unused: Proxmox VE frees an unplugged disk before it drops the disk's line.
-         * The exceptions are files that other programs open for QEMU.
+         * A configured disk that the running QEMU does not report counts as unused, because Proxmox VE frees an
+         * unplugged disk before it removes the disk from the configuration. The exceptions are files that other
+         * programs open for QEMU.
          */
         return n->role == DISK_REF_TPM || n->role == DISK_REF_DIRECTORY || n->role == DISK_REF_HOOK ||
                n->role == DISK_REF_SNIPPET || n->role == DISK_REF_UNKNOWN;
@@ -362,7 +368,10 @@ static bool is_named_after(const DiskRef *overlay, const DiskRef *base)
 
 bool disk_ref_is_below_overlay(const Guest *g, const DiskRef *n)
 {
-        /* The name of a loose file proves nothing: debian.web1 may be one of many clones of debian.qcow2. */
+        /*
+         * Skip a file outside the storage's naming scheme, because a similar name does not prove that an overlay
+         * belongs to it alone: debian.web1 may be one of many clones of debian.qcow2.
+         */
         if (volid_is_loose(n->volid))
                 return false;
         GUEST_EACH_DISK_REF (top, g)
@@ -396,7 +405,10 @@ static bool is_backing_in_slot(const Guest *g, const DiskRef *n, const char *slo
         return n->role == DISK_REF_BACKING && is_effective(g, n) && str_eq(n->slot, slot);
 }
 
-/* Returns whether the lease of a lower layer covers this layer. After `virsh blockpull` there is no lower layer. */
+/*
+ * Returns whether the overlay `n` lies on a backing layer that it is named after, whose lease then also covers the
+ * overlay. After `virsh blockpull`, there is no such layer any more.
+ */
 static bool has_leased_base(const Guest *g, const DiskRef *n)
 {
         for (const DiskRef *below = n + 1; volid_is_overlay(n->volid) && below < g->disk_refs.items + g->disk_refs.n;

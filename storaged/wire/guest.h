@@ -8,7 +8,7 @@
 
 #define NVRAM_DIRECTORY "/var/lib/libvirt/qemu/nvram/"
 #define NVRAM_EXPORTED "nvram-"        /* the prefix of the NVRAM file's name in an export */
-#define GUEST_WORD_ENDS " \t:/,;=@'\"" /* what may stand beside the name of a volume in a configuration */
+#define GUEST_WORD_ENDS " \t:/,;=@'\"" /* the characters that may delimit a volume's name in a guest's configuration */
 #define GUEST_ATTACHED_TWICE "it is attached twice, and a mirror would switch only one path: stop the guest first"
 #define GUEST_MERGE_JOB "storaged-merge" /* QEMU's id of a merge job; a guest has one at a time */
 #define GUEST_LINKED "it is a symbolic link: give the guest the file itself"
@@ -22,7 +22,8 @@ enum guest_owner {
         GUEST_QEMU,
         GUEST_LIBVIRT,
         GUEST_PVE,
-        GUEST_NONE, /* not a guest: another process, a loop device or a mount. Its id says which */
+        /* Not a guest, but another process, a loop device or a mount. Guest.id says which of these it is. */
+        GUEST_NONE,
         GUEST_OWNER_MAX,
 };
 
@@ -43,7 +44,8 @@ enum disk_ref_role {
         DISK_REF_HOOK,
         DISK_REF_ARGUMENT, /* a path on QEMU's command line */
         DISK_REF_SCRATCH,  /* a backup's fleecing image */
-        DISK_REF_FILE,     /* any other: a kernel, a device of a container, something that its process has open */
+        /* Any other file, such as a kernel, a container's device, or a file that the guest's process has open. */
+        DISK_REF_FILE,
         DISK_REF_ROLE_MAX,
 };
 
@@ -92,7 +94,7 @@ typedef struct Guest {
         char *started, *qmp; /* the process's start time, and the socket of its monitor */
         char *problem;       /* why the guest can't be controlled */
         char *pinned;        /* why the guest's disks can't be moved */
-        char *lock;          /* from <vmid>.conf */
+        char *lock;          /* the value of the `lock:` line in <vmid>.conf */
         char *state_storage; /* vmstatestorage from <vmid>.conf */
         uint64_t order;
         bool has_order;
@@ -117,7 +119,7 @@ extern const GuestOwner guest_owners[GUEST_OWNER_MAX];
 
 void disk_ref_deinit(DiskRef *n);
 void guest_deinit(Guest *g);
-/* Gives a guest without a <vmid>.conf its id. */
+/* Sets the id of a guest that has no <vmid>.conf to its name, or else to pid-N. */
 int guest_set_id(Guest *g);
 /* Adds a disk reference. Takes over what `n` owns, also on failure, and zeroes `n`. Returns 0 or -ENOMEM. */
 int guest_add_disk_ref(Guest *g, DiskRef *n);
@@ -129,7 +131,7 @@ bool volid_is_on(const char *volid, const char *storage);
 /* Returns whether `name` is a snapshot file of the volume: snap-NAME-vm-1-disk-0.qcow2, snap_vm-1-disk-0_NAME.qcow2. */
 bool file_is_snapshot_of(const char *name, const char *volume_name);
 const char *disk_ref_role_to_string(enum disk_ref_role role);
-/* Returns the formats in which the guest's owner accepts the disk. */
+/* Returns the formats in which the guest's manager, such as Proxmox VE or libvirt, accepts the disk. */
 uint32_t disk_ref_get_formats(const Guest *g, const DiskRef *n);
 /* Returns whether the guest could not start if the disk were qcow2 on a storage with chains, such as a thin one. */
 bool disk_ref_rules_out_chains(const Guest *g, const DiskRef *n);
@@ -156,7 +158,7 @@ bool disk_ref_is_unshared(const DiskRef *n);
 /* Returns whether only this guest may use the disk, which therefore needs a lease. */
 bool disk_ref_is_exclusive(const DiskRef *n);
 
-/* What a disk reference means for the lease of its volume. Each value includes the earlier values. */
+/* What a guest's disk reference requires of its volume's lease. Each value also implies the values before it. */
 enum disk_ref_lease {
         DISK_REF_LEASE_NONE,
         DISK_REF_LEASE_KEEP, /* guests may share the volume, but an existing lease moves and ends with this guest */
@@ -165,7 +167,10 @@ enum disk_ref_lease {
 };
 
 enum disk_ref_lease disk_ref_get_lease(const Guest *g, const DiskRef *n);
-/* Returns whether the id names a file that is not a volume: a loose file, or one without an image's extension. */
+/*
+ * Returns whether the id names a file that is not a regular volume, because it is outside the storage's naming scheme,
+ * or lacks the extension of an image.
+ */
 bool volid_is_overlay(const char *volid);
 /* Returns whether the disk is writable and not a volume, like the overlay of an external snapshot. */
 bool disk_ref_may_be_overlay(const DiskRef *n);
@@ -180,7 +185,10 @@ bool disk_ref_is_below_overlay(const Guest *g, const DiskRef *n);
 char *volid_without_snapshot(const char *volid);
 /* Returns the id of a snapshot file of a qcow2 volume. The caller frees the result. */
 char *volid_of_snapshot(const char *volid, const char *snapshot);
-/* Returns the drive that `n` is, or is a layer of. The result is borrowed, or NULL. */
+/*
+ * Returns the drive to which the disk reference `n` belongs: `n` itself, or the drive that has `n` as a backing layer.
+ * The result is borrowed, or NULL.
+ */
 const DiskRef *guest_find_slot(const Guest *g, const DiskRef *n);
 /*
  * Returns the guest's most important reference to the volume: a reference in use, else a current one, else any, else

@@ -28,7 +28,7 @@ typedef struct JsonMember {
 #define J_BOOL01(key, flag) J_INT(key, (bool) (flag))
 /* A boolean as JSON writes it: true or false. */
 #define J_BOOLEAN(key, flag) J_VALUE(key, json_checked(json_object_new_boolean((bool) (flag))))
-/* Shares the member of the same name with the object `from`. */
+/* Adds the member `key` of the object `from` under the same name. The value is shared by reference, not copied. */
 #define J_COPY(key, from) J_VALUE(key, json_object_get(json_get(from, key)))
 /* Evaluates and adds `member` only if the condition holds. */
 #define J_IF(condition, member) ((condition) ? (member) : J_VALUE("", NULL))
@@ -46,5 +46,8 @@ json_object *json_string(const char *text);
 json_object *json_nonempty_string(const char *text);
 /* Appends `value`, which must not be NULL, and takes the reference to it. */
 void json_array_append(json_object *array, json_object *value);
-/* Adds the members up to the first one without a key. Returns `object` without another reference. */
+/*
+ * Adds `members` to the object. The list ends with an entry without a key. Returns `object`, without taking a new
+ * reference to it.
+ */
 json_object *json_set_members(json_object *object, const JsonMember *members);

@@ -13,7 +13,10 @@ size_t json_count_rows(json_object *rows);
 json_object *json_get_row(json_object *rows, size_t i);
 /* Returns the first row whose member `key` is `value`. The result is borrowed, or NULL. */
 json_object *json_find_row(json_object *rows, const char *key, const char *value);
-/* Appends an empty object and returns it, borrowed. NULL: out of memory, which json_add() reports in turn. */
+/*
+ * Appends an empty object to the array, and returns it as a borrowed reference. Returns NULL if out of memory; passing
+ * that NULL to json_add() reports the error.
+ */
 json_object *json_push_object(json_object *rows);
 /* Appends a string unless the array has it. 0 or -ENOMEM. */
 int json_push_unique(json_object *strings, const char *text);
@@ -23,5 +26,5 @@ int json_copy_members(json_object *to, json_object *from, const char *const *key
 int json_increase(json_object *o, const char *key, uint64_t by);
 /* Returns the member `key`, borrowed, and creates it with `make` if it is missing. Returns NULL if memory is short. */
 json_object *json_ensure(json_object *o, const char *key, json_object *(*make)(void) );
-/* json_object_put() as a callback that frees. */
+/* Calls json_object_put(). Use it where a callback that frees a `void *` is needed. */
 void json_release(void *o);

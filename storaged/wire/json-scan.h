@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Walks JSON text without building a tree, which takes ten to several hundred times its size. It only finds where the
- * values end: json_parse() checks each piece. Pure; fuzzed.
+ * Walks JSON text without building a tree, because a tree takes ten to several hundred times the size of the text. The
+ * scanner only finds where each value ends, and leaves its validation to json_parse(). Does no I/O, and is fuzzed.
  */
 #include "wire/json.h"
 #include "wire/protocol/http.h"
@@ -26,7 +26,10 @@ Slice json_scan_find(Slice object, const char *name);
 /* An upper limit for the number of values in the text, at any depth. */
 size_t json_scan_count(Slice text);
 
-/* As jsonw_raw(), with U+FFFD for invalid UTF-8: json-c prints that, but json_parse() refuses it. */
+/*
+ * Appends JSON text like jsonw_raw(), but replaces invalid UTF-8 with U+FFFD. That is needed because json-c prints
+ * invalid UTF-8, which json_parse() would refuse.
+ */
 void jsonw_repaired(StrBuf *b, Slice text);
 /* Appends a tree, and repairs invalid UTF-8 as jsonw_repaired() does. */
 void jsonw_tree(StrBuf *b, json_object *o);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A member is copied with memcpy() where only its size is known, not its type. */
+/*
+ * Converts structs to and from JSON, by a table of their members. Where the table gives only a member's size and not
+ * its C type, the member is accessed with memcpy().
+ */
 #include "base/try.h"
 #include "wire/json-struct.h"
 

@@ -39,7 +39,8 @@ typedef struct JsonField {
         const char *const *names; /* the names of an enum's values */
         size_t n_names;
         const struct JsonField *fields; /* the table of a nested struct */
-        size_t presence;                /* 1 + the offset of JSON_IF()'s member */
+        /* 1 + the offset of the bool that says whether the member is present; see JSON_IF() */
+        size_t presence;
         bool is_required, is_always, is_lenient, is_literal;
 } JsonField;
 
@@ -48,7 +49,7 @@ typedef struct JsonField {
 #define JSON_ALWAYS .is_always = true     /* the member is written even if false, 0 or empty, but not if NULL */
 #define JSON_LENIENT .is_lenient = true   /* a value of another type, or an unknown name, counts as absent */
 #define JSON_LITERAL .is_literal = true   /* a boolean is written as true or false, not as 1 or 0 */
-/* A bool says whether the member is there, so that 0 and "absent" differ. */
+/* Names a bool `has` in the struct that says whether the JSON member is present, so that 0 differs from "absent". */
 #define JSON_IF(T, has) .presence = 1 + JSON_OFFSET(T, has, bool)
 
 /* The offset of a member; does not compile if it has another type. */
@@ -65,7 +66,7 @@ typedef struct JsonField {
 #define JSON_UINT(T, m, k, ...) JSON_ROW(JSON_FIELD_UINT, T, m, k, offsetof(T, m), __VA_ARGS__)
 /* A member of type bool, read from a number, true or false. */
 #define JSON_BOOL(T, m, k, ...) JSON_ROW(JSON_FIELD_BOOL, T, m, k, JSON_OFFSET(T, m, bool), __VA_ARGS__)
-/* An enum, by an array of names that its values index. */
+/* A member of an enum type, which is written as a name. `array` has the names, indexed by the enum's values. */
 #define JSON_ENUM(T, m, k, array, ...) \
         JSON_ROW(JSON_FIELD_ENUM, T, m, k, offsetof(T, m), .names = (array), .n_names = ELEMENTSOF(array), __VA_ARGS__)
 /* A member of type StrList. */
@@ -82,8 +83,9 @@ typedef struct JsonField {
 #define JSON_REST(T, m) JSON_ROW(JSON_FIELD_REST, T, m, NULL, JSON_OFFSET(T, m, json_object *), )
 
 /*
- * Fills a struct whose members in the table are zero. Returns -ENOMEM, or -EBADMSG and names the invalid member in
- * `err`, which may be NULL. After a failure the members are zero again.
+ * Reads the JSON object `o` into the struct `ret`. The struct members that `fields` lists must be zero beforehand, and
+ * are zero again after a failure. Fails with -ENOMEM, or with -EBADMSG and the name of the invalid member in `err`,
+ * which may be NULL.
  */
 int json_struct_read(const JsonField *fields, json_object *o, void *ret, struct storaged_error *err);
 /* Adds the members to an object. 0 or -ENOMEM, also if `o` is NULL. */

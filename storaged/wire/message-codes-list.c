@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The sentences that have a code. A code and the names of its values never change; its text follows the source, which
- * tests/system/api/test_codes.py checks.
+ * Lists the messages that have a fixed code, by which clients translate them. A code and the names of its placeholders
+ * never change. Its text must match the message in the source code, which tests/system/api/test_codes.py checks.
  */
 #include "wire/message-codes.h"
 

@@ -113,7 +113,8 @@ void message_code_annotate(json_object *o, const char *key)
         if (!found)
                 return;
         (void) snprintf(name, sizeof(name), "%s_msg", key);
-        (void) json_add(o, name, found); /* without the code, the client shows the original sentence */
+        /* Ignore a failure, because without the code the client just shows the untranslated message. */
+        (void) json_add(o, name, found);
 }
 
 int message_code_add(json_object *o, const char *key, const char *sentence)

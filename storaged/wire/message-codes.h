@@ -9,8 +9,8 @@
 #include "base/str.h"
 
 /*
- * {name} in the text stands for one word. {path}, {text} and {value} may have several, and {reason} is a sentence that
- * may have a code of its own.
+ * A message's code and its text template. A placeholder {name} in the text matches one word. {path}, {text} and {value}
+ * may match several words, and {reason} matches a nested message that may have a code of its own.
  */
 typedef struct MessageCode {
         const char *code, *text;
@@ -32,5 +32,8 @@ void message_code_write(StrBuf *b, const char *key, const char *sentence);
 /* Returns all codes as a new [{"code", "text"}], or NULL if memory is short. */
 json_object *message_codes_to_json(void);
 
-/* Proxmox VE's words, by which its clients know a missing storage. They don't change the code of a sentence. */
+/*
+ * Proxmox VE's wording for a missing storage, which its clients look for. Appending it to a message does not change
+ * that message's code.
+ */
 #define MESSAGE_NO_STORAGE " (No such storage)"

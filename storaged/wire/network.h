@@ -14,7 +14,8 @@ bool networks_have(const StrList *networks, const char *address);
 /* Reduces an address to what counts as one client: an IPv4 address or an IPv6 /64. An invalid address gives zeroes. */
 void network_get_origin(const char *address, uint8_t ret[static 16]);
 /*
- * Finds the client behind proxies. `address` has sent `chain`, a value of X-Forwarded-For. While the address is one of
- * the `proxies`, it is replaced by the entry that this proxy has appended. Earlier entries may be forged.
+ * Finds the real client's address behind trusted proxies. `chain` is the X-Forwarded-For header that `address` has
+ * sent. As long as `address` is one of the `proxies`, it is replaced by the entry that this proxy has appended. Earlier
+ * entries are not used, because they may be forged.
  */
 void network_follow_proxies(const StrList *proxies, const char *chain, char address[static INET6_ADDRSTRLEN]);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* An option's value is JSON or a list of KEY=VALUE, in which a comma is doubled and the first key may be implied. */
+/*
+ * Parses QEMU's command line. An option's value is either JSON or a comma-separated list of KEY=VALUE. In such a list,
+ * a literal comma is doubled, and the first key may be omitted.
+ */
 #include "wire/qemu-args.h"
 
 #include "base/try.h"
@@ -162,7 +165,10 @@ static int parse_rbd(const char *text, json_object *ret)
         return r;
 }
 
-/* Sets "path". gluster[+TRANSPORT]://SERVER/VOLUME/FILE becomes gluster:VOLUME/FILE, as any server may be named. */
+/*
+ * Sets the member "path" of `ret` to the file name. gluster[+TRANSPORT]://SERVER/VOLUME/FILE is shortened to
+ * gluster:VOLUME/FILE, because the same file can be reached through any server.
+ */
 static int add_path(json_object *ret, const char *name)
 {
         const char *rest = name ? str_skip(name, "gluster") : NULL;
@@ -219,7 +225,10 @@ int qemu_file_parse(const char *name, json_object **ret)
         if (!file)
                 return -ENOMEM;
         if (json) {
-                /* json_parse() allows too little nesting: each layer of a backing chain is one level deeper. */
+                /*
+                 * Use a parser with a higher nesting limit than json_parse(), because each layer of a backing chain
+                 * adds one level.
+                 */
                 json_tokener *tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
 
                 if (!tokener)

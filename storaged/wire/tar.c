@@ -88,7 +88,10 @@ static bool is_digit(char c)
         return c >= '0' && c <= '9';
 }
 
-/* Parses a pax header's lines, "LENGTH KEY=VALUE". Of the keys that redefine the next member, only `path` works. */
+/*
+ * Parses a pax header's lines, "LENGTH KEY=VALUE". Among the keys that override the header of the next archive member,
+ * only `path` is supported.
+ */
 static int parse_pax(const char *text, size_t len, char **name)
 {
         while (len > 0) {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One table of flags and one of texts serve both the worker that writes the traits and the daemon that reads them. */
+/*
+ * Converts the traits of a storage type to and from JSON. The worker that writes them and the daemon that reads them
+ * use the same two tables: one for flags and one for strings.
+ */
 #include "wire/traits.h"
 
 #include <errno.h>

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The traits of a storage type in a plugin's self-description, and the forms of a volume's path. Pure. */
+/*
+ * Reads and writes the traits of a storage type, which are the flags and strings by which its plugin describes it. Also
+ * classifies volume paths. Does no I/O.
+ */
 #include <storaged/plugin.h>
 
 #include "wire/json.h"

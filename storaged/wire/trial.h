@@ -2,5 +2,8 @@
 #pragma once
 /* The text by which the core recognizes a warning from a plugin's test of a storage. */
 
-/* A trial's warning begins with these words if root can use the storage, but libvirt's QEMU can't. */
+/*
+ * When a plugin tests a storage, its warning begins with these words if root can use the storage, but libvirt's QEMU
+ * can't.
+ */
 #define TRIAL_QEMU_DENIED "QEMU's user can't open files there"

@@ -140,8 +140,9 @@ enum vg_match vg_record_match(const VgRecord *r, const VgFound *pv)
 }
 
 /*
- * A group without any recorded physical volume is admitted only if its metadata is newer, which shows that it has
- * moved. Otherwise it is an old snapshot of a LUN that the group has left.
+ * If the volume group `now` has none of the recorded physical volumes, it is accepted only if its metadata is newer
+ * than the record, which shows that the group has moved. Otherwise `now` is an old snapshot of a LUN that the group has
+ * left.
  */
 bool vg_record_admits(const VgRecord *r, const VgRecord *now)
 {

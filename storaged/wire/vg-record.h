@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The record of a storage's volume group: its UUID, and the LUN of each physical volume. A name identifies nothing: an
- * array's snapshot has the same name and UUIDs, and a guest can create a group of any name. Pure; fuzzed.
+ * The record that identifies a storage's volume group: the group's UUID, and the LUN of each physical volume. The
+ * group's name is not enough, because an array's snapshot of a LUN has the same name and UUIDs, and a guest can create
+ * a group of any name. Does no I/O, and is fuzzed.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,13 +12,17 @@
 #include "base/str.h"
 #include "wire/wwid.h"
 
-/* The directories below the root with a record for each storage. Only shared storages have one in the cluster. */
+/*
+ * The directories, relative to the root directory, that have the record of each storage's volume group. Only shared
+ * storages have a record in the cluster directory.
+ */
 #define VG_RECORDS_CLUSTER "/etc/pve/priv/storaged/vgs"
 #define VG_RECORDS_LOCAL "/var/lib/storaged/vgs"
 #define VG_RECORDS_FORMER "/var/lib/storaged/former-vgs" /* the records of removed storages, by UUID */
 /*
- * These directories have a file GROUP@NODE while a node changes a shared group without a lock manager. The cluster's
- * file is the writer lock, and the local file carries its flock.
+ * These directories have a file GROUP@NODE while a node changes a shared volume group without a lock manager. The file
+ * in the cluster directory is the writer lock, which excludes other nodes. The worker that makes the change holds an
+ * flock on the local file.
  */
 #define VG_WRITERS_CLUSTER "/etc/pve/priv/storaged/vg-writers"
 #define VG_WRITERS_LOCAL "/run/storaged/vg-writers"

@@ -150,7 +150,10 @@ static int convert(const char *text, char ret[static WWID_SIZE], struct storaged
         else if (strncasecmp(name, "0x", 2) == 0)
                 n = 2;
         take_digits(name + n, digits);
-        /* Digits must follow the prefix, because "0XYRATEX_…" is a vendor's own name, whose type is 0. */
+        /*
+         * Accept a prefix such as "0x" only if hexadecimal digits follow. "0XYRATEX_…" has no such prefix: it is a
+         * vendor-specific name with the type digit 0.
+         */
         if (n > 0 && digits[0]) {
                 is_naa = true;
                 memmove(name, name + n, strlen(name + n) + 1);
@@ -175,7 +178,10 @@ int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_erro
 
         if (convert(text, ret, err) < 0)
                 return -EINVAL;
-        /* With a prefix left over ("wwn-wwn-…"), the stored result would later be read as another WWID. */
+        /*
+         * Refuse a result that would change if it were converted again, as with a doubled prefix ("wwn-wwn-…"). Once
+         * stored, it would later be read as another WWID.
+         */
         if (!wwid_is_valid(ret) || (convert(ret, again, &ignored) == 0 && !str_eq(ret, again)))
                 return error_set_param(err, -EINVAL, "wwid", "invalid WWID '%.200s'", text);
         return 0;

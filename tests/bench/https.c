@@ -31,7 +31,10 @@ static enum MHD_Result on_request(void *response, struct MHD_Connection *connect
         (void) url, (void) method, (void) version, (void) data, (void) size;
         if (*context)
                 return MHD_queue_response(connection, 200, response);
-        *context = response; /* an answer in the first call would close the connection */
+        /*
+         * Answer only in the next callback, because libmicrohttpd closes the connection after an answer in the first.
+         */
+        *context = response;
         return MHD_YES;
 }
 

@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 AUTO(freep) char *source = share_source(&s), *options = share_mount_options(&s, true, -1);
 
                 (void) share_is_mounted_as(&s, &(MountInfo) { .type = "cifs", .source = text });
-                /* An accepted name adds no option, and its mount is recognised. */
+                /* Check that an accepted share name can't inject a mount option, and that its mount is recognized. */
                 if (share_check(&s, &err) == 0 &&
                     (strchr(source, ',') ||
                      !share_is_mounted_as(&s, &(MountInfo) { .type = "cifs", .source = source })))

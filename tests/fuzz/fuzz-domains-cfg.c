@@ -6,7 +6,8 @@
 #include "access/login/domains.h"
 
 /*
- * Returns all realms but "office". Their "default" flag is dropped: if several claim it, a removal changes the winner.
+ * Returns all realms except "office", without their "default" flag. The flag can't be compared, because if several
+ * realms have it, removing one changes which realm is the default.
  */
 static json_object *others(const char *text)
 {

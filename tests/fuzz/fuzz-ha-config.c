@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Fuzzes resources.cfg, groups.cfg, rules.cfg and the option `ha`, which '|' separates in the input. They must always
- * give a consistent policy, and a plan for that policy.
+ * Fuzzes HA's resources.cfg, groups.cfg, rules.cfg and the option `ha`. The input has these four texts, separated by
+ * '|'. They must always give a consistent HA policy, for which a plan can be computed.
  */
 #include <assert.h>
 

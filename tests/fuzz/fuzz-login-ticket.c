@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Fuzzes headers, tickets and the key file. Only a signed ticket is valid, and every change to it is detected. */
+/*
+ * Fuzzes HTTP headers, login tickets and their key file. Only a signed ticket is valid, and every change to it is
+ * detected.
+ */
 #include <assert.h>
 #include <stdint.h>
 

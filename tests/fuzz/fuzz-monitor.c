@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Fuzzes the parsers for notifications.cfg, the ledger of alarms, history files, status reasons and event ids. */
+/* Fuzzes the parsers for notifications.cfg, the stored list of alarms, history files, status reasons and event ids. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -16,7 +16,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* An edit leaves all other targets as they were. */
+/* Checks that editing one notification target leaves all other targets unchanged. */
 static void check_edit(const NotifyConfig *before, const NotifyEdit *edit, const char *text, size_t len)
 {
         AUTO(notify_config_deinit) NotifyConfig after = { 0 };

@@ -20,7 +20,7 @@ static void check_lines(const TextFile *t, const uint8_t *file, size_t size)
                 for (size_t k = 0, n; k < l->len; k += n)
                         assert((n = str_utf8_sequence(l->s + k, l->len - k)) > 0);
                 at += l->len + 1;
-                for (; end < l->offset; end += 3) /* only byte-order marks are left out */
+                for (; end < l->offset; end += 3) /* only byte-order marks may lie between two lines */
                         assert(memcmp(file + end, "\xef\xbb\xbf", 3) == 0);
                 assert(end == l->offset);
                 end = l->offset + l->size;

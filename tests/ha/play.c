@@ -50,7 +50,10 @@ static const char *get_text(json_object *o, const char *key)
         return json_get_string(o, key) ?: "";
 }
 
-/* For an unknown name, the find functions fail the scenario and return some valid index. */
+/*
+ * Returns the index of `name` in `names`. For an unknown name, this and the other find functions mark the scenario as
+ * failed, and return an arbitrary valid index.
+ */
 
 static int find_name(Play *p, const char *what, const char *const *names, size_t n, const char *name)
 {
@@ -215,7 +218,7 @@ static void read_stored_resource(Play *p, HaRecord *r, json_object *o)
 {
         const char *state = get_text(o, "state");
 
-        /* Proxmox VE has two more states, for the moment before a start. */
+        /* Translate Proxmox VE's two states request_start*, which precede a start, because storaged's HA lacks them. */
         if (str_skip(state, "request_start"))
                 state = json_get(o, "target") ? "relocate" : "stopped";
         r->state = find_name(p, "state", ha_state_names, HA_STATE_MAX, state);
@@ -255,7 +258,10 @@ static void read_cluster(Play *p, json_object *scenario)
         const char *policy = json_get_string(json_get(scenario, "options"), "shutdown_policy");
         char option[64];
 
-        /* The power agents are so slow that the watchdog's proof comes first, where there is one. */
+        /*
+         * Make the power agents slow, so that a lost node with a watchdog is first known to be down by the watchdog's
+         * timeout.
+         */
         p->w->power_agent_usec = SECONDS(30);
         p->w->stay_off = true;
         (void) snprintf(option, sizeof(option), "shutdown_policy=%s", policy ?: "");
@@ -269,7 +275,10 @@ static void read_cluster(Play *p, json_object *scenario)
         read_groups_and_rules(p, scenario);
         world_begin(p->w);
         read_stored(p, json_get(scenario, "stored"));
-        /* Groups and rules that make no sense are left out, as in a real cluster. */
+        /*
+         * Only a mistake in the resources fails the scenario. Invalid groups and rules are ignored, as in a real
+         * cluster.
+         */
         VEC_EACH (line, &p->w->config.ignored[HA_FILE_RESOURCES])
                 fail(p, -1, "%s", line->text);
 }

@@ -36,7 +36,10 @@ static WorldGuest *roll_guest(Sim *s)
         return &s->w->guests.items[roll(s, (int) s->w->guests.n)];
 }
 
-/* Picks the time at which a fault ends. Many faults end just about when the guard or the manager acts. */
+/*
+ * Picks the time at which a fault ends. Many faults are made to end just when a node's guard or the HA manager reacts
+ * to them.
+ */
 static uint64_t roll_end(Sim *s)
 {
         int ticks = (int) (USEC_PER_SEC / TICK), limits[] = { 5, 2 * (int) s->w->watchdog_s + 10, 90 };
@@ -116,7 +119,9 @@ static void make_cluster(Sim *s)
                 w->watchdog_s = 7;
                 w->detect_usec = 10 * TICK;
         }
-        /* The quicker Corosync is, the less time the guard has to spare. */
+        /*
+         * Sometimes let Corosync detect a failure very quickly, because that leaves the guard the least time to react.
+         */
         if (one_in(s, 3))
                 w->detect_usec = 2 * TICK;
         w->fence_delay_s = one_in(s, 3) ? 1 : w->watchdog_s - 2;
@@ -376,7 +381,10 @@ static uint64_t crash_while_starts_hang(World *w, int node)
         return SECONDS(HA_START_ORDER_S * START_ORDERS);
 }
 
-/* The split lasts until the guests are paused, and ends before a reset. */
+/*
+ * Fills the node's disk, and isolates all nodes from each other. The split lasts until the guests are paused, but ends
+ * before a watchdog resets a node.
+ */
 static uint64_t split_with_full_disk(World *w, int node)
 {
         const uint64_t usec = SECONDS(w->watchdog_s - HA_PAUSE_LEAD_S);

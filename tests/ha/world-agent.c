@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node's guard and agent, and the guests that they act on. */
+/* Simulates a node's guard (storaged-guard), its HA agent, and the guests that they act on. */
 #include "cluster/quorum-check.h"
 #include "world.h"
 
@@ -168,8 +168,8 @@ static void finish_stop(World *w, WorldGuest *g, int node)
 }
 
 /*
- * Advances a migration. The source kills its copy before it tells the target to resume; that message may be lost or
- * late.
+ * Advances a simulated migration. The source node kills its instance of the guest before it tells the target to resume
+ * the guest. That message may be lost or late.
  */
 static void continue_migration(World *w, WorldGuest *g, int node)
 {

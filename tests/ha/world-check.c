@@ -25,7 +25,7 @@ void world_break(World *w, int invariant, const char *format, ...)
         va_end(ap);
 }
 
-/* A paused copy counts as a writer: its writes may still wait in the kernel. */
+/* Counts a paused instance of a guest as a writer too, because its writes may still be queued in the kernel. */
 void world_check_copies(World *w)
 {
         VEC_EACH (g, &w->guests) {

@@ -66,7 +66,10 @@ static void look_at_node(World *w, int viewer, int node, HaNodeFacts *f)
         }
 }
 
-/* Returns the one node that has the guest, or HA_NONE if that is unclear. Any node with a copy holds the volumes. */
+/*
+ * Returns the one node that has the guest, or HA_NONE if that is unclear. Any node with an instance of the guest counts
+ * as holding the leases of its volumes.
+ */
 static int find_guest(const World *w, const WorldGuest *g, HaNodeSet answering)
 {
         HaNodeSet running = 0, defined = 0, holding = 0;
@@ -215,7 +218,7 @@ static void finish_fence(World *w, int node)
         if (!world_has_files(w, n->fence.manager) || n->record.state != HA_NODE_DOWN ||
             has_rebooted != (n->fence.kind == HA_ACTION_UNFENCE))
                 return;
-        /* A fence that fails has still worked on all storages but the first. */
+        /* Simulate a failed fence by skipping the first storage. The other storages still fence the node. */
         for (int i = world_has_fault(w, node, FAULT_FENCE_FAILS); i < w->n_storages; i++) {
                 HaStorage *s = &w->storages[i];
 

@@ -211,7 +211,10 @@ bool world_is_quorate(const World *w, HaNodeSet set)
         return 2 * __builtin_popcountll(set) > w->n_nodes || w->is_quorum_lowered;
 }
 
-/* Nodes that are confirmed off lower the majority, but only for a node that can read the cluster's files. */
+/*
+ * Nodes that are confirmed to be off reduce the votes needed for a majority, but only if `node` can read the cluster's
+ * files.
+ */
 uint32_t world_get_majority(const World *w, int node)
 {
         uint32_t votes = (uint32_t) w->n_nodes;
@@ -348,7 +351,10 @@ void world_tick(World *w)
                         world_run_manager(w, i);
                 world_run_jobs(w, i);
         }
-        /* Check only after a change: no guest begins to run or write without a world_note(). */
+        /*
+         * Check the invariants only after a change, because no guest begins to run or write without a call to
+         * world_note().
+         */
         if (w->changed_usec + TICK >= w->now)
                 world_check_copies(w);
 }

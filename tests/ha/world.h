@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A cluster on a virtual clock, for the scenarios and the simulator. It has Corosync, watchdogs, storages, power agents
- * and guests. Every decision in it is made by storaged/modules/ha-state/rules, from configuration files that the real
- * parser reads. The invariants are checked against what truly runs and writes, not against the records.
+ * Simulates a cluster on a virtual clock, for HA's scenario tests and its random simulator. The simulation covers
+ * Corosync, watchdogs, storages, power agents and guests.
+ *
+ * All HA decisions are made by the real code in storaged/modules/ha-state/rules, from configuration files that the real
+ * parser reads. The invariants are checked against the guests that actually run and write, not against HA's records of
+ * them.
  */
 #include "modules/ha-state/rules/agent.h"
 #include "modules/ha-state/rules/command.h"
@@ -20,20 +23,20 @@ enum mutant {
         MUTANT_NONE,
         MUTANT_NO_WAIT,       /* the manager does not wait for the watchdog */
         MUTANT_NO_PAUSE,      /* the guard feeds the watchdog without having paused the guests */
-        MUTANT_CACHED_QUORUM, /* the guard takes Corosync's last report for a quorum check */
+        MUTANT_CACHED_QUORUM, /* the guard trusts Corosync's last report instead of checking the quorum */
         MUTANT_THAW_UNASKED,  /* the guard resumes guests as soon as a quorum check passes */
-        MUTANT_NO_NUMBER,     /* a decision is written although the records have changed */
+        MUTANT_NO_NUMBER,     /* the manager writes a decision although HA's records have changed since */
         MUTANT_TIMERS_FIRST,  /* the manager counts time up to now, not up to its last quorum check */
         MUTANT_STALE_THAW,    /* the guard ignores the age of storaged's request to resume */
-        MUTANT_NO_FENCE,      /* waiting replaces the proof that the storage has fenced the node */
+        MUTANT_NO_FENCE,      /* the manager only waits, instead of requiring that the storage has fenced the node */
         MUTANT_NO_RESET,      /* the guard feeds the watchdog although a storage can't fence */
-        MUTANT_UNGUARDED,     /* the manager trusts the guard with a guest that it does not know */
+        MUTANT_UNGUARDED,     /* the manager assumes that the guard pauses a guest which the guard does not know */
         MUTANT_NO_TARGET,     /* the manager forgets that the guest of a lost node was migrating */
         MUTANT_ANY_QUORUM,    /* the guard takes a forced quorum for a majority */
         /* The following mutants endanger no data, but keep guests from running. */
-        MUTANT_ALL_FIT,       /* the manager ignores the nodes' checks */
+        MUTANT_ALL_FIT,       /* the manager ignores the checks of whether a node can run a guest */
         MUTANT_ENDLESS_ORDER, /* a start that hangs holds up the later ones for ever */
-        MUTANT_NO_PROXY,      /* no node records the join for a node whose disk is full */
+        MUTANT_NO_PROXY,      /* no other node records that a node with a full disk has joined HA */
         MUTANT_ALL_VOTES,     /* a majority also needs the votes of the nodes that are confirmed off */
         MUTANT_MAX,
 };
@@ -53,17 +56,21 @@ enum fault {
         FAULT_PAUSE_FAILS,
         FAULT_FENCE_FAILS,
         FAULT_POWER_AGENT_FAILS,
-        FAULT_QUORUM_FORCED, /* only the node's guard sees this, as the world has one copy of the files */
+        /*
+         * Quorum is forced on the node. Only its guard sees that, because the simulation has just one copy of the
+         * cluster's files.
+         */
+        FAULT_QUORUM_FORCED,
         FAULT_STARTS_HANG,
-        FAULT_DISK_FULL, /* the node's storaged does not answer, and joins through another node */
+        FAULT_DISK_FULL, /* the node's storaged does not answer, and needs another node to join HA */
         FAULT_MAX,
 };
 
-/* A guest on one node. */
+/* The instance of a guest on one node. */
 typedef struct Copy {
         enum ha_copy state; /* RUNNING from the beginning of a start */
         bool is_paused, is_guarded, is_defined;
-        bool may_resume; /* the source has said that its copy is gone */
+        bool may_resume; /* the migration's source has reported that its instance of the guest has ended */
         enum ha_reach reach;
         uint64_t started_usec;
         enum ha_step work; /* the step that is in progress */
@@ -131,7 +138,8 @@ typedef struct WorldNode {
 
         HaNodeSet ring;
         bool is_whole, had_quorum, is_called_quorate; /* `is_called_quorate` is Corosync's last report */
-        uint64_t whole_usec, out_usec;                /* since when the ring works; when the node last lacked quorum */
+        /* Since when the node's Corosync ring has been working, and when the node last lacked quorum. */
+        uint64_t whole_usec, out_usec;
         View view;
 
         HaGuard guard;
@@ -149,7 +157,7 @@ typedef struct WorldNode {
 typedef struct World {
         WorldNode nodes[WORLD_NODES];
         int n_nodes;
-        VEC(WorldGuest) guests; /* all that ever exist; fixed after world_begin() */
+        VEC(WorldGuest) guests; /* all guests of the simulation; fixed after world_begin() */
         HaStorage storages[WORLD_STORAGES];
         int n_storages;
 
@@ -204,7 +212,10 @@ void world_begin(World *w);
 /* Regenerates and parses the HA configuration, after a guest's settings have changed. */
 void world_configure(World *w);
 void world_tick(World *w);
-/* Ticks until nothing happens any more; breaks invariant 5 if that takes too long. */
+/*
+ * Advances the clock until the cluster stops changing. If that takes too long, reports a violation of invariant 5, by
+ * which a cluster without faults must come to rest.
+ */
 void world_reconcile(World *w);
 
 /* Records that something has changed in the world, and prints the message in verbose mode. */

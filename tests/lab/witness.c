@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * witness NAME DISK ADDRESS PORT: a guest that counts on its disk, and reports to the host ten times a second, also
- * while its disk hangs or fails. A report is "NAME NODE COPY FOUND ACKNOWLEDGED FOREIGN": the number that this copy
- * found when it started, the last one that it has written, and how often it has read another than that one.
- * Errors of the disk go to stderr.
+ * witness NAME DISK ADDRESS PORT: a test guest that keeps incrementing a counter on its disk. It reports to the host
+ * ten times a second, even while its disk hangs or fails. Errors of the disk go to stderr.
+ *
+ * A report is "NAME NODE COPY FOUND ACKNOWLEDGED FOREIGN". FOUND is the counter's value when this instance of the guest
+ * started. ACKNOWLEDGED is the last value that it has written. FOREIGN counts how often it has read back a different
+ * value.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Preloaded into User-Mode Linux. Before 6.13 its buffer for a process's vector registers has a fixed size, but the
- * host accepts only its own size, which is larger on a processor with AMX. Then init dies at once. The tiles of AMX are
- * last in that buffer and never in use here, so zeroes can stand for them.
+ * A library that is preloaded into User-Mode Linux, so that it runs on processors with AMX.
+ *
+ * Before 6.13, User-Mode Linux has a buffer of fixed size for a process's vector registers. The host accepts only its
+ * own size, which is larger with AMX, so init dies at once. This library pads the buffer with zeroes. That is safe
+ * because AMX's tile registers come last in the buffer, and are never used here.
  */
 #include <cpuid.h>
 #include <elf.h>
@@ -14,7 +16,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-static char padded[64 << 10]; /* only the kernel's one thread traces processes */
+/* One static buffer is enough, because only one thread of User-Mode Linux traces processes. */
+static char padded[64 << 10];
 static unsigned host_size;
 
 __attribute__((constructor)) static void measure(void)
@@ -49,6 +52,6 @@ long ptrace(enum __ptrace_request request, ...)
                 return syscall(SYS_ptrace, request, pid, address, data);
         if (syscall(SYS_ptrace, request, pid, address, &word) < 0)
                 return -1;
-        errno = 0; /* as in the C library, since the word may be -1 */
+        errno = 0; /* clear errno as the C library does, because -1 may be a valid result */
         return word;
 }

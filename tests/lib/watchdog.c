@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * For LD_PRELOAD: a plain file serves as a watchdog device, and grows by one byte whenever it is fed. While the file is
- * executable, the device has a pretimeout; with the sticky bit, that can't be turned off. With the set-user-ID bit,
- * another program has the device. With the set-group-ID bit, its driver has nowayout.
+ * A library for LD_PRELOAD that makes a plain file act as a watchdog device. The file grows by one byte whenever the
+ * watchdog is fed.
+ *
+ * The file's mode bits control the device. If the file is executable, the device has a pretimeout. The sticky bit means
+ * that the pretimeout can't be turned off. The set-user-ID bit means that another program has the device open. The
+ * set-group-ID bit means that the driver has nowayout.
  */
 #include <errno.h>
 #include <linux/watchdog.h>
@@ -26,7 +29,8 @@ int ioctl(int fd, unsigned long request, ...)
                 errno = EBUSY;
                 return -1;
         }
-        if (request == WDIOC_SETTIMEOUT) /* follows each open; seek to the end so that the file keeps growing */
+        /* This ioctl follows each open, so use it to seek to the end of the file, which then keeps growing. */
+        if (request == WDIOC_SETTIMEOUT)
                 return lseek(fd, 0, SEEK_END) < 0 ? -1 : 0;
         if (request == WDIOC_KEEPALIVE)
                 return (int) write(fd, "k", 1) - 1;

@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The guest of the random tests. It takes the place of the BIOS, so it boots in milliseconds. It drives the virtio
- * disks in four PCI slots, also those that are hot-plugged.
+ * disks in four PCI slots, including hot-plugged disks.
  *
- * A round is LANES writes in flight at once, then a flush. Each sector holds the round's number and the incarnation,
- * which is new for each boot and disk. The guest reports each confirmed round on its serial line (witness.py), and
- * model.py computes from that what the disk must hold.
+ * The guest writes in rounds. A round consists of LANES concurrent writes, followed by a flush. Each sector holds the
+ * round's number and the incarnation, an id that is new for each boot and disk.
+ *
+ * The guest reports each confirmed round on its serial line (witness.py). From these reports, model.py computes what
+ * the disk must hold.
  */
 #include <stdint.h>
 
-#define SLOTS 8192 /* as in model.py */
+#define SLOTS 8192 /* must match model.py */
 #ifdef SPACING     /* sectors from slot to slot */
-#define LANES 4    /* as in model.py */
+#define LANES 4    /* the number of concurrent writes; must match model.py */
 #define WORDS 128
 #else
 #define LANES 32
@@ -119,7 +121,10 @@ static uint16_t select_pci(uint32_t slot, uint32_t function, uint32_t offset)
         return 0xcfc;
 }
 
-/* Reports a round on the serial line. Only the first byte has its top bit set, because a migration can cut a report. */
+/*
+ * Reports a finished round of writes on the serial line. Only the first byte has its top bit set, so that the reader
+ * can find the next report after a migration has cut one off.
+ */
 static void report(Disk *d, unsigned index)
 {
         out8(0x3f8, 0x80 | (d->state == FAILED) << 6 | index);
@@ -202,7 +207,7 @@ static void advance(Disk *d, unsigned index)
         out16(d->port + PORT_NOTIFY, 0);
 }
 
-/* 18 interrupts a second on vector 32. The interrupt controller acknowledges them by itself. */
+/* Starts the timer, with 18 interrupts a second on vector 32. The interrupt controller acknowledges them by itself. */
 static void start_timer(void)
 {
         static const uint8_t setup[][2] = { { 0x20, 0x11 }, { 0x21, 32 },   { 0x21, 4 }, { 0x21, 3 },

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * For LD_PRELOAD: QEMU gets every image lock, and holds none. The nodes of a test share a kernel, so these locks would
- * protect a disk as they don't on a SAN, on NFS with `nolock`, or under Proxmox VE.
+ * A library for LD_PRELOAD that disables QEMU's image locks: each attempt to lock succeeds, but locks nothing. The
+ * nodes of a test share one kernel, so the locks would protect a disk from a second node. They give no such protection
+ * on a SAN, on NFS with `nolock`, or under Proxmox VE.
  */
 #include <fcntl.h>
 #include <stdarg.h>

@@ -24,7 +24,10 @@ static inline uint64_t yardstick_now_ms(void)
         return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
 }
 
-/* Returns the worst delay so far. The current round counts too, as the thread may not have run since a stall. */
+/*
+ * Returns the worst scheduling delay so far. The measuring thread's current sleep counts too if it is overdue, because
+ * the thread may not have run since the machine stalled.
+ */
 static inline uint64_t yardstick_late_ms(void)
 {
         uint64_t due = yardstick_due_ms, worst = yardstick_worst_ms, now = yardstick_now_ms();

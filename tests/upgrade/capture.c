@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies a node's state at the moment when it has a record of a wanted kind. record-samples links this file into the
- * programs of an old release, where it wraps the calls that put a record in place or remove it.
+ * Copies a node's state as soon as the node has a record of a wanted kind, to collect samples for the upgrade tests.
+ * record-samples links this file into the programs of an old release, where it wraps the calls that put a record in
+ * place or remove it.
  *
- * The capture folder has a symbolic link in wanted/ for each kind, whose target is the pattern of the kind's paths.
- * The process that removes the link runs the script `copy-state`, so each kind is copied once.
+ * For each wanted kind, the capture folder has a symbolic link in wanted/, whose target is the pattern of that kind's
+ * paths. Only the process that manages to remove the link runs the script `copy-state`, so each kind is copied once.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies volumes and snapshots that nobody writes to. The source's plugin exports each state of the volume as a stream,
- * from the oldest snapshot to the current data. A worker of the target writes what has changed
- * (host/worker/call-copy.c), and the target's plugin takes the snapshot. So snapshots can move between any two storage
- * types. If one stream can carry the whole volume, the target imports that stream instead.
+ * Copies volumes and snapshots that nobody writes to.
+ *
+ * A volume is copied one state at a time: first each snapshot, from the oldest on, and then the current data. The
+ * plugin of the source storage exports the state as a stream. A worker process of the target storage writes what has
+ * changed since the previous state (host/worker/call-copy.c), and the target's plugin then takes the snapshot. In this
+ * way snapshots can move between any two storage types.
+ *
+ * If one stream can carry the whole volume, the target storage imports that stream instead.
  */
 #include "modules/move/parts.h"
 
@@ -123,8 +127,10 @@ static int pass_run(Job *j, Pass *p, struct storaged_error *err)
 }
 
 /*
- * Runs the pass `copy`, which reads the target, and compares its checksum with the checksum of the pass `source`. If
- * `source` has written the target, it has already read back most of the target, or all blocks that it changed.
+ * Verifies the target volume by comparing its checksum with the source's checksum. `source` is the finished worker call
+ * that has read the source, and `copy` is the worker call that reads the target. If `source` has also written the
+ * target, it has already read back most of the target, or all blocks that it changed. `copy` then reads only the rest,
+ * or does not run at all.
  */
 static int verify_checksum(Job *j, const MoveDisk *d, const Pass *source, Pass *copy, uint64_t share,
                            struct storaged_error *err)
@@ -157,7 +163,10 @@ static const char *get_state_name(const MoveDisk *d, size_t state)
         return state < count_snapshots(d) ? d->plan.snapshots.names.items[state] : NULL;
 }
 
-/* Returns the bytes of the task's progress that one state of the disk stands for. */
+/*
+ * Returns how many bytes of the task's progress the copy of one state counts for. A state is one of the disk's
+ * snapshots, or its current data.
+ */
 static uint64_t get_share(const MoveDisk *d, size_t state)
 {
         size_t n = count_snapshots(d);
@@ -203,7 +212,10 @@ static int grant_to_libvirt(Job *j, const MoveDisk *d, struct storaged_error *er
                                JSON_OBJECT(J_STRING("path", d->to_path), J_STRING("disk", use->disk.slot)), NULL, err);
 }
 
-/* Returns true if both sides are files, unless the source was given by its path and is no guest's disk. */
+/*
+ * Returns true if the target should get the source's file attributes. Both must be files. A source that was given by
+ * its path passes its attributes on only if it is a guest's disk.
+ */
 static bool inherits_attributes(const Job *j, const MoveDisk *d)
 {
         if (!path_is_local(d->from_path) || !path_is_local(d->to_path))
@@ -256,9 +268,11 @@ static json_object *describe_target(const Job *j, const MoveDisk *d, bool is_fir
 }
 
 /*
- * Passes the target's volume name to the worker if the worker should use the storage's plugin. A thin disk needs its
- * plugin to grow. For a volume without a local path, the plugin saves a QEMU process between the worker and the
- * storage's library. But only QEMU frees blocks that have become zero, so the plugin writes only to an empty target.
+ * Decides whether the worker accesses the target through the storage's plugin, and if so, passes it the volume's name.
+ *
+ * A thin disk needs its plugin in order to grow. For a volume without a local path, the plugin avoids a QEMU process
+ * between the worker and the storage's library. But only QEMU frees blocks that have become zero, so the plugin is used
+ * for writing only if the target is empty.
  */
 static void offer_volume(const MoveDisk *d, Pass *p, bool is_written)
 {
@@ -274,8 +288,9 @@ static void offer_volume(const MoveDisk *d, Pass *p, bool is_written)
 }
 
 /*
- * Chooses whether the worker opens the source by its path, or reads an export from the source's plugin. The path is
- * safe for a file, which the plan has checked, and for a raw volume, which has no header that its plugin must check.
+ * Chooses whether the worker opens the source by its path, or reads an export from the source's plugin. Opening by path
+ * bypasses the plugin's check of the image header. That is safe for a file, because the move's plan has checked it, and
+ * for a raw volume, because it has no header.
  */
 static void choose_source(const MoveDisk *d, Pass *write)
 {
@@ -289,8 +304,9 @@ static void choose_source(const MoveDisk *d, Pass *write)
         else
                 write->from = d->from;
         /*
-         * Make the worker refuse a qcow2 source that is larger than reported, because the copy would drop an end that
-         * has only zeroes. A raw device may have such an end, which its guest does not see.
+         * Make the worker refuse a qcow2 source that is larger than its storage has reported. Otherwise the copy would
+         * drop the excess part if that part has only zeroes. A raw device is exempt, because it may have an excess part
+         * that its guest does not see.
          */
         if (!write->snapshot && stat->has_size && str_eq(stat->format, "qcow2"))
                 JSON_SET(write->args, J_UINT("most", stat->size));
@@ -335,11 +351,14 @@ static int copy_snapshots(Job *j, Move *m, MoveDisk *d, struct storaged_error *e
 {
         for (size_t i = 0; i < count_snapshots(d); i++) {
                 TRY(copy_state(j, m, d, i, err));
-                /* Copy the attributes each time, because in a chain the current file becomes the snapshot. */
+                /*
+                 * Copy the file attributes for every snapshot, because in a qcow2 chain, taking a snapshot turns the
+                 * current file into the snapshot's file.
+                 */
                 TRY(copy_attributes(j, m, d, err));
                 TRY(move_call(j, VOLUME_SNAPSHOT, d->to, JSON_OBJECT(J_STRING("snapshot", get_state_name(d, i))), NULL,
                               err));
-                /* Activate the target again, because a chain now has a new top layer. */
+                /* Activate the target again, because in a qcow2 chain the snapshot has added a new top layer. */
                 TRY(move_do(j, VOLUME_ACTIVATE, d->to, err));
         }
         return 0;
@@ -450,7 +469,10 @@ static int verify_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct
                 source.stream = "tar+size";
                 source.args = JSON_OBJECT(J_STRING("path", d->to_path));
                 move_begin_pass(j, m, PHASE_VERIFY, share);
-                /* Skip a snapshot: it has no path to compare with, and came in a stream with checksums. */
+                /*
+                 * Verify only the current data. A snapshot is skipped, because it has no path to compare with, and the
+                 * stream that carried it had checksums.
+                 */
                 return snapshot ? 0 : pass_run(j, &source, err);
         }
         source.args = json_empty_object();

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Moves disks with libvirt's block copy. libvirt can't hold a job in QEMU's state "pending", so the guest is paused
- * from before the pivot until its definition and the journal name the target. In between, both copies are equal, so a
- * crash loses nothing.
+ * Moves the disks of a running libvirt guest with libvirt's block copy.
  *
- * libvirt's copy fails at the end of a thin target instead of waiting, so the driver extends the target ahead of the
- * copy. If the copy still reaches the end, it is restarted with twice as much free space ahead.
+ * libvirt can't hold a block job in QEMU's state "pending", which would hold back the guest's writes. So the guest is
+ * paused before the pivot (the switch to the target), and stays paused until its definition and the move's journal name
+ * the target. During the pause both copies are equal, so a crash loses nothing.
+ *
+ * When libvirt's copy reaches the end of a thin target's device, it fails instead of waiting for more space. So the
+ * driver extends the target ahead of the copy. If the copy still reaches the end, it is restarted with twice as much
+ * free space ahead.
  */
 #include <sys/param.h>
 
@@ -26,7 +29,8 @@
 
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
 #define STANDSTILL_SPEED (64u << 10)         /* bytes per second; libvirt can slow a copy down, but can't pause it */
-#define REFUSALS_TO_REPORT 5                 /* a copy that has just ended normally refuses a few speed changes */
+/* Report failed speed changes only after this many, because a few are normal when a copy has just ended. */
+#define REFUSALS_TO_REPORT 5
 #define RESTART_USEC (60 * USEC_PER_SEC)
 
 #define COPY(d) (&(BlockJob) { &(d)->source.use.guest, .disk = (d)->source.use.disk.slot, .target_volid = (d)->to })
@@ -51,8 +55,8 @@ static int extend_target(Job *j, MoveDisk *d, uint64_t end, struct storaged_erro
 }
 
 /*
- * Tries to set the speed of all copies. A copy that has ended refuses. The next poll then finds out why, or tries again
- * if the copy still runs.
+ * Tries to set the speed of the block copies of all disks. libvirt refuses the change for a copy that has ended. After
+ * a refusal, the next poll finds out why the copy has ended, or sets the speed again if the copy still runs.
  */
 static void try_speed(Job *j, const Move *m, uint64_t speed)
 {
@@ -69,8 +73,8 @@ static void try_speed(Job *j, const Move *m, uint64_t speed)
 }
 
 /*
- * Extends a thin target if the copy is near its end. All copies are nearly stopped meanwhile, so the extension may take
- * long.
+ * Extends a thin target if the copy has nearly filled it. All copies are slowed almost to a stop meanwhile, so that
+ * they don't run out of space if the extension takes long.
  */
 static int extend_if_near_end(Job *j, const Move *m, MoveDisk *d, uint64_t end, struct storaged_error *err)
 {
@@ -219,7 +223,9 @@ static int reconcile_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, str
         if (*ret != SIDE_TO)
                 return *ret == SIDE_FROM ? 0 : err->code;
 
-        /* A disk that was only hot-plugged is not in the domain's definition. */
+        /*
+         * Change the domain's persistent definition only if it has the disk. It lacks a disk that was only hot-plugged.
+         */
         is_in_definition = (from && from->is_configured) || (to && to->is_configured);
         if (is_in_definition) {
                 str_assign(&domain.id, d->source.use.guest.id);

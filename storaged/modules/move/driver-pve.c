@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Moves the disks of Proxmox VE's guests with `qm disk move`, one after another, because Proxmox VE relies on the names
- * of its block nodes. qm switches the guest first and writes the configuration a second or two later. If qm dies in
- * between, this driver writes the configuration. qm's output decides nothing: the progress and the result are read from
- * QEMU.
+ * Moves the disks of Proxmox VE's guests with `qm disk move`, one after another. The mirror is left to qm, because
+ * Proxmox VE relies on the names that it gives to QEMU's block nodes.
+ *
+ * qm first switches the guest to the target, and writes the guest's configuration a second or two later. If qm dies in
+ * between, this driver writes the configuration. The driver reads the progress and the result from QEMU, and does not
+ * rely on qm's output.
  */
 #include <inttypes.h>
 
@@ -53,7 +55,7 @@ static int find_guest(Job *j, const MoveDisk *d, Slot *ret, struct storaged_erro
         const InventoryQuery query = { INVENTORY_ALL };
 
         TRY(job_inventory_here(j, &query, &ret->guests, err));
-        /* The guest may have migrated to another node while storaged was down. */
+        /* If the guest is not here, ask the other nodes, because it may have migrated while storaged was down. */
         if (!inventory_find_named(&ret->guests, get_guest_id(d)))
                 TRY(job_inventory_of_online_nodes(j, get_guest_id(d), &ret->guests, err));
         ret->guest = inventory_find_named(&ret->guests, get_guest_id(d));
@@ -323,7 +325,7 @@ static int poll_disk(Job *j, MoveDisk *d, MirrorProgress *p, struct storaged_err
                         return check_result(j, d, status, err);
                 r = find_job(j, NULL, d, &q, err);
         }
-        if (r == -ETIMEDOUT) /* Proxmox VE's own tools may be using QEMU's monitor */
+        if (r == -ETIMEDOUT) /* Tolerate a timeout, because Proxmox VE's own tools may be occupying QEMU's monitor. */
                 return 0;
         if (r <= 0)
                 return r;
@@ -353,7 +355,7 @@ static int poll_disks(Job *j, Move *m, MirrorProgress *ret, struct storaged_erro
 
 static int complete(Job *j, Move *m, struct storaged_error *err)
 {
-        (void) j, (void) m, (void) err; /* qm has already switched the guest */
+        (void) j, (void) m, (void) err; /* nothing to do: qm has already switched the guest to the target */
         return 0;
 }
 

@@ -1,16 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Mirrors the disks of plain QEMU. A block job that is not finalized automatically stops in the state "pending": both
- * copies are equal and flushed, and the guest's writes are held back. When all jobs are pending, the driver commits the
- * switch: in the guest's configuration, or in the journal if the guest has no configuration. Then the jobs are
- * finalized. So at any moment the commit says which copy has all confirmed writes, even if QEMU dies.
+ * Mirrors the disks of a plain QEMU guest, which neither Proxmox VE nor libvirt manages, and switches the guest to the
+ * copies.
  *
- * The guest is paused for the switch: QEMU 7.2 aborts in job-finalize if a device such as IDE has queued a write.
+ * The mirror jobs are not finalized automatically, so each stops in QEMU's state "pending". In that state both copies
+ * are equal and flushed, and the guest's writes are held back. When all jobs are pending, the driver commits the switch
+ * by recording it in the guest's configuration, or in the move's journal if the guest has no configuration. Only then
+ * are the jobs finalized. So at any moment that record says which copy has all confirmed writes, even if QEMU dies.
  *
- * The copy mode is "background", because cancelling a write-blocking mirror can crash QEMU 7.2. drive-mirror, unlike
- * blockdev-add, accepts Ceph's options as `pvesm path` prints them, inherits the aio mode, and closes its target. But
- * drive-mirror opens no backing file until the switch, so QEMU would take the empty top of a chain for a disk of
- * zeroes. A target that may have a backing file is therefore opened with blockdev-add.
+ * The driver avoids two crashes of QEMU 7.2. It pauses the guest for the switch, because QEMU aborts in job-finalize if
+ * a device such as IDE has queued a write. And it uses the copy mode "background", because cancelling a write-blocking
+ * mirror can crash QEMU.
+ *
+ * The target is normally opened by drive-mirror. Unlike blockdev-add, that command accepts Ceph's options as `pvesm
+ * path` prints them, inherits the aio mode, and closes its target. But drive-mirror opens no backing file until the
+ * switch, so QEMU would mistake the empty top layer of a qcow2 chain for a disk of zeroes. A target that may have a
+ * backing file is therefore opened with blockdev-add.
  */
 #include "modules/move/driver.h"
 
@@ -41,7 +46,8 @@
 typedef struct Session {
         Job *job;
         Move *move;
-        DriverNotes *notes; /* the first disk's notes, which also cover the whole guest */
+        /* The driver's saved state for the first disk, which also has the facts about the whole guest. */
+        DriverNotes *notes;
         QmpHold monitor;
         bool keeps_monitor;
         GuestControl control;
@@ -123,8 +129,8 @@ static int read_nodes(Session *s, json_object **ret)
 }
 
 /*
- * Opens the target as a block node, and takes the reference to `node`. The journal is written first, because QEMU keeps
- * such a node until it is deleted explicitly.
+ * Opens the target as a QEMU block node with the options `node`, and takes ownership of that reference. QEMU keeps such
+ * a node until it is deleted explicitly, so the move's journal records it first, for the cleanup after a crash.
  */
 static int add_node(Session *s, MoveDisk *d, json_object *node)
 {
@@ -168,7 +174,8 @@ static int qmp_fills_holes(Job *j, Move *m, MoveDisk *d, struct storaged_error *
         (void) snprintf(line, sizeof(line), "qemu-io %s \"write -q -z -u 0 %" PRIu64 "\"", NAME(d),
                         MIN(d->plan.size, PROBE_BYTES));
         r = execute(&s, "human-monitor-command", JSON_OBJECT(J_STRING("command-line", line)), NULL);
-        if (r < 0 && r != -EREMOTEIO) /* QEMU can be built without human-monitor-command */
+        /* Ignore a refusal by QEMU, because QEMU can be built without human-monitor-command. */
+        if (r < 0 && r != -EREMOTEIO)
                 return r;
         TRY(read_allocation(&s, d, &after));
         TRY(delete_node(&s, NAME(d)));
@@ -303,7 +310,10 @@ static int count_jobs(Session *s, enum block_job_state wanted)
                 bool is_cancelled;
 
                 TRY(read_job(s, d));
-                /* A job that is pending without our job-complete got a block-job-cancel, and won't switch. */
+                /*
+                 * Treat a mirror job as cancelled if it is pending before we have sent job-complete. Somebody has sent
+                 * it a block-job-cancel, so it won't switch to the target.
+                 */
                 is_cancelled = s->status.state == BLOCK_JOB_PENDING && wanted != BLOCK_JOB_PENDING;
                 if (block_job_has_ended(&s->status) || is_cancelled)
                         return error_set(s->err, -EIO, "the mirror of '%s' to '%s' failed: %s", d->from, d->to,
@@ -329,8 +339,8 @@ static int qmp_poll(Job *j, Move *m, MirrorProgress *ret, struct storaged_error 
         if (notes->first_pass == 0 || p.done < notes->first_pass || p.total - p.done > CLOSE_BYTES)
                 notes->close_usec = now_usec();
         /*
-         * A mirror that stays close to the end also counts as ready, but only while it advances. Otherwise its target
-         * may hang, and pausing the guest would block QEMU.
+         * A mirror that has had little left to copy for a while also counts as ready, but only while it makes progress.
+         * Without progress its target may be hanging, and pausing the guest would then block QEMU.
          */
         p.is_ready = ((size_t) n == m->n_disks && p.total - p.done <= CLOSE_BYTES) ||
                      (now_usec() - notes->close_usec > CLOSE_USEC && p.done > notes->done);
@@ -455,7 +465,8 @@ static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
 
         begun = now_usec();
         TRY(pause_guest(&s, note_pause));
-        TRY(wait_for_all(&s, BLOCK_JOB_READY)); /* pausing the guest puts the jobs on standby for a moment */
+        /* Wait until the mirror jobs are ready again, because pausing the guest puts them on standby for a moment. */
+        TRY(wait_for_all(&s, BLOCK_JOB_READY));
         MOVE_EACH_DISK (d, m)
                 TRY(complete_job(&s, d));
         TRY(wait_for_all(&s, BLOCK_JOB_PENDING));
@@ -482,7 +493,10 @@ static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
 
 /* --- reconciling the move after success, a failure or a crash */
 
-/* Reads whether the source or the target is committed. Neither is, if the configuration no longer has the disk. */
+/*
+ * Reads which volume is recorded as the guest's disk: the source or the target. The result is neither of them if the
+ * guest's configuration no longer has the disk.
+ */
 static int read_commit(Session *s, const MoveDisk *d, enum guest_names *ret)
 {
         if (outcome_is_in_config(s->move, d))
@@ -503,12 +517,18 @@ static int end_job(Session *s, const MoveDisk *d)
                 TRY(read_commit(s, d, &names));
         if (names == GUEST_NAMES_TO)
                 TRY(pause_guest(s, note_late_pause));
-        /* If somebody has resumed the guest, finalizing could crash QEMU. The source is still as new as the target. */
+        /*
+         * Abort the mirror if the switch is not committed. Also abort it if somebody has resumed the guest, because
+         * finalizing could then crash QEMU. Aborting loses nothing, because the source has all the data that the target
+         * has.
+         */
         if (names != GUEST_NAMES_TO || s->notes->is_spoiled)
                 return job_block_job_abort(s->job, MIRROR(s, d), &s->status, s->err);
-        TRY(save_journal(s)); /* after a failed write of the journal, the commit is only in memory */
+        /* Write the journal before finalizing, because the commit is only in memory if an earlier write has failed. */
+        TRY(save_journal(s));
         r = execute(s, "job-finalize", JSON_OBJECT(J_STRING("id", NAME(d))), NULL);
-        return r == -EREMOTEIO ? 0 : r; /* QEMU refuses if the job's state has changed meanwhile */
+        /* Ignore a refusal by QEMU, which means that the mirror job's state has changed meanwhile. */
+        return r == -EREMOTEIO ? 0 : r;
 }
 
 static int end_jobs(Session *s)

@@ -18,7 +18,10 @@ typedef struct MirrorDriver {
         bool allocates;
         /* Optional. Returns 1 if the mirror would write out every zero of the raw target file, and 0 if not. */
         int (*fills_holes)(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
-        /* Resumes the paused mirror of a disk with `skips_first_pass`. Required if `fills_holes` is set. */
+        /*
+         * Resumes the mirror of a disk that has `skips_first_pass`. Such a mirror is paused while storaged copies the
+         * data itself. A driver that has `fills_holes` must have this callback too.
+         */
         int (*resume)(Job *j, Move *m, const MoveDisk *d, uint64_t speed, struct storaged_error *err);
         /* Starts the copy. `speed` is the limit for each disk in bytes per second, or 0 for no limit. */
         int (*start)(Job *j, Move *m, uint64_t speed, struct storaged_error *err);
@@ -28,18 +31,22 @@ typedef struct MirrorDriver {
         /* Switches the guest and its configuration to the targets. */
         int (*complete)(Job *j, Move *m, struct storaged_error *err);
         /*
-         * Cancels or finishes what is left of the mirror, resumes the guest, makes the guest close the unused volume,
-         * and makes its configuration name the live volume. ret[i] gets the live side of disk i.
+         * Cleans up after the mirror. Cancels or finishes what is left of it, resumes the guest, makes the guest close
+         * the unused volume, and makes the guest's configuration name the live volume, which is the one with the
+         * current data. ret[i] says whether the source or the target of disk i is live.
          *
          * This is always the last call if `start` may have run: after success, a failure, a stop or a crash. An error
-         * means that the live side is unknown. Both volumes are then kept, and the call is repeated later.
+         * means that it is unknown which volume is live. Both volumes are then kept, and the call is repeated later.
          */
         int (*reconcile)(Job *j, Move *m, enum move_side *ret, struct storaged_error *err);
 } MirrorDriver;
 
 /* Returns how many bytes the mirror of one disk may have in flight. */
 uint64_t mirror_get_buffer(const Move *m, bool is_guest_idle);
-/* Returns the driver for the guests of `owner`, or NULL if their disks can't be mirrored. */
+/*
+ * Returns the mirror driver for guests that `owner` manages (such as libvirt), or NULL if their disks can't be
+ * mirrored.
+ */
 const MirrorDriver *mirror_find_driver(enum guest_owner owner);
 
 extern const MirrorDriver mirror_qmp, mirror_libvirt, mirror_pve;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Inspects images and devices that are not volumes. A guest can write any header into a raw disk, so the format of a
- * guest's disk comes from the guest's definition. An image without a guest is foreign: it must be intact, and must not
- * refer to other files.
+ * Inspects image files and devices that are not volumes of a storage, before they are moved.
+ *
+ * The format of a guest's disk is taken from the guest's definition and not from the image, because a guest can write
+ * any header into a raw disk. An image that belongs to no guest is not trusted: it must be intact, and must not refer
+ * to other files.
  */
 #include "modules/move/file.h"
 
@@ -187,7 +189,10 @@ static int add_path(Job *j, const char *path, StrList *sources, struct storaged_
             str_eq(json_get_string(name, "vtype"), "images")) {
                 path = place.volid;
         } else if (place.volid && path_is_device(path) && access(path, F_OK) < 0) {
-                /* Make the device appear. A logical volume that was named by hand stays active after its lease ends. */
+                /*
+                 * Activate the volume so that its device appears, and then release the lease. The device remains,
+                 * because a logical volume with a name of the administrator's choice stays active after its lease ends.
+                 */
                 TRY(move_do(j, VOLUME_ACTIVATE, place.volid, err));
                 TRY(move_do(j, VOLUME_DEACTIVATE, place.volid, err));
         }
@@ -195,7 +200,10 @@ static int add_path(Job *j, const char *path, StrList *sources, struct storaged_
         return 0;
 }
 
-/* Adds a disk that was named by hand to `sources`, by its path. An RBD image has no path, so it is added by its id. */
+/*
+ * Adds the path of a disk to `sources`. The disk was named by hand, outside the storage's naming scheme. An RBD image
+ * has no path, so its volume id is added instead.
+ */
 static int add_named_by_hand(Job *j, const char *volid, StrList *sources, struct storaged_error *err)
 {
         AUTO(places_deinit) Places places = { 0 };
@@ -350,8 +358,9 @@ static const char *why_pinned(const Guest *g, const DiskRef *n)
 }
 
 /*
- * Returns true if the disk of a guest on another node is the file `f`. A node that is offline or runs an older release
- * reports only the path. A path on a network file system or below /by-id/ means the same on all nodes.
+ * Returns true if the disk `n` of a guest on another node is the file `f`. A node that is offline or runs an older
+ * release provides only the disk's path. The path suffices if it is on a network file system or below /by-id/, because
+ * such a path means the same file on all nodes.
  */
 static bool is_same_elsewhere(const File *f, const DiskRef *n)
 {
@@ -374,8 +383,8 @@ static bool refers_to_file(const Job *j, const File *f, const char *volid, const
 }
 
 /*
- * Notes that a guest refers to the file. A disk reference that would have to follow the file gets the file's name as an
- * alias, so that the rules for volumes apply.
+ * Records in `f` that the guest `g` refers to the file. If the disk reference `n` has to be changed when the file
+ * moves, the file's name is added to its aliases, so that it is found and treated like a reference to a volume.
  */
 static void note_reference(File *f, const Guest *g, DiskRef *n)
 {

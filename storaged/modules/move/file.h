@@ -16,7 +16,10 @@
  * If there are files and the request has no VMID, a VMID is chosen.
  */
 int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged_error *err);
-/* Finds the guest that has the disk `name`, and returns the VMID in the names of its other disks, or 0. */
+/*
+ * Finds the guest that has the disk `name`. Returns the VMID that appears in the names of that guest's other disks, or
+ * 0 if there is none.
+ */
 uint32_t move_find_vmid(Core *c, const Inventory *guests, const char *name);
 /* Chooses the lowest VMID that no guest, volume or permission uses. */
 int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
+ * Analyses the QEMU block nodes of a disk that is to be mirrored.
+ *
  * In QEMU, a disk is a stack of block nodes: filters, the format, and the file or device, plus a backing chain. A
- * mirror copies what the guest sees at the top. So every node matters: any node may decrypt the data, and the lowest
- * node sets the cache mode.
+ * mirror copies what the guest sees at the top of the stack. All nodes are examined, because any node may decrypt the
+ * data, and the lowest node sets the cache mode.
  */
 #include "modules/move/graph.h"
 
@@ -30,7 +32,8 @@ static bool is_filter(const char *driver)
 }
 
 /*
- * Returns true for the filters that can stay above the target. Other filters have state that belongs to the old image.
+ * Returns true if a QEMU filter node with this driver can stay in place when the target replaces the source below it.
+ * Other filters can't, because their state belongs to the old image.
  */
 static bool can_stay(const char *driver)
 {
@@ -83,7 +86,8 @@ static bool is_on_snapshot(json_object *node)
 {
         const char *backing = json_get_string(node, "backing_file") ?: "", *slash = strrchr(backing, '/');
 
-        if (strstr(backing, LAYER_LINKS "/")) /* after a live snapshot, the guest has its layers open by their links */
+        /* After a live snapshot, QEMU has the volume's layers open through the links in LAYER_LINKS. */
+        if (strstr(backing, LAYER_LINKS "/"))
                 return true;
         return str_eq(json_get_string(node, "drv"), "qcow2") && path_is_local(json_get_string(node, "file")) &&
                str_skip(slash ? slash + 1 : backing, "snap");

@@ -7,7 +7,7 @@
 /* The block nodes of one disk. The pointers are borrowed from the QMP answers that graph_read() was given. */
 typedef struct DiskGraph {
         const char *replaced; /* the node that the mirror replaces; the filters above this node stay */
-        const char *dropped;  /* the driver of a filter that the guest loses with `replaced`, or NULL */
+        const char *dropped;  /* The driver of a filter node that is removed along with the node `replaced`, or NULL. */
         json_object *cache;   /* the cache mode of the node that has the file or device open */
         bool is_chain;        /* `replaced` is a qcow2 node whose backing file is a snapshot of the volume */
 } DiskGraph;

@@ -168,8 +168,9 @@ static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object 
 }
 
 /*
- * Checks that every disk can move, and that all disks fit on the target together. A possible plan that needs more than
- * the free space is left out of the sum, because its figure is only an upper bound.
+ * Checks that every disk can move, and that all disks fit on the target storage together. `rows` has the plan of each
+ * disk. If a plan allows the move although it needs more than the free space, its figure is only an upper bound, so
+ * that disk is left out of the sum.
  */
 static int check_plans(Job *j, json_object *rows, struct storaged_error *err)
 {

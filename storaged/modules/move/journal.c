@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The journal of a move is on the node, not in the cluster directory: a guest must get its disk back without quorum. */
+/*
+ * Stores the journals of moves, from which an interrupted move is recovered. A journal is kept on the node and not in
+ * the cluster directory, because a guest must get its disk back even without quorum.
+ */
 #include "modules/move/journal.h"
 
 #include <sys/random.h>
@@ -251,7 +254,7 @@ json_object *move_to_json(const Move *m)
         MOVE_EACH_DISK (d, m) {
                 json_object *row = json_push_object(disks);
 
-                /* The plan refuses a source that already has a move state. */
+                /* The source had no move state when it was read, because planning refuses a volume that has one. */
                 assert(d->source.move_state.state == MOVE_PHASE_NONE);
                 if (json_struct_write(plan_fields, &d->plan, row) < 0 || json_struct_write(disk_fields, d, row) < 0 ||
                     json_add(json_get(row, "source"), "mark", NULL) < 0)

@@ -14,30 +14,34 @@
 
 enum move_state {
         MOVE_COPYING,
-        MOVE_SWITCHING,  /* the switch may have begun */
-        MOVE_RECONCILED, /* each disk's live side is known; leases and move states may still disagree */
+        MOVE_SWITCHING,  /* the switch of the guest to the targets may have begun */
+        /* It is known which copy of each disk has the current data. Leases and move states may not be updated yet. */
+        MOVE_RECONCILED,
 };
 
 enum move_side { SIDE_UNKNOWN, SIDE_FROM, SIDE_TO };
 
 /* The state that a mirror driver keeps in the journal. Facts about the whole guest are noted on the first disk. */
 typedef struct DriverNotes {
-        bool was_paused, is_paused; /* the move may have paused the guest at some time; the pause may still last */
+        /* `was_paused`: the move may have paused the guest at some time. `is_paused`: the guest may still be paused. */
+        bool was_paused, is_paused;
         /* `is_switched`: the guest may have written to the target. It is valid only if `has_switched` is set. */
         bool has_switched, is_switched;
 
         /* The following members belong to driver-qmp.c. */
         StrList nodes;       /* the names of the source's block nodes, top down */
         bool is_added;       /* the target may have been opened with blockdev-add */
-        bool is_committed;   /* the switch is committed; used for a guest without a configuration */
+        /* The decision to switch to the target is final. Used if the guest has no configuration to record that. */
+        bool is_committed;
         bool is_spoiled;     /* somebody else has resumed the guest during the switch */
         bool is_polled;      /* `first_pass`, `close_usec` and `done` are set */
         uint64_t first_pass; /* the bytes of the mirror's first pass */
-        uint64_t close_usec; /* since when little has been left to copy, after the first pass */
+        /* The time since which the mirror has had little left to copy, counted only after its first pass. */
+        uint64_t close_usec;
         uint64_t done;       /* the bytes that were copied at the last poll */
 
         /* The following members belong to driver-pve.c. */
-        bool has_before; /* qm may have been started */
+        bool has_before; /* `before` is filled in, so Proxmox VE's qm may have been started */
         StrList before;  /* the guest's volumes on the target storage before qm was started */
         bool has_speed;
         uint64_t speed; /* the speed that the block job should have; driver-libvirt.c uses it too */
@@ -54,12 +58,18 @@ typedef struct MoveDisk {
         bool was_active;                /* the source had a lease before the move */
         char *temporary, *to, *to_path; /* the target's temporary id, final id and path */
         uint64_t clone_vmid;            /* the temporary VMID of a target that is a linked clone, or 0 */
-        /* A digest of the source's layers in the state that was copied last. It is not in the journal. */
+        /*
+         * A digest of the source's image layers, for the snapshot or current data that was copied last. The digest is
+         * not stored in the journal.
+         */
         char copied_layers[DIGEST_SHA1_HEX];
         uint64_t to_size; /* the target's size, which may have been rounded up */
-        /* The target's ctime when it became live, if the source is to be deleted; otherwise 0. */
+        /*
+         * The target's ctime at the time when it replaced the source, by which recovery recognizes the copy. It is 0
+         * unless the source is to be deleted.
+         */
         int64_t to_identity;
-        bool has_target_state; /* the target has got its move state */
+        bool has_target_state; /* the target's move state, which keeps guests from using it, was written */
         DriverNotes notes;
         enum move_side live;
 
@@ -81,7 +91,7 @@ typedef struct MoveDisk {
 typedef struct MoveMeter {
         uint64_t total;
         uint64_t finished; /* the bytes of all finished passes */
-        uint64_t length;   /* the bytes that the current pass stands for */
+        uint64_t length;   /* the bytes of the total that the current copy or verification counts for */
         uint64_t done;     /* the part of `length` that is done */
         bool is_shown;
 } MoveMeter;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Ends the moves of a node that was removed from the cluster. The node's journals are gone, so the move states of the
- * volumes and the guest's configuration decide. The source's move state changes last, so each step can be repeated.
+ * Finishes or undoes the moves of a node that was removed from the cluster. That node's journals are gone, so the
+ * volumes' move states and the guest's configuration decide which copy is kept. The source's move state is changed
+ * last, so that an interrupted recovery can be repeated.
  */
 #include "base/try.h"
 #include "core/record-kinds.h"
@@ -17,7 +18,10 @@
 #include "modules/move/outcome.h"
 #include "wire/json-literal.h"
 
-/* Finds the owner of the guest whose <vmid>.conf has the volume. *ret is GUEST_NONE if there is no such guest. */
+/*
+ * Finds the guest whose <vmid>.conf names the volume, and sets *ret to what manages that guest, such as Proxmox VE.
+ * *ret is GUEST_NONE if there is no such guest.
+ */
 static int find_owner(Job *j, const char *volid, enum guest_owner *ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
@@ -77,7 +81,10 @@ static int remove_target(Job *j, const Move *m, const MoveDisk *d, const char *n
 {
         int r;
 
-        /* Check that the source exists. Otherwise the target is all that is left of the data. */
+        /*
+         * Check that the source still exists before the target is removed. If it does not, the target is the only copy
+         * of the data.
+         */
         TRY(move_do(j, VOLUME_STAT, d->from, err));
         r = release_unused_target(j, d, node, err);
         if (r < 0 && r != -ENOENT)
@@ -115,7 +122,8 @@ static int recover_move(Job *j, const VolumeMoveState *source, const char *targe
                 return 0;
         TRY(lost_find_live(j, &now, &d.live, err));
         /*
-         * Never undo a switch automatically. A <vmid>.conf that names the source may have been restored since, or may
+         * If the switch to the target had begun, never go back to the source automatically, but leave the choice to the
+         * administrator. A <vmid>.conf that names the source proves nothing: it may have been restored since, or may
          * not belong to the guest that ran.
          */
         if (now.state == MOVE_PHASE_SWITCHING && d.live != SIDE_TO) {

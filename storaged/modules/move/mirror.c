@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Moves the disks of a running guest, through the driver of its owner. */
+/* Moves the disks of a running guest, through the mirror driver for its kind: plain QEMU, libvirt or Proxmox VE. */
 #include "modules/move/parts.h"
 
 #include <inttypes.h>
@@ -25,8 +25,8 @@ const MirrorDriver *mirror_find_driver(enum guest_owner owner)
 }
 
 /*
- * A busy guest gets a small buffer, because its requests queue behind the mirror's. But a user who removes the
- * bandwidth limit explicitly wants full speed.
+ * Gives the mirror a small buffer if the guest is busy, because the guest's requests queue behind the mirror's. The
+ * exception is a move whose user has explicitly removed the bandwidth limit, and so wants full speed.
  */
 uint64_t mirror_get_buffer(const Move *m, bool is_guest_idle)
 {
@@ -87,7 +87,10 @@ static int start_mirror(Job *j, Move *m, const MirrorDriver *driver, uint64_t sp
         return 0;
 }
 
-/* Returns the bytes of the task's progress that the mirror stands for, without what storaged copies itself. */
+/*
+ * Returns how many bytes of the task's progress the mirror counts for. Data that storaged copies itself is not
+ * included.
+ */
 static uint64_t get_share(const Move *m)
 {
         uint64_t share = 0;
@@ -130,8 +133,9 @@ static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, struct 
 }
 
 /*
- * Extends thin targets for the guest, announces the switch, and checks that the sources have not changed. A mirror does
- * not block QEMU's savevm, which also takes a snapshot of the unfinished target.
+ * Prepares the guest's switch to the targets: extends thin targets for the guest's writes, records the intent to
+ * switch, and checks that the sources have not changed. The check is needed because QEMU allows savevm during a mirror,
+ * and savevm also takes a snapshot of the unfinished target.
  */
 static int prepare_switch(Job *j, Move *m, struct storaged_error *err)
 {

@@ -21,7 +21,7 @@ typedef struct StateFile {
         const char *volid;
         const RecordKind *kind;
         VolumeRecords *records;
-        VolumeMoveState move_state; /* the state that was found under any of the volume's ids */
+        VolumeMoveState move_state; /* the move state, found under the volume's own id or that of a storage alias */
         ClusterLock *lock;
 } StateFile;
 
@@ -120,7 +120,7 @@ int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side sid
         move_state.identity = stat.ctime;
         if (move_state.has_identity)
                 move_state.copy_identity = d->source.name.is_template ? move_read_identity(j, d->to) : d->to_identity;
-        if (r == -ENOENT) /* an old volume that is already gone keeps no move state */
+        if (r == -ENOENT) /* if the old volume is already gone, remove its move state instead */
                 state = MOVE_PHASE_NONE;
         else
                 TRY(r);
@@ -130,7 +130,10 @@ int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side sid
         TRY(outcome_check_move_state(m, d, side, state, &f.move_state, err));
         move_state.since = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
         o = volume_move_state_to_json(&move_state);
-        /* Make file_remove() keep the new state, and remove only the states under the volume's other ids. */
+        /*
+         * Make file_remove() keep the move state that was just written. It then removes only the move states under the
+         * ids that the volume has through storage aliases.
+         */
         f.records->ids[0].has_move_state = false;
         TRY(job_record_write(j, f.kind, f.volid, o, f.lock, err));
         return file_remove(j, &f, err);
@@ -181,14 +184,16 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
                 return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
                                  volid);
         TRY(job_check_in_use(j, volid, NULL, IN_USE_DISCARD, err));
-        if (stat.is_protected) /* the protection has passed to the copy */
+        /* Lift the old volume's protection against deletion, because the copy has inherited that protection. */
+        if (stat.is_protected)
                 TRY(move_call(j, VOLUME_SET_ATTRIBUTES, volid, JSON_OBJECT(J_BOOLEAN("protected", false)), NULL, err));
         return move_do(j, VOLUME_FREE, volid, err);
 }
 
 /*
- * Refuses to unmark a volume that is known not to be the live copy. The journal of a lost node is out of reach, but the
- * move state of the other copy, or the guest's configuration, may show which copy is live.
+ * Refuses to remove the move state of a volume (`pvesm unmark`) if the volume is known not to have the current data. If
+ * the move's node is lost, its journal can't be read. But the move state of the other copy, or the guest's
+ * configuration, may still show which copy is current.
  */
 static int refuse_outdated(Job *j, const VolumeMoveState *move_state, struct storaged_error *err)
 {

@@ -95,7 +95,10 @@ static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk *
         source_give_vmid(&d->source, spec->vmid);
         TRY(plan_make(j, spec, &d->source, &d->plan, err));
         d->from = xstrdup(d->source.volid);
-        /* Use the size that the running guest sees, which is smaller after a mirror to a storage that rounds up. */
+        /*
+         * Prefer the size that the running guest sees to the volume's size. The guest sees less if an earlier mirror
+         * has moved the disk to a storage that rounds sizes up.
+         */
         d->plan.size = d->source.use.disk.size ?: d->plan.size;
         d->was_active = d->source.holder != NULL;
         if (d->plan.obstacle == OBSTACLE_MOVED)
@@ -276,7 +279,10 @@ static int move_group(Job *j, Batch *b, const MoveDisk *first, struct storaged_e
                 TRY(check_not_moving(d, job_get_core(j)->node, err));
                 move_add_disk(m, d);
         }
-        /* Run the move as a part of the job, so that its job_undo() does not make the following moves unstoppable. */
+        /*
+         * Run the move as a separate part of the job, through job_both(). The move calls job_undo(), which would
+         * otherwise make the whole job unstoppable, including the following moves.
+         */
         return job_both(j, run_move, run_nothing, &m, err);
 }
 
@@ -316,9 +322,9 @@ static int move_all(Job *j, Batch *b, struct storaged_error *err)
 }
 
 /*
- * Checks that the target of an earlier move is still the source's copy, because its name may have been freed and reused
- * since. The copy can be recognized if the earlier move was to delete the source, or if the source is a template, whose
- * clones may have delayed its deletion.
+ * If an earlier request has moved the disk, checks that the target volume is still the copy from that move, because its
+ * name may have been freed and reused since. The copy can be recognized in two cases: the earlier move was to delete
+ * the source, or the source is a template, whose clones may have delayed its deletion.
  */
 static int check_copy_is_known(Job *j, const MoveDisk *d, struct storaged_error *err)
 {

@@ -26,7 +26,8 @@ typedef struct MoveSpec {
         bool skip_verify;    /* do not read the copy of a stopped volume back */
         /* The result of job_move_scan(), for planning many volumes. If NULL, the guests are scanned now. */
         const Inventory *guests;
-        const char *round; /* for move_plan(): requests with the same text share one scan; may be NULL */
+        /* A cache key for move_plan(), or NULL. Requests with the same key share one scan of the guests. */
+        const char *round;
         /* For move_begin() and move_plan() without `volumes`: the guest whose disks move, or NULL for all guests. */
         const char *guest;
 } MoveSpec;

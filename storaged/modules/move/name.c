@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A moved disk keeps its name if possible, and never gets the name of another disk, because start scripts name disks.
+ * Chooses the name of a moved disk. The disk keeps its name if possible, and never gets the name of another disk,
+ * because scripts that start guests refer to disks by name.
  */
 #include "modules/move/name.h"
 
@@ -11,7 +12,10 @@
 #define LABEL_SIZE 64 /* short enough that the names of snapshots still fit on LVM */
 #define LABEL_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
-/* Returns the name without its prefix. Names that differ only there conflict, because a disk may become a template. */
+/*
+ * Returns a disk's name without its prefix, such as "vm-" or "base-". Two names that differ only in the prefix
+ * conflict, because a disk changes its prefix when it becomes a template.
+ */
 static const char *skip_prefix(const char *name)
 {
         static const char *const prefixes[] = { "vm-", "base-", "subvol-", "basevol-", NULL };
@@ -97,8 +101,9 @@ int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE])
                 bool is_own = str_eq(ret, own), is_cloudinit = str_eq(label, "cloudinit");
                 bool is_exact = is_own && s->naming == STORAGED_NAMING_FILE && !is_cloudinit;
                 /*
-                 * If the new name differs from the old one in more than its extension, leave it to a volume of that
-                 * name, in any format, that may move here later.
+                 * Keep a name free if another volume that may move here later has that name. If the disk's new name
+                 * differs from its old one in more than the extension, this applies whatever format that other volume
+                 * has.
                  */
                 bool is_new =
                         strncmp(skip_prefix(ret), skip_prefix(own), (size_t) length_of_stem(skip_prefix(own))) != 0;
@@ -106,7 +111,10 @@ int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE])
 
                 if (!has_name(s->taken, ret, !is_exact) && !is_reserved)
                         return 0;
-                if (is_cloudinit) /* Proxmox VE recognizes a cloud-init drive by its name */
+                /*
+                 * Fail instead of choosing another name, because Proxmox VE recognizes a cloud-init drive by its name.
+                 */
+                if (is_cloudinit)
                         return -EEXIST;
         }
         for (unsigned n = 0;; n++) {

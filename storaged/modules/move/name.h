@@ -11,7 +11,8 @@ typedef struct NameSpec {
         const char *format;
         enum storaged_naming naming; /* the naming scheme of the target storage */
         uint32_t vmid;
-        bool is_template;       /* a template is named vm-… first, and renamed later */
+        /* The disk is a template. Its copy is first named vm-…, and renamed when it becomes a template. */
+        bool is_template;
         const StrList *taken;   /* volume ids on the target */
         const StrList *awaited; /* ids of other volumes that may move to the target later */
 } NameSpec;

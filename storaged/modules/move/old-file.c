@@ -21,8 +21,9 @@ static uint64_t read_version(Job *j, const char *path)
 }
 
 /*
- * Chooses the kind and name of the record for an old file. A file on a shared storage gets a cluster-wide record under
- * its volume id, because any node could start the old definition, and by any path.
+ * Chooses the kind and name of the record which says that a guest has moved away from a file. A file on a shared
+ * storage gets a cluster-wide record under its volume id, because any node could start the guest's old definition, and
+ * could reach the file by any path.
  */
 static void choose_record(Job *j, const DiskRef *disk, const RecordKind **ret_kind, char **ret)
 {

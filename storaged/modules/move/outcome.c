@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Neither copy is live by default: choosing a copy takes evidence that the other copy has no newer data. */
+/*
+ * Decides whether the source or the target of a move is the live copy, which the guest is to use. There is no default:
+ * a copy is chosen only with evidence that the other copy has no newer data.
+ */
 #include "modules/move/outcome.h"
 
 #include "modules/guest/switch.h"
@@ -25,8 +28,8 @@ enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct sto
         if (m->state != MOVE_SWITCHING)
                 return SIDE_FROM;
         /*
-         * Recovery must not guess: while storaged was down, the guest may have been switched, and have written to the
-         * target.
+         * During recovery, fail if the guest's configuration names neither copy. Assuming the source could lose data:
+         * while storaged was down, the guest may have been switched to the target, and have written to it.
          */
         if (names == GUEST_NAMES_NEITHER && !m->spec && guest_has_config(&m->disks[0]->source.use.guest))
                 return names_neither(m->disks[0], err);
@@ -115,7 +118,10 @@ QmOutcome outcome_of_qm(const MoveDisk *d, const char *live, const char *configu
         if (!volid_is_same(o.volid, d->from)) {
                 o.is_foreign =
                         (str_skip(o.volid, d->plan.storage) ?: "")[0] != ':' || outcome_was_there_before(d, o.volid);
-                /* Even with a foreign volume in the slot, a target that the guest has used must not be deleted. */
+                /*
+                 * If the guest has used the target, keep the target, even if somebody else has since put another volume
+                 * into the disk's slot.
+                 */
                 o.side = !o.is_foreign || d->notes.live ? SIDE_TO : SIDE_FROM;
         } else if (d->notes.live) {
                 o.side = runs_on_outdated(d, d->notes.live, err);
@@ -140,7 +146,10 @@ enum lease_outcome outcome_of_lease(const Move *m, const MoveDisk *d)
 int outcome_check_move_state(const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
                              const VolumeMoveState *found, struct storaged_error *err)
 {
-        /* A target is a new volume, so any move state under its name is stale. */
+        /*
+         * Allow replacing this move's own move state, and any move state of the target. The target is a new volume, so
+         * a move state under its name is stale.
+         */
         if (side == SIDE_TO || str_eq(found->id, m->id))
                 return 0;
         if (found->state != MOVE_PHASE_NONE)

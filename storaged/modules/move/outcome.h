@@ -9,14 +9,15 @@
 #include "modules/move/journal.h"
 
 /*
- * Returns the live side of a volume that no running guest had attached. `names` says which volume the guest's
- * configuration has, and counts only in the state MOVE_SWITCHING.
+ * Returns which copy, source or target, has the current data of a volume that no running guest had attached. `names`
+ * says which of the two the guest's configuration names. It matters only in the state MOVE_SWITCHING.
  */
 enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct storaged_error *err);
 
 /*
- * Returns the live side after the move's node was lost. `source` is the source's move state. `of_source` and
- * `of_target` are the owners of the guests whose <vmid>.conf has each volume.
+ * Returns which copy, source or target, has the current data after the move's node was lost. `source` is the source's
+ * move state. `of_source` and `of_target` say what manages the guest whose <vmid>.conf names the source or the target,
+ * respectively.
  */
 enum move_side outcome_without_journal(enum volume_move_phase source, enum guest_owner of_source,
                                        enum guest_owner of_target);
@@ -25,19 +26,28 @@ enum move_side outcome_without_journal(enum volume_move_phase source, enum guest
 
 /* Returns true if the guest's configuration, and not the journal, says whether the switch is committed. */
 bool outcome_is_in_config(const Move *m, const MoveDisk *d);
-/* Returns the side that the journal has committed. Use it only if outcome_is_in_config() is false. */
+/*
+ * Returns whether the move's journal records the source or the target as the guest's disk. Use this function only if
+ * outcome_is_in_config() is false.
+ */
 enum guest_names outcome_in_notes(const Move *m, const MoveDisk *d);
-/* Returns the live side once QEMU has no block job for the disk. If the disk was unplugged, the commit decides. */
+/*
+ * Returns which copy, source or target, has the current data once QEMU has no block job for the disk. If the disk was
+ * unplugged, the result follows `commit`, the copy that is recorded in the guest's configuration or the journal.
+ */
 enum move_side outcome_of_qemu(enum guest_names commit, bool has_target_node, bool has_source_device);
-/* Returns the live side after QEMU has ended. `is_source_in_use` means that a guest was started on the source since. */
+/*
+ * Returns which copy, source or target, has the current data after QEMU has ended. `is_source_in_use` means that a
+ * guest was started on the source since.
+ */
 enum move_side outcome_without_qemu(const MoveDisk *d, enum guest_names commit, bool is_source_in_use,
                                     struct storaged_error *err);
 
 /* --- deciding which copy is live for a libvirt guest */
 
 /*
- * Returns the live side once libvirt has no block job for the disk. `from` and `to` are the domain's drives on the
- * source and the target, or NULL.
+ * Returns which copy, source or target, has the current data once libvirt has no block job for the disk. `from` and
+ * `to` are the domain's drives on the source and the target, or NULL.
  */
 enum move_side outcome_of_libvirt(const MoveDisk *d, const DiskRef *from, const DiskRef *to,
                                   struct storaged_error *err);
@@ -66,7 +76,10 @@ enum lease_outcome {
         LEASE_IF_MANAGED, /* the volume stays active, but keeps its lease only if Proxmox VE will end the lease */
 };
 
-/* Decides what becomes of the lease of the live copy, which the move has activated. */
+/*
+ * Decides what becomes of the lease of the copy that remains in use. The move has taken that lease by activating the
+ * volume.
+ */
 enum lease_outcome outcome_of_lease(const Move *m, const MoveDisk *d);
 /* Checks that the move may give one side of the disk the move state `state`, in place of the state `found`. */
 int outcome_check_move_state(const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,

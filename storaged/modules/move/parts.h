@@ -27,9 +27,12 @@ const StorageConfig *move_find_storage(const Job *j, const char *volid, struct s
 
 enum move_phase { PHASE_PREPARE, PHASE_COPY, PHASE_VERIFY, PHASE_SWITCH, PHASE_CLEAN_UP };
 
-/* Announces the steps of the task. */
+/* Declares which steps the move's task has, for the display of its progress. */
 void move_show_steps(const Job *j);
-/* Enters a phase of the task, and begins a pass that stands for the next `length` bytes of the progress. */
+/*
+ * Enters a phase of the task, and begins a pass over the data, such as a copy or a verification. The pass counts for
+ * the next `length` bytes of the task's progress.
+ */
 void move_begin_pass(const Job *j, const Move *m, enum move_phase phase, uint64_t length);
 /* Reports the progress of the current pass in any unit. `total` may change. If `total` is 0, `done` is in bytes. */
 void move_report_progress(const Job *j, const Move *m, uint64_t done, uint64_t total);
@@ -43,7 +46,7 @@ void move_finish_pass(const Move *m);
  */
 int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret, struct storaged_error *err);
 
-/* --- move-states.c. A file that is given by its path has no move state. */
+/* --- move-states.c: reading and writing move states. A file that is given by its path has no move state. */
 /* Reads the volume's move state into *ret, which must be empty. Without a move state, ret->state is MOVE_PHASE_NONE. */
 int move_states_read(Job *j, const char *volid, VolumeMoveState *ret, struct storaged_error *err);
 /* Returns 1 if the volume has a move state that belongs to the move `m`, and 0 if not. */
@@ -63,7 +66,10 @@ int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side sid
                     struct storaged_error *err);
 
 /* --- lost.c: recovering the moves of a removed node */
-/* Finds the live side of a move whose node is lost, from the source's move state. *ret may be SIDE_UNKNOWN. */
+/*
+ * Finds out from the source's move state which copy has the current data, for a move whose node is lost. *ret may be
+ * SIDE_UNKNOWN.
+ */
 int lost_find_live(Job *j, const VolumeMoveState *source, enum move_side *ret, struct storaged_error *err);
 
 /* --- target.c: creating, naming and removing the target volume */
@@ -85,7 +91,7 @@ int target_remove(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 int target_remove_if_ours(Job *j, const Move *m, const MoveDisk *d, struct storaged_error *err);
 
 /* --- copy.c: copying data and snapshots to the target */
-/* Returns what is left of the disk's share of the progress after its snapshots were copied. */
+/* Returns how many bytes of the task's progress remain for the disk's current data after its snapshots were copied. */
 uint64_t copy_get_last_share(const MoveDisk *d);
 /* Creates the target of a mirror, with all that the mirror does not copy: snapshots and attributes. */
 int copy_prepare_mirror(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
@@ -100,7 +106,8 @@ int free_space_ensure(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error
 /* Extends a thin target that is full by one step. */
 int free_space_add(Job *j, MoveDisk *d, struct storaged_error *err);
 /*
- * Extends a thin target by up to one step before the switch, for the guest's writes until the module `thin` takes over.
+ * Extends a thin target by up to one growth step before the guest switches to it. That space takes the guest's writes
+ * until the module `thin` begins to extend the volume.
  */
 int free_space_add_for_guest(Job *j, MoveDisk *d, struct storaged_error *err);
 /* Reads the offset at which the image on a thin target ends, as of QEMU's last flush. */
@@ -109,7 +116,7 @@ int free_space_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storage
 /* --- mirror.c: moving the disks of a running guest */
 /* Copies and switches the disks of a running guest. */
 int mirror_run(Job *j, Move *m, struct storaged_error *err);
-/* Ends the mirror, and sets the live side of each disk. */
+/* Ends the mirror, and records for each disk whether the source or the target has the current data. */
 int mirror_reconcile(Job *j, Move *m, struct storaged_error *err);
 
 /* --- reconcile.c: switching to the target, and finishing or undoing a move */

@@ -345,8 +345,8 @@ static void choose_snapshots(Plan *p)
 }
 
 /*
- * Checks that the guest can use a target on a storage that is reached through sessions. Such a target has a device only
- * while storaged has activated it, and Proxmox VE opens the target by a URL instead.
+ * Checks that the guest can use a target volume on a storage with iSCSI or NVMe sessions. Such a volume has a device
+ * only while storaged has activated it, and Proxmox VE opens the volume by a URL instead.
  */
 static bool check_lun_target(Plan *p)
 {
@@ -457,7 +457,10 @@ static uint64_t count_data(const Plan *p)
                 used += p->source->base_used;
         if (p->n_snapshots == 0 || p->loss)
                 return source_is_image(p->source) && p->stat->size > 0 ? MIN(used, p->stat->size) : used;
-        /* A mirror shares data with the last snapshot only if it can copy just the top of a chain. */
+        /*
+         * For a running guest, count the current data a second time, unless the volume is a qcow2 chain. The mirror's
+         * output shares data with the last copied snapshot only if the mirror can copy just the top layer of a chain.
+         */
         return p->is_running && !p->stat->chain_used && !p->stat->is_thin ? used + MIN(used, p->stat->size) : used;
 }
 
@@ -472,7 +475,10 @@ static bool mirror_fills_holes(const Plan *p)
                 return true;
         if (owner == GUEST_LIBVIRT && str_eq(p->format, "raw") && !p->use->disk.can_unmap)
                 return true;
-        /* Proxmox VE skips the zeroing, and so does storaged if it can read the source of a plain QEMU itself. */
+        /*
+         * The target is not zeroed in two cases: Proxmox VE skips that step, and storaged skips it for a plain QEMU
+         * guest if storaged can read the source itself.
+         */
         if (owner == GUEST_PVE || (owner == GUEST_QEMU && is_readable))
                 return false;
         return is_raw_file && !storage_can_punch_holes(p->to);
@@ -507,9 +513,9 @@ static bool is_preallocated(const Plan *p)
 }
 
 /*
- * Chooses to copy a volume without snapshots in one stream, where that is faster. A qcow2 file then needs no QEMU, and
- * the storage may copy the file itself. Ceph can also copy by itself, but that saves nothing if the source has to be
- * read for its checksum anyway.
+ * Chooses to copy a volume without snapshots in one stream instead of block by block, where that is faster. A qcow2
+ * file is then copied without QEMU, and the storage may even do the copying itself. Ceph can also copy by itself, but
+ * that saves nothing if the source has to be read for its checksum anyway.
  */
 static void choose_shortcut(Plan *p)
 {
@@ -535,8 +541,9 @@ static void choose_shortcut(Plan *p)
 }
 
 /*
- * Returns true if the amount of data that a thin target gets is known. The space that a full-size logical volume takes
- * says nothing about its data, unless the mirror writes all its zeroes.
+ * Returns true if it is known how much data will be written to a thin target. The space that a full-size logical volume
+ * takes does not show how much data it holds. For such a source, the amount is known only if the mirror also writes all
+ * zeroes.
  */
 static bool is_thin_data_known(const Plan *p)
 {
@@ -572,7 +579,10 @@ static bool check_space(Plan *p)
         uint64_t avail = p->target->avail, layers = p->loss ? 1 : 1 + p->n_snapshots;
 
         p->needed = is_thin ? count_data(p) : p->stat->size * layers;
-        /* Clusters that were preallocated count as data, although they are holes in the file. */
+        /*
+         * Without zero detection, count the whole length of the source file. The mirror copies preallocated clusters as
+         * data, although they are holes in the file.
+         */
         if (is_thin_mirror && !mirror_detects_zeroes(p))
                 p->needed = MAX(p->needed, MIN(p->stat->size, p->stat->file_size + p->source->base_used));
         if (is_thin_mirror && detects_zeroes_late(p) && p->needed < p->stat->size)
@@ -816,7 +826,10 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
         TRY(plan_decide(&f, ret));
         if (!ret->is_possible)
                 return 0;
-        /* The following checks wait, so the pointers in `f` must not be used after the first check. */
+        /*
+         * The following checks let other jobs run, which may invalidate the pointers in `f`. So `f` must not be used
+         * after the first check.
+         */
         if (f.from != &outside && f.from != f.to.config && f.from->type->naming == f.to.config->type->naming)
                 TRY(check_place(j, source, ret, err));
         if (ret->is_possible)

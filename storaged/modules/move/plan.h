@@ -10,7 +10,7 @@
 
 enum move_obstacle {
         OBSTACLE_NONE,
-        OBSTACLE_CHANGED, /* the volume has moved before, and was written since */
+        OBSTACLE_CHANGED, /* an earlier move has left the volume behind, and it was written to since */
         OBSTACLE_MOVED,
         OBSTACLE_MOVING,
         OBSTACLE_LINK,

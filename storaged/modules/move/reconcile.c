@@ -88,7 +88,10 @@ static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error
         TRY(check_untouched(j, d, err));
 
         job_undo(j);
-        /* Switch the main guest last, because after a crash its configuration says whether the move took place. */
+        /*
+         * First switch the other guests that share the volume. The main guest comes last, because after a crash its
+         * configuration says whether the move took place.
+         */
         VEC_EACH (follower, &use->followers)
                 TRY(job_guest_switch(j, &follower->guest, &pair, 1, err));
         if (is_locked)
@@ -101,9 +104,10 @@ static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error
 }
 
 /*
- * Locks the configuration of a Proxmox VE guest. Proxmox VE ignores move states, and a block volume does not show that
- * it was written. But Proxmox VE starts a guest only under this lock, so the move keeps the lock from before the copy
- * until after the switch, as Proxmox VE's own move does.
+ * Locks the configuration of a stopped Proxmox VE guest, so that the guest can't start during the move. Proxmox VE
+ * ignores move states, and writes to a block volume could not be detected afterwards. But Proxmox VE starts a guest
+ * only under this lock. So the move keeps the lock from before the copy until after the switch, as Proxmox VE's own
+ * move does.
  */
 static int lock_guest(Job *j, MoveDisk *d, int *ret_fd, struct storaged_error *err)
 {
@@ -116,7 +120,9 @@ static int lock_guest(Job *j, MoveDisk *d, int *ret_fd, struct storaged_error *e
                 if (is_first)
                         job_log(j, "waiting for another task of guest %s", use->guest.id);
         TRY(r);
-        /* The lock's previous holder may have started the guest, or taken a snapshot. */
+        /*
+         * Check the source again, because the lock's previous holder may have started the guest, or taken a snapshot.
+         */
         TRY(check_untouched(j, d, err));
         return source_check_unchanged(j, &d->source, err);
 }
@@ -160,8 +166,9 @@ static int reconcile_stopped(Job *j, Move *m, struct storaged_error *err)
  */
 
 /*
- * Leaves the live copy active if the source was active. On a storage that is not managed, Proxmox VE would never end a
- * lease, so its guests get no lease there.
+ * Leaves the copy that remains in use active if the source was active before the move. A guest of Proxmox VE gets no
+ * lease on a storage that is not managed, because Proxmox VE does not call storaged there, and would never release the
+ * lease.
  */
 static int restore_activation(Job *j, const Move *m, const MoveDisk *d, const char *volid, struct storaged_error *err)
 {
@@ -315,8 +322,8 @@ static bool is_still_the_copy(Job *j, const Move *m, const MoveDisk *d)
 }
 
 /*
- * Returns true if recovery may delete the sources. Each guest must have a configuration, or it may have been started on
- * the source since.
+ * Returns true if recovery may delete the source volumes. That requires each guest to have a configuration, because a
+ * guest without one may have been started on its source volume since the move.
  */
 static bool may_delete_sources(Job *j, const Move *m)
 {
@@ -340,7 +347,10 @@ static int recover_move(Job *j, void *data, struct storaged_error *err)
                          move_disk_get_volid(d, d->live));
         if (!deletes)
                 return 0;
-        /* Keep a source that was given by its path: without a move state, it may be another file by now. */
+        /*
+         * Never delete a source that was given by its path. It has no move state to identify it, so the path may lead
+         * to another file by now.
+         */
         MOVE_EACH_DISK (d, m)
                 if (d->live == SIDE_TO && !path_is_local(d->from) && job_move_delete_old(j, d->from, &why) < 0)
                         log_warning("the old volume '%s' was not deleted: %s", d->from, why.text);

@@ -2,9 +2,9 @@
 /*
  * Starts a move or its dry run as a new job.
  *
- * A scan of the guests takes longer the more guests there are, so a drain's plan uses one scan for all volumes. A drain
- * on another node asks for one volume after another, so its scan is cached here for a while. A real move never relies
- * on a cached scan.
+ * Planning a move needs a scan of the guests, which takes longer the more guests there are. So the plan of a drain,
+ * which moves all volumes off a storage, uses one scan for all volumes. A drain on another node requests the plan of
+ * one volume after another, so this file caches the scan for a while. A real move never relies on a cached scan.
  */
 #include "modules/move/parts.h"
 

@@ -191,7 +191,10 @@ int source_check_unchanged(Job *j, Source *s, struct storaged_error *err)
         AUTO(volume_stat_deinit) VolumeStat now = { 0 };
         bool is_resized;
 
-        /* A file that is not a volume needs no check: its snapshots stay behind, and the switch checks its ctime. */
+        /*
+         * Skip the check for a file that is not a volume. Its snapshots are not copied, and a change is detected by its
+         * ctime when the guest is switched to the copy.
+         */
         if (path_is_local(s->volid))
                 return 0;
         TRY(read_snapshots(j, s, &snapshots, err));
@@ -261,8 +264,9 @@ static int read_name(Job *j, const char *volid, json_object **ret, struct storag
 }
 
 /*
- * Gives an image that was named by hand the VMID of its guest's other disks. An image without a guest can't move: it
- * may belong to another application, whose writes storaged would not see.
+ * Chooses the VMID for an image whose name was chosen by hand and has none: the image gets the VMID of its guest's
+ * other disks. Such an image can't move if it has no guest, because it may belong to another application, whose writes
+ * storaged would not see.
  */
 static void complete_named_by_hand(Job *j, const Inventory *guests, Source *s)
 {
@@ -307,5 +311,6 @@ void source_give_vmid(Source *s, uint32_t vmid)
         if (vmid == 0 || !source_is_image(s) || has_vmid)
                 return;
         s->name.vmid = vmid;
-        JSON_SET(s->name.json, J_UINT("vmid", vmid)); /* the journal and the permission check use the JSON */
+        /* Store the VMID in the JSON too, because the move's journal and the permission check read it from there. */
+        JSON_SET(s->name.json, J_UINT("vmid", vmid));
 }

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Creates and removes the target of a move. Recovery must never delete a volume that somebody else has created under
- * the name that the move wanted. So a disk is created under a unique name, `temporary`, and then renamed to `to`. Each
- * name is in the journal before it is used. While the volume `temporary` exists, a volume `to` belongs to somebody
- * else. Once `has_target_state` is set, the target's move state proves that it belongs to the move.
+ * Creates and removes the target volume of a move.
  *
- * The name of a linked clone can't be chosen, so a clone is created under a random, unused VMID: `clone_vmid`.
+ * Recovery must never delete a volume that somebody else has created under the name that the move wanted. So a disk is
+ * created under a unique name (MoveDisk.temporary), and then renamed to its final name (MoveDisk.to). Each name is
+ * written to the move's journal before it is used.
+ *
+ * As long as the temporary volume exists, it was not renamed, so a volume with the final name belongs to somebody else.
+ * Once `has_target_state` is set, the target's move state proves that the target belongs to the move.
+ *
+ * The name of a linked clone can't be chosen, so a clone is made unique by a random, unused VMID: `clone_vmid`.
  */
 #include "modules/move/parts.h"
 
@@ -124,8 +128,9 @@ static int list_awaited(Job *j, const Move *m, const MoveDisk *d, StrList *volid
 }
 
 /*
- * Lists the volume ids on the target that other libvirt guests refer to. A definition still names a disk that was
- * freed, and libvirt's guests have no VMIDs that would keep their disks apart.
+ * Lists the volume ids on the target storage that other libvirt guests refer to, so that the moved disk avoids those
+ * names. Such a name can look free, because a guest's definition still names a disk that was deleted. And libvirt's
+ * guests have no VMIDs that would keep their disk names apart.
  */
 static int list_claimed(Job *j, const MoveDisk *d, StrList *volids, struct storaged_error *err)
 {
@@ -359,8 +364,8 @@ static int claim_clone(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 }
 
 /*
- * Gives the target a move state, where so far only its name shows that this move created it. The move state disappears
- * with the volume, so the removal can then be repeated safely.
+ * Gives the target a move state before it is removed, if so far only its name shows that this move created it. The move
+ * state disappears with the volume, so a repeated removal can't hit a later volume of the same name.
  */
 static int claim_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Proxmox VE activates a stopped guest's disk to create, resize, clone or back it up, and does not deactivate it.
- * Another node gets such a lease by asking. But a node that is off can't be asked, and nothing shows that it is not
- * merely cut off. So the holder releases these leases by itself, while it still can; claim_idle_may_end() says when.
+ * Releases this node's leases on the disks of stopped Proxmox VE guests.
+ *
+ * Proxmox VE activates a stopped guest's disk to create, resize, clone or back it up, and does not deactivate it, so
+ * the lease remains. Another node that needs the disk asks this node to release the lease. That fails once this node is
+ * off, and the other node can't tell whether this node is off or only disconnected. So this node releases such leases
+ * on its own, while it still can. claim_idle_may_end() decides when.
  */
 #include "modules/proxmox/claim-idle.h"
 
@@ -20,8 +23,10 @@
 #include "wire/volname.h"
 
 #define PERIOD_USEC (60 * USEC_PER_SEC)
-#define STOP_WAIT_USEC (25 * USEC_PER_SEC) /* storaged.service allows 30 s beyond the wait for tasks */
-#define HANG_USEC (3 * USEC_PER_SEC)       /* a cluster file system that hangs must not delay the stop */
+/* Must fit into the 30 s that storaged.service allows for stopping, in addition to the wait for tasks. */
+#define STOP_WAIT_USEC (25 * USEC_PER_SEC)
+/* A short time limit, so that a hanging cluster file system does not delay the stop of storaged. */
+#define HANG_USEC (3 * USEC_PER_SEC)
 #define RECHECK_USEC (100 * USEC_PER_MSEC)
 
 static bool is_node_shutting_down;
@@ -74,7 +79,8 @@ static bool is_candidate(Job *j, const Sweep *s, const Inventory *configs, const
                                               inventory_find_configured(configs, volid, NULL),
                             .was_taken_by_task = true };
 
-        if (!claim_idle_may_end(&facts, s->occasion)) /* no lease could change this answer, so none is read */
+        /* Skip reading the lease if the other facts already forbid releasing it. */
+        if (!claim_idle_may_end(&facts, s->occasion))
                 return false;
         if (job_read_lease(j, volid, &records, &ignored) < 0 || volume_get_place(records, here) != HELD_HERE)
                 return false;
@@ -118,7 +124,10 @@ static int sweep(Job *j, enum idle_occasion occasion, struct storaged_error *err
         TRY(find_candidates(j, &s, err));
         if (s.candidates.n == 0)
                 return 0;
-        /* At a restart most candidates belong to running guests, which one inventory finds for all of them. */
+        /*
+         * List the running guests once, to skip their volumes. When storaged restarts, those are most of the
+         * candidates.
+         */
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES }, &running, err);
         for (size_t i = 0; r >= 0 && i < s.candidates.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;

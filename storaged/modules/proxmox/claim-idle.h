@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Gives up the leases that Proxmox VE's tasks leave behind, so that no start has to wait for a node that is off. */
+/*
+ * Releases the leases that Proxmox VE's tasks leave behind. Otherwise a guest could not start on another node while
+ * this node is off.
+ */
 #include "core/job/background-task.h"
 
 extern const BackgroundTask claim_idle_background_task;

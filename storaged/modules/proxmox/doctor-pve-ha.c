@@ -34,8 +34,8 @@ static void pve_ha_deinit(PveHa *h)
 }
 
 /*
- * Reads a file of Proxmox VE's HA. Our parser knows no containers, so "ct:" becomes "vm:"; both kinds share one range
- * of ids.
+ * Reads a configuration file of Proxmox VE's HA. The prefix "ct:" is replaced by "vm:", because our parser does not
+ * know containers. No ids collide, because containers and virtual machines share one range of ids.
  */
 static int read_ha_file(Job *j, enum ha_file file, HaConfig *config, struct storaged_error *err)
 {
@@ -97,7 +97,7 @@ static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, co
                 return NULL;
         if (!storage_config_is_enabled_on(s, node))
                 return "is on a storage that is not enabled there";
-        /* Proxmox VE makes a cloud-init drive anew. */
+        /* A local cloud-init drive does not count as missing, because Proxmox VE creates it again on the other node. */
         return s->is_shared || n->role == DISK_REF_CLOUDINIT || is_replicated(h, g, node) ? NULL : "is local";
 }
 

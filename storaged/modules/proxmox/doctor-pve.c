@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Checks of a node of Proxmox VE: the plugin, storages with locks, and the order of the units. */
+/*
+ * The doctor's checks on a node of Proxmox VE. They cover storaged's plugin, storages with a lock manager, and the
+ * start order of the systemd units.
+ */
 #include <errno.h>
 #include <unistd.h>
 
@@ -52,7 +55,7 @@ static void check_plugin(Doctor *d)
                            "Proxmox VE on node '%s' has changed: %s", d->node, json_object_get_string(limit));
 }
 
-/* Checks that Proxmox VE can use the storage safely. Returns whether the storage has locks. */
+/* Checks that Proxmox VE can use the storage safely. Returns true if the storage uses a lock manager. */
 static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -63,7 +66,10 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
 
         if (is_managed)
                 doctor_row(d, "ok", "MANAGED", s->id, NULL, "Proxmox VE asks storaged for its volumes");
-        /* The check of the storage itself says why it is not active. */
+        /*
+         * Skip an inactive storage silently, because the doctor's general check of the storage reports why it is
+         * inactive.
+         */
         if (!sharing_can_be_asked(s) || storage_get_status(d->core, s)->state != STORAGE_ACTIVE)
                 return false;
         (void) snprintf(id, sizeof(id), "%s", s->id);

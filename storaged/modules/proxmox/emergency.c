@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The plugin for Proxmox VE creates unleased/STORAGE when it activates a disk of that storage without a lease. This
- * background task then does on this node what `manage` does, and removes the file. storaged may only have hung, so the
- * background task also runs periodically. pve/Storaged/Emergency.pm is the other side.
+ * Takes the missing leases after a guest was started without storaged.
+ *
+ * When the plugin for Proxmox VE activates a disk without a lease, it creates the file unleased/STORAGE (see
+ * pve/Storaged/Emergency.pm). This background task then runs this node's part of `pvesm manage` for that storage, which
+ * takes the leases, and removes the file. The task also runs periodically, because storaged may only have hung during
+ * the guest's start, without being restarted.
  */
 #include "modules/proxmox/emergency.h"
 
@@ -31,7 +34,10 @@ static int list_folder(const Core *c, const char *name, StrList *ret)
         return r == -ENOENT ? 0 : r;
 }
 
-/* Whether an emergency start may be running. The command locks a file with the guest's id until the guest runs. */
+/*
+ * Returns true if storaged-emergency-start may be starting a guest. That command locks a file with the guest's id until
+ * the guest runs.
+ */
 static bool is_start_under_way(const Core *c)
 {
         AUTO(strlist_deinit) StrList guests = STRLIST_INIT;

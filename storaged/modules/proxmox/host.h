@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Whether a node runs Proxmox VE, and whether that has loaded storaged's plugin (the package storaged-pve). */
+/*
+ * Finds out whether a node runs Proxmox VE, and whether Proxmox VE has loaded storaged's plugin (the package
+ * storaged-pve).
+ */
 #include "core/config/config.h"
 #include "core/job/job.h"
 
@@ -10,18 +13,22 @@
 
 bool pve_has_package(const Core *c);
 
-/* This node's state, a new reference: {"pve", "installed"}, and what pve-check prints if it is installed. */
+/*
+ * Reports the state of Proxmox VE and of storaged's plugin on this node. *ret is a new reference to {"pve",
+ * "installed"}. If the plugin is installed, the object also has the output of the program pve-check.
+ */
 int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err);
 void pve_probe(Core *c, reply_fn fn, void *userdata);
 
 /*
- * Fails unless the plugin serves storages of that type on all nodes. The error says which node lacks it and what to do,
- * but not why it is needed. Offline nodes are appended to `offline`; if that is NULL, they are an error too.
- * `too_old`: a version of the plugin that is not enough, or NULL.
+ * Fails unless storaged's plugin for Proxmox VE serves storages of that type on all nodes. The error says which node
+ * lacks the plugin and what to do, but not why the plugin is needed. Offline nodes are appended to `offline`. If
+ * `offline` is NULL, an offline node is an error too. `too_old` is a version of the plugin to reject, or NULL.
  */
 int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offline, struct storaged_error *err);
 /*
- * Like job_pve_require(), for a new volume group with locks; its error also says why. Does nothing without Proxmox VE.
+ * Requires the plugin on all nodes, like job_pve_require(), for a new volume group with a lock manager. The error also
+ * says why the plugin is needed. Does nothing without Proxmox VE.
  */
 int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err);
 

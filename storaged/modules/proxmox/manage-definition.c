@@ -61,8 +61,9 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
         bool is_needed = find_need(d, &need) < 0;
         /*
-         * For a type with sessions, the plugin only preserves the properties. The plugin of 0.3.0 does so only for
-         * whole LUNs.
+         * A storage of one of Proxmox VE's own types with iSCSI or NVMe sessions stays unmanaged: the plugin only
+         * preserves its properties in storage.cfg. Version 0.3.0 of the plugin does that only for storages of whole
+         * LUNs.
          */
         bool stays_unmanaged = storage_has_sessions(d->storage) && !storage_is_added_type(d->storage);
         AUTO_JSON *here = NULL;
@@ -73,7 +74,10 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
 
         if (!is_needed && !could_be_managed)
                 return 0;
-        /* Proxmox VE keeps serving the types that the plugin doesn't know. */
+        /*
+         * Go ahead without the plugin if it doesn't know the storage type. Proxmox VE's own code then serves the
+         * storage.
+         */
         if (!is_needed && job_pve_probe(j, &here, &why) >= 0 &&
             !json_get(json_get(here, "types"), d->storage->type_name))
                 return 0;
@@ -121,7 +125,10 @@ void manage_on_defined(Job *j, Defining *d, bool is_written)
                 log_warning("%s", why.text);
         if (is_gone || !d->is_new || !d->sharing->locking[0])
                 return;
-        /* A volume that is active without a lease keeps its lock, and no other node could use it. */
+        /*
+         * Prepare the nodes, and have them take leases or deactivate volumes. A volume that is active without a lease
+         * keeps its LVM lock, so no other node could use it.
+         */
         if (job_manage_prepare_hosts(j, d->storage, &why) < 0)
                 warn(d, "storage '%s': %.700s. Then run `pvesm manage %s`", d->id, why.text, d->id);
         else if (job_manage_reconcile(j, d->id, true, &why) < 0)

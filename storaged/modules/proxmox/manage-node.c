@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One node's part of manage and unmanage. Proxmox VE's own code takes no leases, and leaves volumes active: such a
- * volume keeps its lock, and can't be reclaimed, since no lease names the node. A volume that fails does not stop the
- * others.
+ * Runs one node's part of `pvesm manage` and `pvesm unmanage`.
+ *
+ * Proxmox VE's own code takes no leases, and leaves volumes active. Such a volume keeps its LVM lock, and other nodes
+ * can't ask for it, because no lease says which node has it. So `manage` takes the leases of the volumes in use, and
+ * deactivates the others. `unmanage` drops the leases again. If one volume fails, the others are still handled.
  */
 #include <errno.h>
 
@@ -26,7 +28,7 @@ typedef struct Reconciliation {
         bool is_managed, is_shared, is_check;
         const char *node;
         Inventory guests;
-        StrList leased; /* the ids of the volumes that this node holds */
+        StrList leased; /* the ids of the volumes whose leases this node holds */
         json_object *result;
 } Reconciliation;
 
@@ -96,7 +98,7 @@ const char *manage_get_remedy(int code)
 
 /*
  * Checks that storaged could activate the guests' volumes. A missing volume is accepted, because its guest can't start
- * in either case.
+ * whether the storage is managed or not.
  */
 static int check_volumes(Job *j, const Reconciliation *s, struct storaged_error *err)
 {
@@ -104,7 +106,10 @@ static int check_volumes(Job *j, const Reconciliation *s, struct storaged_error 
         AUTO_JSON *listed = json_object_new_object();
         AUTO_JSON *rows = NULL;
 
-        /* The list saves calls, and shows whether the plugin can start with this definition. */
+        /*
+         * List the storage's volumes first. That saves a call for each volume, and shows whether the storage plugin can
+         * start with this storage's definition.
+         */
         if (call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &rows, &refusal) < 0 &&
             (refusal.code == -EINVAL || refusal.code == -EAGAIN))
                 note(s, "failed", "%s", refusal.text);
@@ -242,8 +247,8 @@ static int note_lease(void *reconciliation, const char *node, const char *volid)
 }
 
 /*
- * Lists this node's leases from the records, which works while the storage is down. A damaged lease has to be removed
- * by hand anyway.
+ * Lists this node's leases by reading the lease records, which works even while the storage is down. A damaged record
+ * is no error, because it has to be removed by hand anyway.
  */
 static int read_leases(Core *c, void *data, struct storaged_error *err)
 {
@@ -280,7 +285,8 @@ static int reconcile_run(Job *j, void *data, json_object **ret, struct storaged_
 {
         Reconciliation *s = data;
         Core *c = job_get_core(j);
-        int r = config_find(c->config, s->storage) ? 0 : job_read_config(j, err); /* the storage may be new */
+        /* Read storage.cfg again if the storage is unknown, because it may have just been added. */
+        int r = config_find(c->config, s->storage) ? 0 : job_read_config(j, err);
         const StorageConfig *config = config_find(c->config, s->storage);
         bool activates;
 

@@ -85,8 +85,8 @@ static int ask_nodes(Job *j, const char *storage, const char *form, Answers *ret
 }
 
 /*
- * Refuses to manage the storage if a guest that starts today would no longer start. Skipped if the storage is managed
- * already, since taking the leases then matters more.
+ * Refuses to manage the storage if a guest that can start now would then fail to start. The check is skipped if the
+ * storage is managed already, because it is then more important that the command goes on to take the missing leases.
  */
 static int check_guests(Job *j, Manage *m, struct storaged_error *err)
 {
@@ -110,7 +110,8 @@ static int check_guests(Job *j, Manage *m, struct storaged_error *err)
 
 int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
 {
-        char id[STORAGE_ID_MAX]; /* `storage` may point into the configuration */
+        /* A copy of `storage`, which may point into a configuration that is replaced while the job waits. */
+        char id[STORAGE_ID_MAX];
         AUTO(answers_deinit) Answers answers = { 0 };
         int r;
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Makes Proxmox VE ask storaged for a storage (core/volume/managed.h), or stop asking, while guests run. */
+/*
+ * Makes a storage managed or unmanaged while its guests keep running. On a managed storage, Proxmox VE asks storaged
+ * before it uses a volume (core/volume/managed.h).
+ */
 #include "core/job/job.h"
 #include "core/storage/definition.h"
 #include "wire/guest.h"
@@ -27,15 +30,18 @@ void manage_reconcile_here(Core *c, const char *storage, bool is_managed, reply_
 void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata);
 /* Whether Proxmox VE asks storaged to activate this volume, if its storage is managed. */
 bool manage_covers(const Guest *g, const DiskRef *n);
-/* What to do about a volume whose stat has failed with `code`. */
+/* Returns advice for the administrator about a volume whose stat has failed with the error `code`. */
 const char *manage_get_remedy(int code);
 
 /*
- * Sets up LVM on the storage's nodes, so that Proxmox VE's own commands can use the group. Uses `s` only before it
- * waits.
+ * Sets up LVM on the storage's nodes, so that Proxmox VE's own commands can use the volume group. `s` need only stay
+ * valid until the job's first wait.
  */
 int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_error *err);
-/* Runs the part of each online node of the storage, and logs what they did. Fails if something is left to do. */
+/*
+ * Makes each online node of the storage take or drop its leases, according to `is_managed`, and logs what the nodes
+ * did. Fails if some of that work remains undone.
+ */
 int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct storaged_error *err);
 
 /* manage-definition.c: the hooks before and after a storage is defined. */

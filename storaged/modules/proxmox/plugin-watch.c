@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The check is repeated every minute. That is cheap: host.c runs pve-check only if a file has changed, if its last
- * answer is some minutes old, or if that answer was bad. The module's `pve_findings` has the result: {"failure",
- * "limit"}, each only if there is one, and only if a storage relies on the plugin.
+ * Checks every minute that storaged's plugin for Proxmox VE still works. That is cheap, because host.c runs the program
+ * pve-check only if a file has changed, or if the last result is some minutes old or was a failure.
+ *
+ * The result is kept in the module's `pve_findings` as {"failure", "limit"}. Each member is present only if there is
+ * such a problem, and only if a storage relies on the plugin.
  */
 #include "modules/proxmox/plugin-watch.h"
 

@@ -10,5 +10,5 @@ extern const BackgroundTask pve_plugin_background_task;
 /* Sets *ret to the id of a storage that relies on the plugin, or to NULL. The caller frees it. */
 int job_pve_find_dependent(Job *j, char **ret, struct storaged_error *err);
 
-/* Reports what the last check has found. */
+/* Reports the problems that the last check of storaged's plugin for Proxmox VE has found. */
 void problems_of_pve_plugin(Problems *list);

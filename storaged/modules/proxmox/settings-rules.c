@@ -12,7 +12,8 @@
 
 bool pve_is_added_property(const StorageConfig *s, const char *key)
 {
-        if (storage_config_get(s, "subsysnqn")) /* the type nvmeof, whose `portals` is Proxmox VE's own */
+        /* A storage with "subsysnqn" has the type nvmeof, for which Proxmox VE itself defines `portals`. */
+        if (storage_config_get(s, "subsysnqn"))
                 return false;
         if (storage_has_sessions(s))
                 return str_eq(key, "portals") || str_ends_with(key, "username");
@@ -58,7 +59,10 @@ int settings_copy_update(const StorageConfig *s, json_object *old, json_object *
         json_object *settings;
         bool is_whole;
 
-        /* Proxmox VE keeps the sections of its own types, so a missing one was removed on purpose. */
+        /*
+         * If the storage is gone from storage.cfg, keep its saved settings only if Proxmox VE does not know its type.
+         * Proxmox VE never drops a section of its own types, so such a storage was removed on purpose.
+         */
         if (!s) {
                 *ret = json_get_bool(old, "is-whole", false) ? json_object_get(old) : NULL;
                 return 0;
@@ -69,7 +73,10 @@ int settings_copy_update(const StorageConfig *s, json_object *old, json_object *
         if (!settings || add_present_settings(s, settings) < 0)
                 return -ENOMEM;
 
-        /* Proxmox VE deletes all of a section that it does not know, and never single lines of it. */
+        /*
+         * Keep vanished settings in the saved copy only if Proxmox VE knows the storage's type. For an unknown type,
+         * Proxmox VE deletes the whole section and never single lines, so a missing line was removed on purpose.
+         */
         if (old && !is_whole && is_copy_of(old, s))
                 TRY(add_vanished_settings(s, old, settings));
         JSON_SET(copy, J_STRING("type", s->type_name), J_STRING("source", storage_get_source(s)),

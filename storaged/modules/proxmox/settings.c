@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A setting that has vanished is not put back automatically, because an administrator may have deleted its line with an
- * editor. It stays in the copy, and is reported until it is restored or the copy is deleted. Both `pvesm` programs take
- * a setting out of the copy when they delete it. They do so under the lock of storage.cfg, and so does this file when
- * it writes a copy (decision 0081).
+ * Saves a copy of the storage settings that Proxmox VE may delete from storage.cfg, and reports those that vanish.
+ *
+ * A vanished setting is not put back automatically, because an administrator may have deleted its line with an editor.
+ * It stays in the copy, and is reported until it is restored or the copy is deleted.
+ *
+ * When our `pvesm` or that of Proxmox VE deletes a setting, it also takes the setting out of the copy. Both do so under
+ * the lock of storage.cfg, and this file takes the same lock to write a copy (decision 0081).
  */
 #include "modules/proxmox/settings.h"
 
@@ -20,12 +23,13 @@
 
 #define CONFIG_LOCK "file-storage_cfg"
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
-/* pmxcfs does not report that a copy was deleted, so the copies are read again now and then. */
+/* The interval at which the saved copies of settings are read again, because pmxcfs does not report their deletion. */
 #define REREAD_USEC (60 * USEC_PER_SEC)
 
-/* The result of comparing all storages with their copies. */
+/* The result of comparing all storage definitions with the saved copies of their settings. */
 typedef struct Comparison {
-        json_object *outdated; /* by storage: its new copy, or null if the copy is to be removed */
+        /* Maps a storage id to the new copy of its settings, or to null if the copy is to be removed. */
+        json_object *outdated;
         json_object *lost;     /* by storage: the command that restores its settings */
 } Comparison;
 
@@ -97,7 +101,8 @@ static int job_write_copies(Job *j, Comparison *comparison, struct storaged_erro
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
         TRY(job_lock(j, CONFIG_LOCK, false, LOCK_WAIT_USEC, &lock, err));
-        TRY(job_compare(j, comparison, err)); /* the lock's last holder may have changed storage.cfg and the copies */
+        /* Compare again, because the lock's previous holder may have changed storage.cfg and the saved settings. */
+        TRY(job_compare(j, comparison, err));
         json_object_object_foreach (comparison->outdated, id, copy) {
                 if (copy)
                         TRY(job_record_write(j, &pve_settings_record_kind, id, copy, lock, err));
@@ -148,7 +153,7 @@ int job_pve_settings_forget(Job *j, const char *storage, const StrList *keys, st
 {
         AUTO_JSON *copy = NULL;
 
-        /* storage.cfg may not have changed, so nothing else would wake the background task. */
+        /* Schedule the background task explicitly. A change of storage.cfg would wake it, but there may be none. */
         background_task_schedule(job_get_core(j), &pve_settings_background_task, USEC_PER_SEC);
         if (!keys)
                 return job_record_remove(j, &pve_settings_record_kind, storage, NULL, err);

@@ -4,12 +4,15 @@
 #include "core/job/background-task.h"
 #include "core/problem/problem.h"
 
-/* Updates the copies after each change of storage.cfg, and notes what is missing from that file. */
+/*
+ * Updates the saved copies of the storages' settings after each change of storage.cfg, and notes which settings are
+ * missing from that file.
+ */
 extern const BackgroundTask pve_settings_background_task;
 
 /*
- * Takes properties out of a storage's copy, because the administrator has deleted them. `keys` NULL: the storage was
- * removed. The job holds the lock of storage.cfg.
+ * Removes the properties `keys` from the saved copy of a storage's settings, because the administrator has deleted
+ * them. `keys` is NULL if the whole storage was removed. The job must hold the lock of storage.cfg.
  */
 int job_pve_settings_forget(Job *j, const char *storage, const StrList *keys, struct storaged_error *err);
 

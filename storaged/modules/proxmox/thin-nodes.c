@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One request finds both an old storaged and an old Proxmox VE, since the route /nodes/{node}/pve came in the same
- * release as thin disks.
+ * Finds the nodes whose storaged or Proxmox VE is too old for thin disks. One request to /nodes/{node}/pve checks both:
+ * the answer describes Proxmox VE, and a storaged without thin disks lacks the route, which came in the same release.
  */
 #include "modules/proxmox/thin-nodes.h"
 

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Finds the nodes that can't extend a thin disk, to tell the administrator. Such a node is unable to use thin disks
- * even without this check.
+ * Finds the nodes that can't extend a thin disk. The check serves only to inform the administrator, because such a node
+ * can't use thin disks in any case.
  */
 #include "core/storage/definition.h"
 
 /* 1 if the storage is thin, or `node` (NULL: any) still sees thin disks on it; 0 if not. */
 int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct storaged_error *err);
-/* Fails with the first online node of the storage that is too old or can't be asked. Both use `s` only before they
- * wait. */
+/*
+ * Checks that the storage's online nodes support thin disks. The error names the first node that is too old or can't be
+ * asked. Here and in job_thin_is_used(), `s` need only stay valid until the job's first wait.
+ */
 int job_thin_check_nodes(Job *j, const StorageConfig *s, struct storaged_error *err);
 /* The hook that checks a thin storage's nodes before the storage is defined. */
 int thin_on_defining(Job *j, Defining *d, struct storaged_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whether LVM itself keeps other nodes off the disks in shared volume groups. */
+/* The doctor's check of whether LVM itself keeps other nodes from activating the disks in shared volume groups. */
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "modules/san/doctor-groups.h"

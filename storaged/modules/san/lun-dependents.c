@@ -76,7 +76,8 @@ int job_lun_check_dependents(Job *j, const Defining *d, struct storaged_error *e
         if (!call)
                 return err->code;
         luns_query(c, LUNS_CURRENT, job_call_on_reply, call);
-        (void) job_call_wait(call, NULL, NULL, &inventory, &ignored); /* a dead array must stay removable */
+        /* Ignore a failure to list the LUNs, so that the storage of a dead array can still be removed. */
+        (void) job_call_wait(call, NULL, NULL, &inventory, &ignored);
         old = config_find(c->config, d->id);
         for (size_t i = 0; old && i < c->config->n_storages; i++) {
                 const StorageConfig *user = c->config->storages[i];

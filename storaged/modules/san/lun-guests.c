@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest's node resolves its links in /dev. Paths are also compared by name, since that node may be offline. */
+/*
+ * Finds the guests that use a LUN directly as a disk. A disk's path may be a link in /dev, which the guest's node
+ * resolves. Because that node may be offline, the path is also compared with the LUN's names.
+ */
 #include "modules/san/lun-guests.h"
 
 #include "modules/guest/inventory.h"
@@ -7,7 +10,7 @@
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
 
-/* Whether `path` names the LUN's map. `view` is the LUN as the guest's node sees it. */
+/* Returns true if `path` names the LUN's multipath map. `view` is the LUN as the guest's node sees it. */
 static bool is_by_map_name(json_object *view, const char *path)
 {
         const char *own = str_skip(json_get_string(view, "device") ?: "", "/dev/mapper/");

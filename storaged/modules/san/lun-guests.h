@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Guests that have a LUN itself as a disk. While they are stopped, only their configurations show that. */
+/*
+ * Protects guests that use a LUN directly as a disk. While such a guest is stopped, only its configuration shows that
+ * it needs the LUN.
+ */
 #include "core/job/job.h"
 
 enum lun_change {

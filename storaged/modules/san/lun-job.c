@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the jobs on LUNs share. What each of them does is in lun-scan.c, lun-resize.c and lun-remove.c. */
+/* Helper functions for the jobs that scan, resize and remove LUNs (lun-scan.c, lun-resize.c and lun-remove.c). */
 #include "modules/san/lun-job.h"
 
 #include <errno.h>
@@ -85,7 +85,7 @@ int lun_job_read(Job *j, LunJob *l, json_object **ret, json_object **ret_lun, st
         TRY(job_luns(j, l->wwid, LUNS_FRESH, &matrix, err));
         *ret_lun = luns_find_in(matrix, l->wwid);
         wwid = json_get_string(*ret_lun, "wwid");
-        /* The request may have used another name of the LUN, which only other nodes know. */
+        /* Continue with the LUN's real WWID, because the request may have used a name that only other nodes know. */
         if (wwid && !str_eq(wwid, l->wwid))
                 str_assign(&l->wwid, wwid);
         *ret = TAKE(matrix);

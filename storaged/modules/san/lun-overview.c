@@ -34,7 +34,10 @@ static int gather(Job *j, Glance *g, Answers *ret, struct storaged_error *err)
         return ask(j, g, g->with_luns ? "&summary=luns" : "&summary=ports", ret, err);
 }
 
-/* Removes from each node's cell what the row already says. Works in place, because the cells are most of the answer. */
+/*
+ * Removes from a LUN's per-node entries (cells) the members that the LUN's `row` already has. The cells are changed in
+ * place and not copied, because they make up most of the answer.
+ */
 static void trim_cells(json_object *row)
 {
         json_object_object_foreach (json_get(row, "nodes"), node, cell) {

@@ -2,5 +2,8 @@
 #pragma once
 #include "core/job/background-task.h"
 
-/* Returns the paths that were down during a resize to their maps. No event tells of their recovery, so it polls. */
+/*
+ * Adds the paths that were down during a LUN's resize back to their multipath maps. The task polls, because no event
+ * reports that such a path has recovered.
+ */
 extern const BackgroundTask lun_parked_background_task;

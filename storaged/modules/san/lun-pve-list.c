@@ -64,7 +64,10 @@ static const char *describe_usage(json_object *lun)
         return "other";
 }
 
-/* Copies texts under other names. `names` has pairs of ours and Proxmox VE's, and ends with NULL. */
+/*
+ * Copies string members from one JSON object to another, and renames them. `names` has pairs of our member name and
+ * Proxmox VE's, and ends with NULL.
+ */
 static int copy_texts(json_object *to, json_object *from, const char *const *names)
 {
         for (; names[0]; names += 2)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* This node's SAN LUNs in the words of Proxmox VE's GET /nodes/{node}/san/luns, for its clients and scripts. */
+/* Lists this node's SAN LUNs in the format of Proxmox VE's GET /nodes/{node}/san/luns, for its clients and scripts. */
 #include "core/core.h"
 
 /* Lists the LUNs, and calls `fn` once with an array of rows. */

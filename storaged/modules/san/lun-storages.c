@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Finds the LUNs that a storage uses: the LUNs in the record of its volume group, and the LUN that its `base` names.
- * Without a record, every volume group with the right name counts, unless another node's record shows that the group is
- * a copy or only shares the name.
+ * Finds the LUNs that a storage uses. These are the LUNs that storaged has recorded for the storage's volume group, and
+ * the LUN that the storage's property `base` names.
+ *
+ * If the group has no record, every volume group with the right name is assumed to be the storage's. The exception is a
+ * group that another node's record shows to be a copy, or an unrelated group of the same name.
  */
 #include "modules/san/lun-storages.h"
 
@@ -30,7 +32,7 @@ static const char *text(json_object *o, const char *key)
         return json_get_string(o, key) ?: "";
 }
 
-/* The LUN's WWID as the record spells it. */
+/* Returns the LUN's WWID as it is spelled in the volume group's record. */
 static const char *find_recorded(json_object *lun, const VgRecord *record)
 {
         for (const VgRecordPv *pv = record->pvs; pv < record->pvs + record->n_pvs; pv++)
@@ -57,8 +59,8 @@ enum vg_match lun_judge(json_object *lun, const VgRecord *record)
                 match = match == VG_MATCH_NONE ? one : match;
         }
         /*
-         * A recorded LUN without a label still counts: it can't be read now, or its physical volume is inside something
-         * else, such as LUKS.
+         * A LUN that the volume group's record lists belongs to the group even if it shows no LVM label. The LUN may be
+         * unreadable now, or its physical volume may be inside something else, such as LUKS.
          */
         return recorded && !has_label && !str_eq(text(lun, "content"), "none") ? VG_MATCH_OWN : match;
 }
@@ -122,8 +124,8 @@ bool lun_is_on_target_of(json_object *lun, const StorageConfig *s)
 }
 
 /*
- * Assigns all LUNs of the storage's target to the storage. It creates a LUN for each disk, so it owns them however
- * empty they look.
+ * Marks all LUNs of the storage's target as used by the storage. Such a storage creates a LUN for each disk, so it owns
+ * even the LUNs that look empty.
  */
 static int mark_disks(json_object *luns, const StorageConfig *s)
 {
@@ -186,8 +188,9 @@ static int merge_lookalikes(json_object *views, json_object *storages, json_obje
 }
 
 /*
- * Adds the storages that a record shows on the LUN. With `is_by_name`, adds instead those that only the group's name
- * suggests, unless a record denies it.
+ * Collects in `ret` the storages that the nodes report on a LUN. Without `is_by_name`, these are the storages whose
+ * volume group is recorded to be on the LUN. With `is_by_name`, they are the storages that match only by the group's
+ * name. Storages in `lookalikes` are left out, because a record shows that the group on the LUN is not theirs.
  */
 static int merge_names(json_object *views, bool is_by_name, json_object *lookalikes, json_object *ret)
 {

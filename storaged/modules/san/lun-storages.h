@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Finds the storages that are on a LUN, and the storages whose volume group has only a copy or a namesake there. */
+/*
+ * Finds the storages that are on a LUN. Also finds those that only seem to be, because the LUN has a copy of their
+ * volume group, or another group of the same name.
+ */
 #include "core/core.h"
 #include "wire/vg-record.h"
 
@@ -17,5 +20,8 @@ bool lun_is_on_target_of(json_object *lun, const StorageConfig *s);
  * Pure.
  */
 enum vg_match lun_judge(json_object *lun, const VgRecord *record);
-/* Pure. Sets "storages" and "lookalike_of" of a row of luns_merge() from the views of its nodes. 0 or -ENOMEM. */
+/*
+ * Combines what each node reports about a LUN into the members "storages" and "lookalike_of" of `row`, which comes from
+ * luns_merge(). Does no I/O. Returns 0 or -ENOMEM.
+ */
 int lun_merge_storages(json_object *row);

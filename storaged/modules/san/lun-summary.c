@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* In a summary, the field "since" of a LUN or a link is the time at which it lost its first path. */
+/*
+ * Summarizes a node's LUNs and links. A link stands for all paths between one pair of ports. The field "since" of a LUN
+ * or a link is the time at which it lost its first path.
+ */
 #include "modules/san/lun-summary.h"
 
 #include <errno.h>
@@ -41,7 +44,7 @@ static int count_path(json_object *links, json_object *path)
         char host[40] = "", key[640];
         json_object *link;
 
-        if (!json_get(path, "target")) /* a disk inside the node */
+        if (!json_get(path, "target")) /* skip a local disk, which has no SAN target */
                 return 0;
         if (*hctl)
                 (void) snprintf(host, sizeof(host), "host%.*s", (int) strcspn(hctl, ":"), hctl);

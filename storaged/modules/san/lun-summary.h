@@ -6,13 +6,15 @@
 #include <json-c/json.h>
 
 /*
- * The inventory with "links", its paths counted by the pair of ports that they connect. Its LUNs have only their "lost"
- * paths, and are left out unless `with_luns`. New reference; NULL: out of memory.
+ * Returns a summary of a node's inventory of LUNs. Its member "links" counts the paths between each pair of ports. The
+ * LUNs are included only if `with_luns` is set, and list only their "lost" paths. The result is a new reference, or
+ * NULL if out of memory.
  */
 json_object *luns_summarize(json_object *inventory, bool with_luns);
 /*
- * Sets "since" on each unusable path. The time comes from `before`, which is the result of the last call; else from
- * `failures`, by the name of the path's map; else it is `now`. Returns a new reference.
+ * Sets "since", the time of failure, on each unusable path of the LUNs in `inventory`. The time is taken from `before`,
+ * the result of the previous call. If it is not there, it is looked up in `failures` by the name of the path's
+ * multipath map. If it is not there either, it is `now`. Returns a new reference.
  */
 json_object *luns_date_lost_paths(json_object *inventory, json_object *before, json_object *failures, int64_t now);
 /* The members of a LUN that should be the same on all nodes, and those that a summary has for each node. */

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Adds one LUN to multipath.cfg, or removes it. The plugin checks the result before it is written: a file with a
- * mistake has to be corrected first. Afterwards each node is asked how it applied the file and whether it sees the LUN.
- * What they report are only warnings, because the file has already been changed.
+ * Adds one LUN to multipath.cfg, or removes it.
+ *
+ * The multipath plugin checks the whole new text before it is written, so an existing mistake in the file has to be
+ * corrected first. Afterwards each node is asked whether it could apply the file, and whether it sees the LUN. Problems
+ * on the nodes are only warnings, because the file has already been changed.
  */
 #include <assert.h>
 #include <errno.h>
@@ -30,9 +32,9 @@
 typedef struct Allow {
         char wwid[WWID_SIZE], *alias, *path;
         bool allow;
-        StrBuf text; /* what the file becomes */
+        StrBuf text; /* the new content of multipath.cfg */
         bool is_pve; /* Proxmox VE reads the file on at least one node */
-        bool is_new; /* with is_pve: the LUN had no entry */
+        bool is_new; /* the LUN had no entry in multipath.cfg; set only if is_pve is */
         char *retry; /* no-path-retry of a new entry for Proxmox VE; or NULL */
         json_object *warnings;
 } Allow;
@@ -109,7 +111,7 @@ static int edit(Job *j, Allow *a, struct storaged_error *err)
                 TRY(check_alias_is_free(a, &entries, err));
         }
 
-        strbuf_adds(&a->text, ""); /* the file may become empty */
+        strbuf_adds(&a->text, ""); /* allocate the text even if the new file is empty */
         if (!a->allow)
                 r = multipath_text_disallow(bytes, len, a->wwid, &a->text);
         else if (a->is_pve)
@@ -150,7 +152,10 @@ static int describe_entry(Job *j, const Allow *a, char **ret, struct storaged_er
         return *ret ? 0 : error_oom(err);
 }
 
-/* Checks only the new entry, since the rest of the file is Proxmox VE's business. Sets a->retry. */
+/*
+ * Validates the new entry of a multipath.cfg that Proxmox VE reads, and sets a->retry. The other entries are not
+ * checked, because Proxmox VE is responsible for them.
+ */
 static int prepare_for_pve(Job *j, Allow *a, struct storaged_error *err)
 {
         AUTO(freep) char *config = NULL, *bytes = NULL, *overrides = NULL;
@@ -231,7 +236,8 @@ static int change(Job *j, Allow *a, struct storaged_error *err)
         assert(a->text.data);
         if (!a->is_pve)
                 TRY(check(j, a, err));
-        if (a->is_new) /* this comes first, so that no node takes the entry for one of Proxmox VE's */
+        /* Mark the entry as storaged's before writing it, so that no node mistakes it for an entry of Proxmox VE. */
+        if (a->is_new)
                 TRY(mark_as_ours(j, a, lock, err));
         TRY(job_multipath_write(j, MULTIPATH_FILE, a->text.data, a->text.len, lock, err));
         if (a->is_pve && !a->allow)

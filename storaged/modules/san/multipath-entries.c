@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged's grammar is more lenient than Proxmox VE's. There, only an empty line ends a section, the first of two
- * equal keys counts, and the file must be UTF-8 with plain line feeds. Parsing notes whether the text relies on any of
- * these differences.
+ * Parses, edits and formats the entries of multipath.cfg.
+ *
+ * storaged's grammar is more lenient than Proxmox VE's. In Proxmox VE, only an empty line ends a section, the first of
+ * two equal keys counts, and the file must be UTF-8 with plain line feeds. The parser sets `is_misread` if the text
+ * relies on any of these differences.
  */
 #include "modules/san/multipath-entries.h"
 
@@ -146,7 +148,10 @@ bool multipath_is_pve_wwid(const char *wwid)
 
 /* --- parsing and formatting the file's text */
 
-/* Finds `typed`, in any spelling, among the WWIDs that storaged used to apply. Returns that WWID, or NULL. */
+/*
+ * Looks up the WWID `typed`, in any spelling, among the LUNs whose multipath settings storaged applied before Proxmox
+ * VE took over. Returns the WWID from that list, or NULL.
+ */
 static const char *find_old_lun(const Parser *p, const char *typed)
 {
         if (p->old_luns && strlist_has(p->old_luns, typed))
@@ -317,8 +322,8 @@ bool multipath_entries_drop_own(MultipathEntries *file)
 }
 
 /*
- * Converts a WWID to multipath's spelling, the only one that the plugin takes. NVMe's eui.… stays, because it is a name
- * of its own.
+ * Converts a WWID to multipath's spelling, the only one that the plugin accepts. An NVMe id of the form eui.… is left
+ * unchanged, because it is the namespace's real name and not another spelling.
  */
 static const char *spell_for_multipath(const char *typed, char buf[static WWID_SIZE])
 {

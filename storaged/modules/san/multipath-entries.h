@@ -44,7 +44,10 @@ bool multipath_is_pve_wwid(const char *wwid);
 
 /* --- storaged's own keys: the defaults, and the settings of a LUN that Proxmox VE deletes when it writes the file */
 
-/* Copies storaged's own keys into `extras`. Returns 1 if that has changed `extras`, else 0; or -ENOMEM. */
+/*
+ * Copies the keys that only storaged understands from `file` (multipath.cfg) into `extras` (multipath-storaged.cfg).
+ * Returns 1 if `extras` has changed, 0 if not, or -ENOMEM.
+ */
 int multipath_entries_copy_own(const MultipathEntries *file, MultipathEntries *extras);
 /* Removes storaged's own keys. Returns true if there were any. */
 bool multipath_entries_drop_own(MultipathEntries *file);

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Converts multipath.cfg once Proxmox VE reads it, without changing a setting of any LUN:
+ * Converts multipath.cfg once Proxmox VE begins to read that file. No LUN's settings change. There are two stages.
  *
- *   At once, storaged's own keys are copied to multipath-storaged.cfg, and the layout and the spelling of WWIDs are
- *   corrected. The file still means the same to a node of an earlier release.
+ * The first stage runs at once. It copies the keys that only storaged understands to multipath-storaged.cfg, and
+ * corrects the layout and the spelling of WWIDs. multipath.cfg still means the same to a node of an earlier release.
  *
- *   When every node leaves multipath to Proxmox VE, those keys are taken out. An old entry also gets the no-path-retry
- *   that storaged gave it implicitly, if that is the same on all nodes. Otherwise each node keeps its own value.
+ * The second stage runs when Proxmox VE manages multipath on every node. It removes storaged's keys from multipath.cfg.
+ * An old entry also gets the no-path-retry that storaged gave it implicitly, if that value is the same on all nodes.
+ * Otherwise each node keeps its own value.
  */
 #include "base/alloc.h"
 #include "base/log.h"
@@ -67,8 +68,8 @@ static bool is_retry_of_all_nodes(const Answers *states, const char *wwid, const
 }
 
 /*
- * Reads the multipath state of all nodes. Leaves m->states empty unless every node has handed multipath over. Fails
- * only if the job has to end.
+ * Reads the multipath state of all nodes. Leaves m->states empty unless every node has handed the management of
+ * multipath over to Proxmox VE. Fails only if the job has to end.
  */
 static int ask_nodes(Job *j, Migration *m, struct storaged_error *err)
 {

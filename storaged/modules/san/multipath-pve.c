@@ -138,7 +138,7 @@ const StorageConfig *multipath_find_mapping_storage(const Config *config, json_o
         return NULL;
 }
 
-/* The storage that gives the LUN a map on any node, or NULL. */
+/* Returns the storage whose property managed-multipath gives the LUN a multipath map on any node, or NULL. */
 static const StorageConfig *find_mapping_storage(const Config *config, json_object *lun)
 {
         json_object_object_foreach (json_get(lun, "nodes"), node, view) {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What storaged has to respect where Proxmox VE manages multipath. Proxmox VE then owns the maps and the list of
- * WWIDs, which it derives from multipath.cfg. docs/internals/luns.md describes the handover.
+ * Coordinates storaged with Proxmox VE on nodes where Proxmox VE manages multipath. There, Proxmox VE owns the
+ * multipath maps and the list of WWIDs, which it derives from multipath.cfg. docs/internals/luns.md describes the
+ * handover.
  */
 #include "core/job/background-task.h"
 #include "modules/san/multipath-entries.h"

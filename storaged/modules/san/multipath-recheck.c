@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Without recheck_wwid, a path that comes back gets a storage's writes even if it now leads to another LUN. Each node
- * decides for itself, so it does not matter who has added the storage, or when the node has joined. The setting applies
- * to all maps, so a node whose storages are on none of them is left alone.
+ * Turns on multipath's option recheck_wwid. Without it, a failed path that comes back receives a storage's writes even
+ * if it now leads to another LUN.
+ *
+ * Each node decides for itself whether it needs the option, so it does not matter who has added the storage, or when
+ * the node has joined. The option affects all multipath maps of a node, so it is not set on a node that has no storage
+ * on a map.
  */
 #include "modules/san/multipath-recheck.h"
 
@@ -71,15 +74,18 @@ static int has_storage_on_map(Job *j, struct storaged_error *err)
         return 0;
 }
 
-/* Has the plugin write the drop-in, or remove it if the administrator has set recheck_wwid since. */
+/*
+ * Makes the multipath plugin write the drop-in file that turns on recheck_wwid. The plugin removes that file instead if
+ * the administrator has since set the option.
+ */
 static int update_drop_in(Job *j, struct storaged_error *err)
 {
         return job_act_here(j, &(ActionCall) { .type = PLUGIN, .action = "config-recheck" }, NULL, err);
 }
 
 /*
- * Writes the drop-in if this node needs it. Asks to be run again while multipathd may still start, or a storage's LUN
- * may still get its map.
+ * Writes the drop-in file for recheck_wwid if this node needs it. Asks to be run again as long as multipathd may still
+ * start, or a storage's LUN may still get its multipath map.
  */
 static int run(Job *j, void *data, struct storaged_error *err)
 {

@@ -13,7 +13,7 @@
 #include "wire/wwid.h"
 
 #define BLANKS " \t\r"
-#define SECTION_LINES_MAX 200u /* how far a repeated key is searched */
+#define SECTION_LINES_MAX 200u /* the most lines of a section that are searched for a repeated key */
 
 static bool is_blank(const TextLine *l)
 {
@@ -97,7 +97,10 @@ int multipath_text_read(const char *name, const char *bytes, size_t len, char **
         return 0;
 }
 
-/* A second section of a LUN, with the WWID in another spelling, becomes `again: WWID`. */
+/*
+ * Appends a section's header line to `b`, with the WWID in multipath's spelling. If an earlier section has named the
+ * same LUN in another spelling, the header becomes `again: WWID`.
+ */
 static void put_head(const TextLine *l, StrList *typed, StrList *read, StrBuf *b)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -106,7 +109,10 @@ static void put_head(const TextLine *l, StrList *typed, StrList *read, StrBuf *b
         size_t at;
 
         const bool is_plain_header = get_wwid(l, text, &at) && at + strlen(text) == l->len;
-        /* eui.… is the real name of an NVMe namespace, not another spelling */
+        /*
+         * Copy the line unchanged if it has no WWID to respell. An id eui.… is not respelled, because it is the real
+         * name of an NVMe namespace.
+         */
         if (!is_plain_header || str_skip(text, "eui.") || wwid_read(text, wwid, &err) < 0) {
                 strbuf_add(b, l->s, l->len);
                 return;
@@ -191,7 +197,10 @@ static void find_section(const TextFile *t, const char *wwid, size_t *ret_head, 
         }
 }
 
-/* Whether a header at the end needs an empty line first: only that ends the last section for Proxmox VE. */
+/*
+ * Returns true if the file ends inside a section. A new section then needs an empty line before it, because for Proxmox
+ * VE only an empty line ends a section.
+ */
 static bool ends_in_section(const SectionEdit *e)
 {
         const TextFile *t = &e->text;

@@ -20,12 +20,18 @@ int multipath_text_read(const char *name, const char *bytes, size_t len, char **
  * header `again: WWID`.
  */
 int multipath_text_read_cfg(const char *name, const char *bytes, size_t len, char **ret, struct storaged_error *err);
-/* Finds repeated keys. With any other mistake, the plugin refuses the whole file. */
+/*
+ * Adds the lines that repeat a key to `ignored`. No other mistake is looked for, because any other mistake makes the
+ * multipath plugin refuse the whole file.
+ */
 int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored);
 /*
- * Appends the file with that LUN in it, and with that alias unless it is NULL. Other settings of its section are kept.
- * 1: changed; 0: nothing to change; -errno.
+ * Adds the LUN `wwid` to the file's text in `bytes`, and appends the result to `ret`. The LUN gets `alias` unless that
+ * is NULL, and keeps its other settings. Returns 1 if the text has changed, 0 if not, or a negative errno.
  */
 int multipath_text_allow(const char *bytes, size_t len, const char *wwid, const char *alias, StrBuf *ret);
-/* Appends the file without the LUN's sections, in any spelling; comments stay. -ENOENT: it has none. */
+/*
+ * Removes the LUN's sections, under any spelling of `wwid`, from the file's text in `bytes`, and appends the result to
+ * `ret`. Comments are kept. Returns -ENOENT if the LUN has no section.
+ */
 int multipath_text_disallow(const char *bytes, size_t len, const char *wwid, StrBuf *ret);

@@ -24,7 +24,8 @@ int setup_get_pairs(json_object *plan, Pairs *ret)
                         r = pairs_add(ret, key, json_object_get_string(value));
         if (r < 0)
                 return r;
-        return pairs_add(ret, "shared", "1"); /* also on a single node, which others may join */
+        /* Mark the storage as shared even on a single node, because other nodes may join later. */
+        return pairs_add(ret, "shared", "1");
 }
 
 const char *setup_get_nodes(json_object *plan)
@@ -61,7 +62,10 @@ static int check_fields(Job *j, json_object *plan, json_object *verdict, struct 
         return 0;
 }
 
-/* Checks the LUN for one node, as if the matrix of LUNs and nodes listed no other. */
+/*
+ * Checks whether one node could use the LUN. `matrix` says how each node sees each LUN; the other nodes in it are
+ * ignored.
+ */
 static int check_node(json_object *plan, const StrList *bystanders, json_object *matrix, json_object *node,
                       json_object *verdict)
 {
@@ -97,7 +101,11 @@ static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_
 
         TRY(job_vg_read_lun(j, wwid, &matrix, err));
         if (vg_check_lun(matrix, wwid, &(VgLunNeeds) { 0 }, &is_open, &unused) >= 0 && is_open) {
-                json_object_put(TAKE(matrix)); /* LVM and udev open a disk for a moment to scan it */
+                /*
+                 * The LUN is open, so read its state again: LVM or udev may have opened it only for a moment, to scan
+                 * it.
+                 */
+                json_object_put(TAKE(matrix));
                 TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
         }
         /* Check for guests before advising to erase the LUN. A node that does not answer is refused below. */

@@ -30,7 +30,10 @@
 
 typedef struct Setup {
         json_object *plan;
-        Vg *vg; /* the group that this run creates; NULL: it was there, or is complete */
+        /*
+         * The volume group that this run is creating. NULL if the group existed already, or its creation is complete.
+         */
+        Vg *vg;
 } Setup;
 
 static const char *storage_of(json_object *plan)
@@ -120,7 +123,8 @@ static int list_users(const Core *c, json_object *plan, StrList *ret, struct sto
 
         TRY(vg_list_bystanders(c, vg_of(plan), setup_get_nodes(plan), &bystanders, err));
         TRY(vg_list_other_members(c, &bystanders, ret, err));
-        if (ret->n == 0 && strlist_adds(ret, c->node) < 0) /* all of the storage's nodes have left the cluster */
+        /* Fall back to this node if all of the storage's nodes have left the cluster. */
+        if (ret->n == 0 && strlist_adds(ret, c->node) < 0)
                 return error_oom(err);
         return 0;
 }
@@ -250,8 +254,8 @@ static int remove_group(Job *j, void *data, struct storaged_error *err)
         TRY(job_read_config(j, err));
         job_reach(j, "vg");
         /*
-         * Removing a group needs its locks. This node starts them first, so the removal may work even if another node
-         * fails.
+         * Start the volume group's locks, because removing the group needs them. A failure is only logged: this node
+         * starts its locks first, so the removal may work even if another node has failed.
          */
         if (!str_eq(json_get_string(plan, "step"), "storage") &&
             job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan), .nodes = setup_get_nodes(plan) }, err) < 0)
@@ -320,7 +324,10 @@ static int run_all(Job *j, json_object *plan, struct storaged_error *err)
         return r;
 }
 
-/* Resumes a setup. The LUN's content decides where, because the journal can't tell whether the group was created. */
+/*
+ * Resumes an interrupted setup of a LUN. The step to continue with is chosen by what is on the LUN, because the setup's
+ * journal can't tell whether the volume group was created.
+ */
 static int run_rest(Job *j, json_object *plan, struct storaged_error *err)
 {
         StepRun run = { &setup_procedure, &(Setup) { plan }, steps_find(&setup_procedure, "locks") };

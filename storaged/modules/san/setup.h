@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The setup of a LUN: one task that creates a volume group on it and defines a storage on that. One that fails can be
- * resumed or undone, from any node.
+ * Sets up a LUN: one task creates a volume group on the LUN, and defines a storage on that group. A failed setup can be
+ * resumed or undone from any node.
  *
- * A plan is {"wwid", "vgname", "storage", "locking", "user", "paths"?, "wipe"?, "properties": {of the storage}}.
+ * The parameters of a setup are its plan: {"wwid", "vgname", "storage", "locking", "user", "paths"?, "wipe"?,
+ * "properties": {of the storage}}.
  */
 #include "core/config/pairs.h"
 #include "core/job/steps.h"
@@ -30,7 +31,7 @@ int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
  * "locking".
  */
 void setup_check(Core *c, json_object *plan, reply_fn fn, void *userdata);
-/* The properties of the storage. 0 or -ENOMEM. */
+/* Adds the properties of the storage that the setup's plan describes to `ret`. Returns 0 or -ENOMEM. */
 int setup_get_pairs(json_object *plan, Pairs *ret);
 /* Fails if storage.cfg would not take the storage. */
 int setup_check_storage(const Core *c, json_object *plan, struct storaged_error *err);

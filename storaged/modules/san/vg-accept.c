@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Replaces the record of a volume group by what this node sees now: the group was created anew, or the array has moved
- * it to another LUN. No volume may stay active on a LUN that the group leaves, as its guest would write where nobody
- * reads. For a storage that is not shared, all of this concerns only this node.
+ * Replaces storaged's record of a volume group's identity and LUNs with what this node sees now. That is needed after
+ * the group was created anew, or the array has moved it to another LUN.
+ *
+ * No volume may stay active on a LUN that the group leaves, because its guest would write data that nobody reads again.
+ * For a storage that is not shared, only this node is involved.
  */
 #include <errno.h>
 
@@ -87,7 +89,10 @@ static void reload(Job *j, const Accept *a)
                         job_log(j, "WARN: node %s does not use it yet: %s", one->node, one->err.text);
 }
 
-/* Accepts the group for one storage. Returns 1, or 0 if the storage is not for this node. */
+/*
+ * Records the volume group that this node sees now as the group of one storage. Returns 1, or 0 if the storage is not
+ * for this node.
+ */
 static int accept_for(Job *j, const VgCall *call, const char *storage, struct storaged_error *err)
 {
         AUTO(accept_deinit) Accept a = { .call = call, .storage = storage };

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The writer lock of plugins/common-lvm/writer.c excludes only nodes that see the same cluster directory. With two_node
- * and similar options, each side of a split has a quorum and a writable directory of its own. So a side without a
- * majority needs proof that none of the missing nodes can write.
+ * Keeps the two sides of a split cluster from both changing a shared volume group.
+ *
+ * A node changes a group's metadata under the writer lock (plugins/common-lvm/writer.c), but that lock excludes only
+ * nodes that see the same cluster directory. With Corosync's two_node and similar options, each side of a split has
+ * quorum and a writable directory of its own. So a side without a majority of the votes needs proof that none of the
+ * missing nodes can write.
  */
 #include "modules/san/vg-majority.h"
 
@@ -92,8 +95,9 @@ static int check_missing_nodes(const Core *c, const char *group, struct storaged
                         continue;
                 node = describe_node(c, m, group, fenced);
                 /*
-                 * A node that was taken out of `nodes` still grows the disks of its running guests. The other nodes
-                 * need no proof about such a node, so one that has stopped may be writing again.
+                 * If this node is not in the storage's `nodes`, don't rely on the missing node's clean stop. This node
+                 * still extends the disks of its running guests, but the other nodes don't count it as a writer. So a
+                 * node that had stopped may have restarted, and be changing the group without regard to this node.
                  */
                 if (!vg_is_used_on(c->config, group, c->node)) {
                         node.uses_group = true;
@@ -123,7 +127,10 @@ int vg_majority_check(void *core, const char *group, struct storaged_error *err)
 
 /* --- writing and withdrawing the record of this node's clean stop */
 
-/* A node without a majority records nothing: no other side would see that, and the node may only be restarting. */
+/*
+ * Records the clean stop only if this node is part of a majority. Otherwise the other side of the split would not see
+ * the record, and this node may only be restarting.
+ */
 void vg_majority_record_stop(Core *c)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -147,7 +154,8 @@ static int withdraw_stop_record(Job *j, void *data, struct storaged_error *err)
         if (membership_is_majority(c->members))
                 return 0;
         /*
-         * Write the stop record again: the cluster has split during its removal, so the other side may still have it.
+         * Write the record of this node's clean stop again. The cluster has split while the record was being removed,
+         * so the other side may still have it and rely on it.
          */
         return job_record_write_text(j, &stopped_node_record_kind, c->node, "", NULL, err);
 }

@@ -3,18 +3,22 @@
 /* Decides whether this side of the cluster may change the metadata of a shared volume group. See decision 0090. */
 #include "core/job/background-task.h"
 
-/* What a side with a quorum, but without a majority, knows about a node that it can't reach. */
+/* What one side of a split cluster knows about a node that it can't reach. The side has quorum, but no majority. */
 typedef struct MissingNode {
         bool uses_group;
-        bool is_fenced;       /* a LUN of the group has confirmed the fence */
-        bool is_declared_off; /* by `pvecm expected` or `ha-manager confirm-off` */
+        bool is_fenced;       /* a LUN of the volume group has confirmed that it rejects the node's writes */
+        /* The administrator has declared the node off, with `pvecm expected` or `ha-manager confirm-off`. */
+        bool is_declared_off;
         bool has_stopped;     /* its storaged has recorded a clean stop */
 } MissingNode;
 
-/* What a side with a quorum, but without a majority, knows about itself. */
+/* What one side of a split cluster knows about itself. The side has quorum, but no majority. */
 typedef struct LoneSide {
         bool has_own_stop_record; /* this node has recorded a clean stop, on which the other side may rely */
-        bool may_be_outvoted;     /* the missing votes are a majority, in which their nodes can start again unseen */
+        /*
+         * The missing nodes have a majority of the votes, so they can start again and work without this side noticing.
+         */
+        bool may_be_outvoted;
 } LoneSide;
 
 /* Returns true if the missing node certainly can't change the volume group. Does no I/O. */

@@ -25,8 +25,8 @@ static bool is_readable_everywhere(json_object *matrix, const char *wwid)
 }
 
 /*
- * Waits until all nodes have the LUN's map. A timeout is no failure here, because the check that follows names the
- * nodes.
+ * Waits until all nodes have the LUN's multipath map. A timeout is not an error here, because the following check
+ * reports which nodes lack the map.
  */
 static int wait_for_maps(Job *j, const char *wwid, struct storaged_error *err)
 {

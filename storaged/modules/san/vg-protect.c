@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The plugin gives the activation-skip flag to each new disk of a storage that has an activation-skip record. The
- * record is written before the first flag is set, and removed after the last one is cleared, so an interrupted command
- * can be repeated.
+ * Sets and clears LVM's activation-skip flag on the disks of a shared volume group.
+ *
+ * The storage plugin sets the flag on each new disk if the storage has an activation-skip record. That record is
+ * written before the first flag is set, and removed after the last flag is cleared, so an interrupted command can be
+ * repeated.
  */
 #include "modules/san/vg-protect.h"
 
@@ -23,8 +25,8 @@
 #include "wire/volname.h"
 
 /*
- * Checks that the flag is safe on Proxmox VE. Its own code can't activate a disk with the flag, and `unmanage` of 0.4.0
- * would not clear the flag.
+ * Checks that LVM's activation-skip flag is safe to use on Proxmox VE. Proxmox VE's own code can't activate a disk with
+ * the flag, and `unmanage` in storaged 0.4.0 would not clear the flag.
  */
 static int check_pve(Job *j, const char *storage, struct storaged_error *err)
 {
@@ -71,7 +73,8 @@ static int record_for_new_disks(Job *j, const char *storage, const char *vg, str
         AUTO(freep) char *record = NULL;
 
         TRY(vg_list_storages(job_get_core(j)->config, vg, &storages, err));
-        TRY(check_pve(j, storage, err)); /* Proxmox VE may not have written this storage to storage.cfg yet */
+        /* Check this storage explicitly, because Proxmox VE may not have written it to storage.cfg yet. */
+        TRY(check_pve(j, storage, err));
         for (size_t i = 0; i < storages.n; i++)
                 TRY(check_pve(j, storages.items[i], err));
         TRY(job_record_read_text(j, &activation_skip_record_kind, storage, &record, err));
@@ -103,7 +106,10 @@ void vg_protect_on_defined(Job *j, const Defining *d)
         struct storaged_error err = STORAGED_ERROR_INIT;
         const bool is_new_group = d->is_new && storage_get_volume_group(d->storage);
 
-        /* An earlier storage of this id may have been removed without storaged. */
+        /*
+         * Remove the activation-skip record of a removed storage. Do so for a new storage too, because an earlier
+         * storage with this id may have been removed without storaged, and have left its record behind.
+         */
         if ((is_new_group || !d->storage) && job_record_remove(j, &activation_skip_record_kind, d->id, NULL, &err) < 0)
                 log_warning("%s", err.text);
         if (is_new_group && !d->sharing->locking[0])
@@ -146,7 +152,7 @@ int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList
         return 0;
 }
 
-/* Appends the volumes that an earlier run has found in use by a host. */
+/* Appends the volumes that a node itself uses, for example by mounting them, as recorded by an earlier run. */
 static int add_recorded_volumes(Job *j, const char *vg, StrList *to, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, names = STRLIST_INIT;
@@ -166,8 +172,9 @@ static int add_recorded_volumes(Job *j, const char *vg, StrList *to, struct stor
 }
 
 /*
- * Asks all members which volumes they mount: a node would not boot if a volume in its fstab got the flag. The group's
- * nodes must answer, even fenced ones. Any other node may only vote, so its failure is a warning.
+ * Asks all cluster members which volumes of the group they mount, because a node would not boot if a volume in its
+ * fstab got the activation-skip flag. The nodes that use the group must answer, even fenced ones. If any other node
+ * fails to answer, that is only a warning, because it may be in the cluster only to provide a vote.
  */
 static int list_host_volumes(Job *j, const char *vg, StrList *ret, struct storaged_error *err)
 {
@@ -202,13 +209,19 @@ static int list_host_volumes(Job *j, const char *vg, StrList *ret, struct storag
         return 0;
 }
 
-/* Sets the flag on all disks that are not in `except`. If `except` is NULL, clears all flags. */
+/*
+ * Sets the activation-skip flag on all disks that are not in `except`. If `except` is NULL, clears the flag on all
+ * disks.
+ */
 static int change_flags(Job *j, const char *vg, const StrList *nodes, const char *except, struct storaged_error *err)
 {
         JobAction a = { VOLUME_GROUP_PLUGIN, except ? "skip-set" : "skip-clear", nodes->items[0],
                         .args = { { "vgname", vg }, { "except", except && *except ? except : NULL } } };
 
-        /* Each call changes only some disks, so that it ends in time. */
+        /*
+         * Repeat the plugin call until no disk is left. Each call changes only some disks, so that it does not time
+         * out.
+         */
         for (size_t n = 1; n > 0;) {
                 AUTO(answers_deinit) Answers answers = { 0 };
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A writer lock is left over if its worker was killed, had no quorum at the end, or died with its node. Its file is
- * named GROUP@NODE, so removing one never hits another node's lock.
+ * Removes leftover writer locks. A node holds a writer lock while it changes the metadata of a shared volume group. The
+ * lock is left over if its worker was killed, had no quorum when it finished, or died with its node. The lock's file is
+ * named GROUP@NODE, so removing one node's lock never removes another node's.
  */
 #include "modules/san/vg-writers.h"
 
@@ -31,11 +32,13 @@
 typedef struct Writer {
         char name[NAME_MAX + 1];
         const char *node;
-        StrList storages;    /* the storages on the writer's group */
-        StrList held;        /* the volumes of the writer's node, before any failover has taken them */
-        uint64_t lost_usec;  /* when the node was lost; `held` belongs to that loss */
+        StrList storages;    /* the storages on the locked volume group */
+        /* The volumes whose leases the lock's node held, before any failover has taken them over. */
+        StrList held;
+        uint64_t lost_usec;  /* when the node was lost; `held` is valid only for this outage */
         uint64_t fence_usec; /* the earliest time for the next attempt to fence the node */
-        bool is_thin;        /* one of the storages is thin, so its guests will pause */
+        /* One of the storages has thin disks. They can't grow while the lock remains, so their guests will pause. */
+        bool is_thin;
         bool was_left;       /* this node's own writer lock was left over, and has just been removed */
         WriterFacts facts;
 } Writer;
@@ -71,7 +74,7 @@ static int remove_own(Core *c, void *data, struct storaged_error *err)
         if (record_directory(&c->paths, &local_vg_writer_record_kind, &dir) < 0 ||
             record_path(&c->paths, &local_vg_writer_record_kind, m->name, &path) < 0)
                 return error_oom(err);
-        (void) mkdir(dir, 0700); /* if this fails, so does the rest */
+        (void) mkdir(dir, 0700); /* if this fails, the open() below reports an error */
         fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
         if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
                 return errno == EWOULDBLOCK ? 0 : error_set(err, -errno, "can't lock %s: %s", path, strerror(errno));

@@ -5,11 +5,12 @@
 
 typedef struct WriterFacts {
         bool is_online;
-        bool is_fenced;   /* a LUN of the group has confirmed the fence */
+        bool is_fenced;   /* a LUN of the volume group has confirmed that it rejects the node's writes */
         bool is_removed;  /* the node was removed from the cluster */
         bool is_off;      /* the node's power agent or the administrator says that it is off */
-        bool was_reset;   /* its watchdog's time is up, as our HA or that of Proxmox VE has shown */
-        bool is_physical; /* the node is no virtual machine, whose watchdog could be paused */
+        /* Our HA or that of Proxmox VE has shown that the node's watchdog has expired, which resets the node. */
+        bool was_reset;
+        bool is_physical; /* the node is a physical machine; a virtual machine's watchdog could be paused */
 } WriterFacts;
 
 /* Whether another node certainly can't write any more. How long it has been away proves nothing. Pure. */

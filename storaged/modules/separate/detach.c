@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* First the node releases each shared storage, then the storage is told to refuse the node. */
+/*
+ * Ends the leaving node's access to the shared storages. First the node releases each storage, and then the storage is
+ * told to refuse the node.
+ */
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
@@ -59,7 +62,10 @@ static int release(Job *j, Separation *s, SeparateStorage *row, struct storaged_
         if (r >= 0 && row->vg) {
                 text = row->wwids.n > 0 ? "locks stopped, LUNs removed" : "locks stopped";
                 r = luns_switch_locks(j, s->node, row, false, err);
-                /* Not every array has reservations. A key that stays is preempted in the next step. */
+                /*
+                 * Withdraw the node's reservation key. A failure is only logged, because not every array supports
+                 * reservations, and the next step preempts a key that remains.
+                 */
                 if (r > 0 && job_cutoff_withdraw(j, s->node, row->id, err) < 0)
                         separation_log(j, s, "  %s: %s", row->id, err->text);
                 if (r >= 0)
@@ -91,8 +97,8 @@ static int attach(Job *j, Separation *s, SeparateStorage *row, struct storaged_e
 }
 
 /*
- * Releases a storage unless it has iSCSI or NVMe sessions. Those end last and begin first, because volume groups may be
- * on their LUNs.
+ * Releases a storage unless it has iSCSI or NVMe sessions. Storages with sessions are released last and restored first,
+ * because the volume groups of other storages may be on their LUNs.
  */
 static int release_early(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
 {
@@ -149,9 +155,9 @@ static bool is_own_in_cluster(const StorageConfig *s, const char *node)
 }
 
 /*
- * Returns 1 if the node keeps a storage in the same storage cluster as `shared`, or may do so. A cut-off such as Ceph's
- * blocklist hits the whole storage cluster, and would stop the guests on that storage. The identity of such a storage
- * begins with its cluster's id.
+ * Returns 1 if the leaving node keeps, or may keep, a storage in the same storage cluster (such as Ceph) as `shared`.
+ * Cutting the node off from `shared`, as with Ceph's blocklist, would affect that whole cluster, and stop the guests on
+ * the kept storage. The cluster is recognized by its id, with which the identity of such a storage begins.
  */
 static int keeps_same_cluster(Job *j, const Separation *s, const SeparateStorage *shared, struct storaged_error *err)
 {

@@ -133,6 +133,9 @@ int separation_save(Job *j, Separation *s, struct storaged_error *err)
                 return journal_store_copy(j, s, err);
         journal = separation_to_json(s);
         r = job_record_write(j, &separation_record_kind, s->node, journal, job_get_lock(j), err);
-        /* From the commit on, each side keeps its own journal. */
+        /*
+         * Send the leaving node a copy of the journal, unless it was already told to leave. From then on, the node and
+         * the cluster each keep their own journal.
+         */
         return r < 0 || separation_is_committed(s) ? r : ask_work(j, s->node, WORK_KEEP, journal, NULL, err);
 }

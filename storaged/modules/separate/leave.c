@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The point of no return. The cluster notes the step, then hands the journal to the node, which stores it and runs its
- * own steps from then on, also after a reboot. The cluster needs no answer to go on: by now the node has no vote and
- * reaches no shared storage.
+ * Tells the node to leave the cluster, which is the point of no return of a separation.
+ *
+ * The cluster records this step in the separation's journal, and then sends the journal to the node. The node stores
+ * it, and runs its remaining steps by itself, even after a reboot. The cluster can continue without an answer, because
+ * by now the node has no vote and reaches no shared storage.
  */
 #include "base/clock.h"
 #include "base/log.h"
@@ -58,8 +60,8 @@ int leave_order(Job *j, void *separation, struct storaged_error *err)
 /* --- running the last steps on the leaving node */
 
 /*
- * Whether this node was down when it was told to leave, so that the administrator may tell it by hand. That is so if
- * its journal is at the last step before the commit, and the other nodes are gone.
+ * Returns true if this node was down when the cluster told it to leave, in which case the administrator may tell it by
+ * hand. That is assumed if the node's journal is at the last step before leaving, and the other nodes are gone.
  */
 static bool has_missed_order(const Core *c, const Separation *s)
 {
@@ -143,8 +145,8 @@ int leave_work(Job *j, void *journal, json_object **ret, struct storaged_error *
 }
 
 /*
- * --- rejoining the cluster. The node withdraws its commit only once it has rejoined, and the cluster withdraws its own
- * commit after that.
+ * --- rejoining the cluster. The node removes the order to leave from its journal only once it has rejoined. After
+ * that, the cluster removes the order from its own journal.
  */
 
 bool rejoin_is_possible(const Core *c)
@@ -161,7 +163,10 @@ static int rejoin(Job *j, struct storaged_error *err)
         AUTO(separation_deinit) Separation s = { 0 };
 
         TRY(journal_load_copy(job_get_core(j), &s, err));
-        /* After a crash from here on, the step that runs the node alone has to be repeated. */
+        /*
+         * Mark the step that makes the node standalone as failed, so that it is repeated if a crash interrupts the
+         * rejoining.
+         */
         if (rejoin_is_possible(job_get_core(j))) {
                 s.steps[STEP_LOCAL].state = STEP_FAILED;
                 TRY(journal_store_copy(j, &s, err));

@@ -36,8 +36,8 @@ static bool has_group(json_object *lun, const char *vg, const char *node, bool i
 }
 
 /*
- * Takes the group's LUNs only from the side that owns the group, because the other side may have a group of the same
- * name.
+ * Looks for the volume group's LUNs only on the side that owns the group, either the leaving node or the cluster,
+ * because the other side may have another group of the same name.
  */
 int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struct storaged_error *err)
 {

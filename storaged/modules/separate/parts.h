@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The parts of a separation, by file. A step (step_fn) gets the Separation. After a crash it is called again, so it
- * must be idempotent, and its undo must cope with a step that ran only in part; steps.c says what each one is for. A
- * work (work_fn) is the part of a step that another node asks for; it gets the JSON of that request.
+ * Declares the internal functions of the module `separate`, grouped by file.
+ *
+ * A step (step_fn) gets the Separation as its argument; steps.c says what each step is for. A step must be idempotent,
+ * because it is called again after a crash. Its undo function must cope with a step that ran only in part.
+ *
+ * A work function (work_fn) runs a part of a step at the request of another node, and gets the JSON of that request.
  */
 #include "core/config/traits.h"
 #include "core/nodes/node-call.h"
@@ -18,9 +21,13 @@ typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error
 
 enum separate_work {
         WORK_READY,      /* fails unless the node can control its services; answers with {"revision"} */
-        WORK_SCAN,       /* {"storage", "definition"} of the target, or nothing: answers with its part of the plan */
-        WORK_KEEP,       /* the journal, or nothing: stores or removes the node's copy */
-        WORK_PROBE,      /* {"storage", "mark", "name"}: answers with a SeparateProbe */
+        /*
+         * Replies with the node's part of the plan. Takes the target storage's {"storage", "definition"}, or nothing.
+         */
+        WORK_SCAN,
+        WORK_KEEP,       /* Stores the given journal as the node's copy. Without a journal, removes that copy. */
+        /* Tests the node's access to a storage. Takes {"storage", "mark", "name"}, and replies with a SeparateProbe. */
+        WORK_PROBE,
         WORK_MEDIA,      /* {"from", "to"}: makes the guests use the copy of a file */
         WORK_ATTRIBUTES, /* {"from", "to"}: gives the copy the mode of the original */
         WORK_DELETE,     /* {"from"}: deletes a volume that has moved */
@@ -33,7 +40,7 @@ enum separate_work {
 /* Asks `node`, which may be any node, to run `work`. `args` and `ret` may be NULL. */
 int ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
              struct storaged_error *err);
-/* Begins a job whose data is the SeparateRequest; `spec` has the rest. */
+/* Starts a job whose data is the parsed SeparateRequest. `spec` has the job's other settings. */
 void separation_begin_job(Core *c, JobSpec spec, enum separate_phase phase, json_object *request, reply_fn fn,
                           void *userdata);
 
@@ -57,7 +64,10 @@ int journal_store_copy(Job *j, const Separation *s, struct storaged_error *err);
 int journal_send(Job *j, const Separation *s, enum separate_work work, struct storaged_error *err);
 /* Removes the journal in the cluster directory. */
 int journal_remove(Job *j, const char *node, struct storaged_error *err);
-/* Saves the journal now. Call it after noting what an undo needs, before changing it. */
+/*
+ * Saves the separation's journal now. A step calls this after it has noted what its undo needs, and before it makes its
+ * change.
+ */
 int separation_save(Job *j, Separation *s, struct storaged_error *err);
 /* Appends a line to the task's log and to the log in the journal. */
 void separation_log(const Job *j, Separation *s, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
@@ -67,12 +77,15 @@ work_fn keep_work;
 
 /* --- steps.c: running the steps of a command */
 
-/* Runs this side's steps of the command `phase`, and records the command's result in the journal. */
+/*
+ * Runs those steps of the command `phase` that belong to this side (the cluster or the leaving node), and records the
+ * command's result in the separation's journal.
+ */
 int separation_run(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err);
 
 /* --- plan.c: planning a separation. The caller frees *ret, also after a failure. */
 
-/* Makes the whole plan. */
+/* Makes the complete plan of a separation, which includes probing the target storage. */
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err);
 /*
  * Makes the plan without probing the target storage. `target` is NULL once the disks have moved; the plan then checks
@@ -83,7 +96,10 @@ work_fn ready_work;
 
 /* --- scan.c: the node's guests, and what they need from shared storages */
 
-/* Whether the volume goes along with the guest: one of its own, or a snippet. */
+/*
+ * Returns true if the volume leaves the cluster with the guest, because it is one of the guest's own volumes or
+ * snippets.
+ */
 bool scan_guest_has(const Guest *g, const char *volid);
 work_fn scan_work;
 
@@ -114,7 +130,7 @@ int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, st
 int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err);
 work_fn attributes_work, media_work, delete_work, return_work;
 
-/* --- sides.c: which storage belongs to which side */
+/* --- sides.c: deciding whether a storage belongs to the leaving node or to the cluster */
 
 /* Whether the storage is restricted to the node, and leaves with it. */
 bool side_is_node(const StorageConfig *s, const char *node);
@@ -177,14 +193,17 @@ work_fn probe_work;
 
 /* --- reservations.c: releasing the LUN reservations against the node that has left */
 
-/* Releases the reservations of the LUNs that the last proof has found unmapped. A failure is only logged. */
+/*
+ * Releases the reservations of the LUNs that, according to the last verification, the array no longer maps to the
+ * departed node. A failure is only logged.
+ */
 void reservations_release_unmapped(Job *j, Separation *s);
 /* Appends the storages whose LUNs are still reserved against the node. */
 int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_error *err);
 
 /* --- leave.c: leaving and rejoining the cluster */
 
-/* In the cluster: withdraws the order to leave if the node has rejoined. */
+/* Withdraws the order to leave if the node has rejoined. Runs on a node that stays in the cluster. */
 void rejoin_notice(Job *j, Separation *s);
 step_fn leave_order;
 work_fn leave_work, rejoin_work;

@@ -124,8 +124,8 @@ static int check_pve_recovery(Job *j, SeparatePlan *plan, struct storaged_error 
 }
 
 /*
- * Reports the node's resources in storaged's own HA. Such a resource has no VMID, so its record tells which node has
- * it.
+ * Reports the leaving node's resources in storaged's own HA as blockers. Such a resource has no VMID to find it by, so
+ * its node is read from its HA record.
  */
 static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *plan, struct storaged_error *err)
 {
@@ -142,7 +142,11 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
         for (size_t i = 0; r >= 0 && i < owned.n; i++) {
                 finding_add(plan, FINDING_HA, "the node has the HA resource %s", owned.items[i]);
                 finding_set_remedy(plan, "move it to a node that stays, or take it out of HA if it is to leave");
-                finding_put_first(plan); /* after a failover, the resource is the cause of the other blockers */
+                /*
+                 * Report this blocker first, because after a failover the HA resource is the cause of the other
+                 * blockers.
+                 */
+                finding_put_first(plan);
                 r = strlist_adds(&plan->ha, owned.items[i]) < 0 ? error_oom(err) : 0;
         }
         return r;
@@ -247,7 +251,9 @@ static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct sto
 }
 
 /*
- * Whether both sides keep this file storage. Other types take no probe file, and their ids are equal on cloned nodes.
+ * Returns true for a file storage that is not shared, and that both the leaving node and the cluster keep. Other types
+ * are left out because they can't be tested for sharing: they take no probe file, and their ids are equal on cloned
+ * nodes.
  */
 static bool is_kept_by_both(const StorageConfig *s, const char *node)
 {
@@ -255,7 +261,10 @@ static bool is_kept_by_both(const StorageConfig *s, const char *node)
                s->type->naming == STORAGED_NAMING_FILE;
 }
 
-/* Whether the probe proves nothing. Guests may write to disks where root can't write or see a probe file. */
+/*
+ * Returns true if the test of access to a storage is inconclusive. That includes a storage for disks that has refused
+ * root, because guests may write to disks where root can neither write nor see a probe file.
+ */
 static bool is_uncertain(const Core *c, const char *id, const SeparateProbe *probe)
 {
         const StorageConfig *s = config_find(c->config, id);
@@ -310,7 +319,7 @@ static int check_unshared(Job *j, SeparatePlan *plan, struct storaged_error *err
 
 /* --- combining the node's scan and the cluster's checks into the plan */
 
-/* Replaces the plan with the node's part of it. */
+/* Asks the leaving node to scan its guests and their volumes, and replaces *plan with the result. */
 static int ask_scan(Job *j, const char *node, json_object *target, SeparatePlan *plan, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What the node's guests would lose with the cluster's storages, even if they know it by another name: a storage of
- * the node may lie inside a shared export, and Ceph's blocklist closes all pools.
+ * Finds the files that the leaving node's guests would lose when the node is cut off from the cluster's storages. That
+ * includes files which a guest reaches in another way: one of the node's own storages may lie inside a shared export,
+ * and Ceph's blocklist cuts the node off from all pools.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -35,8 +36,9 @@ static bool is_ceph(const StorageConfig *s)
 }
 
 /*
- * Whether a cut-off from `shared` would hit the file. `own` is the storage that has the file, or NULL. The server in a
- * URL may have any name, so the protocol decides.
+ * Returns true if cutting the node off from the storage `shared` would make the file `path` unreachable. `own` is the
+ * storage that has the file, or NULL. For a URL, only the protocol is compared, because the same server may have any
+ * name.
  */
 static bool is_hit(const StorageConfig *shared, const StorageConfig *own, const char *path)
 {
@@ -54,7 +56,10 @@ static const StorageConfig *find_hit(const Core *c, const DiskRef *n, const char
         const StorageConfig *own = get_storage(c, n->volid), *found = get_storage(c, location->volid);
         AUTO_JSON *file = NULL;
 
-        /* Two Ceph clusters may have the same pool, and storages of different nodes the same path. */
+        /*
+         * Trust a matching location only if it is unambiguous. Two Ceph clusters may have pools of the same name, and
+         * the storages of different nodes may have the same path.
+         */
         const bool is_same_place = found && !is_ceph(own) && (!own || side_lists(found, c->node));
         if (is_same_place)
                 return found;
@@ -70,15 +75,18 @@ static const StorageConfig *find_hit(const Core *c, const DiskRef *n, const char
 }
 
 /*
- * Whether the node leaves all of the storage behind. A storage that shows all LUNs also shows those that stay with the
- * node.
+ * Returns true if the leaving node loses all of the storage. That is not so for a storage that lists every LUN that a
+ * node sees, because that includes the LUNs which the node keeps.
  */
 static bool is_left(const Core *c, const StorageConfig *s)
 {
         return side_is_cluster(s, c->node) && (!storage_has_trait(s, STORAGED_TRAIT_LUNS) || storage_has_sessions(s));
 }
 
-/* Collects the places of the cluster's storages, without the node's own, which would be found first. */
+/*
+ * Collects the locations of the storages that stay with the cluster. The leaving node's own storages are left out,
+ * because a lookup of a file would otherwise find them first.
+ */
 static int collect_shared_places(const Core *c, Places *ret)
 {
         AUTO(places_deinit) Places all = { .with_watchers = true };
@@ -121,13 +129,13 @@ static bool is_taken_along(const SeparatePlan *plan, const DiskRef *n)
 }
 
 /*
- * Whether another reference covers this one. A layer moves with its disk, and an open file may only repeat a known
- * disk.
+ * Returns true if the disk reference `n` needs no check, because another reference of the guest covers it. A backing
+ * layer moves with its disk, and a file that the guest has open may just be one of its known disks.
  */
 static bool follows_another(const SeparatePlan *plan, const Guest *g, const DiskRef *n)
 {
         if (n->role == DISK_REF_BACKING && n->is_configured && !n->path)
-                return true; /* the template in the id of a linked clone */
+                return true; /* `n` is the template that the volume id of a linked clone names */
         GUEST_EACH_DISK_REF (other, g) {
                 if (other->role == n->role || !other->volid)
                         continue;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * While the LUNs are reserved against the node that has left, a path without a key fails the writes of the others. So
- * the reservations end once the LUNs are unmapped from that node. It stays cut off from the other storages.
+ * Releases the LUN reservations that keep the departed node out. While a LUN is reserved, even the remaining nodes'
+ * writes fail on any path that has no registered key. So the reservations are released once the array has unmapped the
+ * LUNs from the departed node. That node stays cut off from the other storages.
  */
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -29,7 +30,8 @@ void reservations_release_unmapped(Job *j, Separation *s)
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
 
-        (void) reservations_list(j, s->node, &storages, &why); /* the doctor reports reservations that stay */
+        /* Ignore a failure, because the doctor reports any reservations that remain. */
+        (void) reservations_list(j, s->node, &storages, &why);
         for (size_t i = 0; i < storages.n; i++) {
                 const char *id = storages.items[i];
 

@@ -24,7 +24,7 @@ typedef struct Scan {
         Inventory here;
         Config *preview;
         const StorageConfig *target; /* points into `preview`; NULL if no move is planned */
-        MoveScan moves;              /* what the moves from `storage` have to consider */
+        MoveScan moves;              /* the guests and overlays, scanned once to plan all moves from `storage` */
         const char *storage;         /* the storage that is being scanned */
         SeparateVolumes content;     /* the volumes that this storage lists */
 } Scan;
@@ -43,7 +43,7 @@ static bool is_snippet(enum disk_ref_role role)
         return role == DISK_REF_HOOK || role == DISK_REF_SNIPPET;
 }
 
-/* Returns the guest's first disk reference that makes the volume its own, or NULL. */
+/* Returns the first disk reference by which the guest has the volume as one of its own disks, or NULL. */
 static const DiskRef *find_own(const Guest *g, const char *volid)
 {
         GUEST_EACH_DISK_REF (n, g)
@@ -155,7 +155,7 @@ static void add_obstacle(Scan *v, const char *volid, const MovePlan *move)
         }
 }
 
-/* Adds what the move itself would refuse, and the space that it would take. */
+/* Plans the volume's move, and adds to the separation's plan any obstacle to that move and the space that it needs. */
 static int check_move(Job *j, Scan *v, SeparateVolume *row, struct storaged_error *err)
 {
         const StorageConfig *target = v->target;

@@ -59,7 +59,7 @@ static int decode(const Request *r, json_object *o, struct storaged_error *err)
         return add_properties(r, o, err);
 }
 
-/* Forwards the request to another member, since the node that leaves does not run the commands about itself. */
+/* Forwards the request to another cluster member, because a node does not run the commands of its own separation. */
 static int pass_on(Request *r, struct storaged_error *err)
 {
         AUTO(freep) char *target = strndup(r->target, strcspn(r->target, "?"));

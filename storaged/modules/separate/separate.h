@@ -32,7 +32,7 @@ void separate_begin(Core *c, enum separate_phase phase, json_object *request, re
 void separate_release(Core *c, json_object *request, reply_fn fn, void *userdata);
 /* Replies with the node's separation, or with an array of all separations if `node` is NULL. */
 void separate_status(Core *c, const char *node, reply_fn fn, void *userdata);
-/* Another member that is online, to run a command about this node; or NULL. */
+/* Returns another online cluster member that can run a command of this node's separation, or NULL. */
 const char *separate_find_runner(const Core *c);
 
 /* Runs the part of a step that another node's task has requested. `work` names that part. `args` is borrowed. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which side a storage ends up on. One that is restricted to the node leaves with it; any other shared one stays with
- * the cluster; both sides keep those that are not shared.
+ * Decides whether each storage ends up with the leaving node or with the cluster. A storage that is restricted to the
+ * node leaves with it. Any other shared storage stays with the cluster. Both sides keep the storages that are not
+ * shared.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -129,7 +130,10 @@ static int list_nodes(const Core *c, const StorageConfig *s, const char *node, b
         return r < 0 || (is_with && strlist_adds(ret, node) < 0) ? error_oom(err) : 0;
 }
 
-/* Whether the storage had no list of nodes before the separation, and nobody has left a member out since. */
+/*
+ * Returns true if the storage is meant for all nodes: it had no option `nodes` before the separation, and nobody has
+ * excluded a cluster member since.
+ */
 static bool is_for_all(const Core *c, const Separation *s, const StorageConfig *storage)
 {
         const SeparateStorage *before = separate_storages_find(&s->storages, storage->id);
@@ -198,7 +202,11 @@ int sides_split(Job *j, void *separation, struct storaged_error *err)
                 TRY(luns_note(j, s->node, false, &s->storages.items[i], err));
         TRY(separation_save(j, s, err));
         for (size_t i = 0; i < s->storages.n; i++)
-                if (!side_has_sessions(j, &s->storages.items[i])) /* detach_release() still needs the sessions' LUNs */
+                /*
+                 * Keep the node on storages with iSCSI or NVMe sessions for now, because detach_release() still needs
+                 * their LUNs.
+                 */
+                if (!side_has_sessions(j, &s->storages.items[i]))
                         TRY(side_set_listed(j, s, s->storages.items[i].id, false, err));
         return separation_found(s, "no shared storage lists node %s any more", s->node);
 }
@@ -252,10 +260,16 @@ int sides_clean(Job *j, void *separation, struct storaged_error *err)
         Separation *s = separation;
         int r = side_collect(j, NULL, s->node, &rows, err);
 
-        /* Proxmox VE lets a node join without asking us. By now, this may be another cluster's storage.cfg. */
+        /*
+         * Leave storage.cfg alone if the departed node is in a cluster again, because the file may now be another
+         * cluster's. Proxmox VE lets a node join without asking storaged.
+         */
         if (r >= 0 && s->is_alone && membership_is_cluster(job_get_core(j)->members))
                 return separation_found(s, "the node is in a cluster again, so storage.cfg stays as it is");
-        /* Volume groups first: a storage can't be removed while it is their base. */
+        /*
+         * Handle the storages on volume groups first, because a storage can't be removed while another has it as its
+         * `base`.
+         */
         for (size_t i = 0; r >= 0 && i < 2 * rows.n; i++) {
                 const SeparateStorage *row = &rows.items[i % rows.n];
 

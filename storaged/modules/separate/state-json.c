@@ -271,7 +271,11 @@ json_object *separation_steps_to_json(const Separation *s)
                 bool is_of_other_side = s && separation_is_committed(s) && is_on_node != s->is_alone;
 
                 if (is_of_other_side && s->steps[i].state == STEP_PENDING)
-                        continue; /* only the other side knows how far its steps are */
+                        /*
+                         * Omit the step: once the node was told to leave, it and the cluster don't see each other's
+                         * progress.
+                         */
+                        continue;
                 row = json_push_object(rows);
                 JSON_SET(row, J_STRING("name", step->name),
                          J_STRING("phase", separate_phases[separate_step_get_phase(i)]), J_STRING("title", step->title),

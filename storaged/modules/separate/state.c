@@ -110,7 +110,8 @@ void separation_repeat_step(Separation *s, enum separate_step step)
         if (s->steps[step].state == STEP_PENDING)
                 return;
         s->steps[step].state = STEP_FAILED;
-        (void) str_set(&s->steps[step].found, "it has to be repeated"); /* the text is only for display */
+        /* Ignore a failure to set the text, because it is only for display. */
+        (void) str_set(&s->steps[step].found, "it has to be repeated");
 }
 
 void separation_withdraw_commit(Separation *s)

@@ -22,7 +22,8 @@ typedef struct SeparateVolume {
         json_object *shared_with;
         char *target;           /* the volume's new id, set once it has moved or its copy has begun */
         char *returned;         /* the volume's id after it has moved back */
-        bool has_kept, is_kept; /* is_kept: the outdated volume was not deleted; has_kept: that is decided */
+        /* `is_kept`: the outdated copy of the volume was not deleted. It is valid only if `has_kept` is set. */
+        bool has_kept, is_kept;
         json_object *rest;
 } SeparateVolume;
 
@@ -127,7 +128,8 @@ typedef struct SeparatePlan {
         uint64_t bytes;   /* the bytes to move or copy */
         uint64_t needed;  /* the space that the volumes need on the target; 0 if the node has not reported it */
         bool has_domains; /* disks of libvirt's guests are among the volumes */
-        bool has_votes;   /* false if the cluster's state ended the planning early */
+        /* The vote counts are set. False if a problem with the cluster has ended the planning early. */
+        bool has_votes;
         SeparateVotes votes;
         char *storage, *type; /* the target's id and type */
         bool has_avail, has_estimate;
@@ -166,7 +168,8 @@ enum separate_step {
         STEP_MEMBERS,
         STEP_QDEVICE,
         STEP_VOTE,
-        STEP_LEAVE, /* the commit: once it has begun, there is no way back */
+        /* Tells the node to leave. This step commits the separation: once it has begun, there is no way back. */
+        STEP_LEAVE,
         STEP_LOCAL,
         STEP_NODE_TREE,
         STEP_NODE_STORAGES,
@@ -182,7 +185,7 @@ enum separate_step {
 enum {
         STEP_PHASE_MASK = 0xff, /* the enum separate_phase of the command that runs the step */
         STEP_REPEATED = 1 << 8, /* the command runs the step again even if it is done, as its result may be outdated */
-        STEP_ON_NODE = 1 << 9,  /* the leaving node runs the step by itself, after the commit */
+        STEP_ON_NODE = 1 << 9,  /* the leaving node runs the step by itself, after it was told to leave */
 };
 
 enum step_state { STEP_PENDING, STEP_RUNNING, STEP_FAILED, STEP_DONE };
@@ -215,7 +218,7 @@ typedef struct SeparateLogLine {
 } SeparateLogLine;
 
 typedef struct SeparateNotes {
-        bool is_exclusive; /* the target was proved to be the node's alone */
+        bool is_exclusive; /* a test has shown that only the leaving node reaches the target storage */
         json_object *rest;
 } SeparateNotes;
 
@@ -238,7 +241,7 @@ typedef struct Separation {
         StepOutcome steps[STEP_MAX];
         SeparateVolumes volumes;
         SeparateStorages storages; /* the storages that stay with the cluster */
-        VEC(SeparateProof) proof;  /* the trials of the last verification */
+        VEC(SeparateProof) proof;  /* the results of the storage access tests in the last verification */
         VEC(SeparateLogLine) log;
         SeparateNotes notes;
         bool has_rejoined; /* the node has rejoined the cluster; set only in the node's copy of the journal */
@@ -247,7 +250,8 @@ typedef struct Separation {
         /* The following members are not stored. */
         const SeparateRequest *request; /* the running command's request; NULL on the leaving node */
         bool is_alone;                  /* this is the leaving node, so only its own copy of the journal is written */
-        bool awaits_administrator;      /* the command ends here: Proxmox VE's steps come next */
+        /* The command ends here, because the administrator has to run Proxmox VE's commands next. */
+        bool awaits_administrator;
         char found[512];                /* what the running step has found */
 } Separation;
 
@@ -260,29 +264,35 @@ void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ..
 void finding_set_remedy(SeparatePlan *plan, const char *remedy);
 /* Moves the blocker that was added last to the front, so that a command reports it. */
 void finding_put_first(SeparatePlan *plan);
-/* -EBUSY with the first blocker, if there is one. */
+/* Returns -EBUSY if the plan has a blocker, with the first blocker as the error message. */
 int findings_check(const SeparatePlan *plan, struct storaged_error *err);
 
 /* --- state.c: querying and updating the state of a separation, without I/O */
 
-/* The step's row in the table. */
+/* Returns the step's entry in the table of a separation's steps (steps.c). */
 const Step *separate_step_get(enum separate_step step);
 /* The command that runs the step. */
 enum separate_phase separate_step_get_phase(enum separate_step step);
 
 /* Whether the node was told to leave. */
 bool separation_is_committed(const Separation *s);
-/* Whether the last command, s->phase, has to run the step on this side. */
+/* Returns true if the latest command, s->phase, has to run the step on this side (the cluster or the leaving node). */
 bool separation_wants_step(const Separation *s, enum separate_step step);
-/* The first step of this side that is not done, or STEP_MAX. */
+/* Returns the first unfinished step of this side (the cluster or the leaving node), or STEP_MAX. */
 enum separate_step separation_find_next(const Separation *s);
-/* The name of the command that the user should run next; NULL: this side is done. */
+/*
+ * Returns the name of the command that the user should run next, or NULL if this side (the cluster or the leaving node)
+ * has finished the separation.
+ */
 const char *separation_get_advice(const Separation *s);
 /* Refuses a command that is out of order, or that names another target. */
 int separation_check_request(const Separation *s, const SeparateRequest *request, struct storaged_error *err);
-/* Whether `isolate` has verified once more, and has got to the last step before the commit. */
+/*
+ * Returns true if the command `isolate` has repeated the verification of the storages, and has reached the last step
+ * before the node is told to leave.
+ */
 bool separation_is_about_to_commit(const Separation *s);
-/* The first trial of the last verification that has failed, or NULL. */
+/* Returns the first storage access test that has failed in the last verification, or NULL. */
 const SeparateProof *separation_find_failed_proof(const Separation *s);
 /* Whether the last verification has found that the node no longer has the storage's LUNs. */
 bool separation_is_unmapped(const Separation *s, const char *storage);
@@ -295,7 +305,9 @@ uint64_t separation_count_done(const Separation *s, const SeparateVolume *curren
 void separation_forget_step(Separation *s, enum separate_step step);
 /* Marks the step's result as outdated, so that the step's command has to run next. The step can still be undone. */
 void separation_repeat_step(Separation *s, enum separate_step step);
-/* The node has rejoined: forgets the commit and all steps after it. */
+/*
+ * Resets the step that told the node to leave, and all later steps. Call this when the node has rejoined the cluster.
+ */
 void separation_withdraw_commit(Separation *s);
 /*
  * Replaces the volumes that have no target yet with the volumes of a new plan, which are moved out of `planned`.
@@ -305,11 +317,17 @@ int separation_update_volumes(Separation *s, SeparateVolumes *planned);
 
 /* The row of that storage, or NULL. */
 const SeparateStorage *separate_storages_find(const SeparateStorages *rows, const char *id);
-/* Whether the probe `seen` has found the probe file or the identity of the probe `written`. */
+/*
+ * Returns true if two probes have reached the same storage: `seen` has found the test file that `written` has created,
+ * or reports the same storage identity.
+ */
 bool probe_is_same(const SeparateProbe *written, const SeparateProbe *seen);
 /* Whether the probe has succeeded or was refused. Any other failure, such as a timeout, proves nothing. */
 bool probe_is_conclusive(const SeparateProbe *probe);
-/* Whether root was denied a directory that the node has mounted by itself. Other users may still get in. */
+/*
+ * Returns true if the node has mounted the storage by itself, but root was denied access, as with NFS's root_squash.
+ * Other users may still have access.
+ */
 bool probe_is_squashed(const SeparateProbe *probe, const struct storaged_traits *traits);
 
 /* --- state-json.c: converting the structs to and from JSON, and freeing them */
@@ -332,9 +350,9 @@ void separation_deinit(Separation *s);
 /* Removes the oldest line of s->log. */
 void separation_shorten_log(Separation *s);
 
-/* Reads a journal into an empty separation. -EBADMSG, -ENOMEM. */
+/* Parses a separation's journal into *ret, which must be empty. Fails with -EBADMSG or -ENOMEM. */
 int separation_from_json(json_object *journal, Separation *ret);
-/* The journal; a new reference, or NULL: out of memory. */
+/* Returns the separation's journal as a new JSON reference, or NULL if out of memory. */
 json_object *separation_to_json(const Separation *s);
 /*
  * Returns the steps as the API shows them, as a new reference, or NULL if out of memory. Pass NULL as `s` to list the

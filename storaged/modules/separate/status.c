@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The journal as the API shows it. */
+/* Builds the status of a separation for the API, from the separation's journal. */
 #include "base/try.h"
 #include "modules/separate/parts.h"
 #include "wire/json-literal.h"

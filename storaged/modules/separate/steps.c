@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The order of all steps, and what the journal notes about each. */
+/* Defines the order of a separation's steps, runs them, and records the result of each in the separation's journal. */
 #include <assert.h>
 #include <time.h>
 
@@ -8,7 +8,10 @@
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/parts.h"
 
-/* Only notes the plan's result, since the plan has passed before the journal is created. */
+/*
+ * Implements the planning step, which only records the plan's result. The plan itself was made and checked before the
+ * separation's journal was created.
+ */
 static int note_plan(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
@@ -19,8 +22,9 @@ static int note_plan(Job *j, void *separation, struct storaged_error *err)
 }
 
 /*
- * Removes the other side's storages, and releases the LUN reservations. A separate step for the reservations would make
- * finished journals look unfinished.
+ * Removes the definitions of the storages that belong to the other side of the separation, and releases the LUN
+ * reservations. The reservations have no step of their own, because the stored journals of finished separations would
+ * lack that step, and look unfinished.
  */
 static int forget_storages(Job *j, void *s, struct storaged_error *err)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The node's dedicated storage: a new one if the request has a type, else an existing one. */
+/*
+ * Checks and defines the target of a separation: the storage that the leaving node takes along. A new storage is
+ * created if the request has a storage type. Otherwise an existing storage is used.
+ */
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/config-file.h"
@@ -86,8 +89,8 @@ int target_preview(const Core *c, const SeparateRequest *request, Config **ret, 
 }
 
 /*
- * Reports a target that is shared, or that overlaps another storage. Only the definitions are compared here; verify.c
- * finds aliases by probing.
+ * Reports a target storage that is shared, or that overlaps another storage. Only the definitions are compared here.
+ * verify.c uses real accesses to find different definitions that lead to the same data.
  */
 static void check_definition(const Config *config, const StorageConfig *target, SeparatePlan *plan)
 {
@@ -270,7 +273,10 @@ int target_undefine(Job *j, void *separation, struct storaged_error *err)
                 return r;
         if (config_find(job_get_core(j)->config, s->target.storage)) {
                 r = list_content(j, s, &content, err);
-                /* Until the storage was proved exclusive, its content may be that of another storage. */
+                /*
+                 * Keep a storage that may have content, but only if a test has shown that it belongs to the node alone.
+                 * Before that test, the content may be that of another storage.
+                 */
                 if ((r < 0 || json_count_rows(content) > 0) && s->notes.is_exclusive) {
                         separation_log(j, s, "  storage '%s' is kept: %s", s->target.storage,
                                        r < 0 ? err->text : "it is not empty");

@@ -41,7 +41,10 @@ static const char *remedy_of(const Trial *t, bool is_owner)
                        ?: "unmount it on that node, for good, and revoke the node's access on the server";
 }
 
-/* Adds a trial's result to the proof. If `remedy` is NULL, a failure gets the usual remedy. */
+/*
+ * Adds the result of one storage access test to the separation's list `proof`. If `remedy` is NULL, a failure gets the
+ * default remedy.
+ */
 static int note(const Trial *t, const char *node, const char *tried, const char *result, bool is_ok, const char *remedy,
                 struct storaged_error *err)
 {
@@ -89,7 +92,11 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
                 return r == -ECANCELED ? r : note_uncertainty(t, node, "write", err->text, err);
         if (is_owner && proof.can_read && is_read_enough(j, t))
                 return note(t, node, "read", "the storage is read-only", true, NULL, err);
-        if (!is_owner && proof.can_read && !proof.is_read_only) /* as with root_squash */
+        /*
+         * Fail the test if a node that should be locked out can still read. Only root may be refused, as with
+         * root_squash.
+         */
+        if (!is_owner && proof.can_read && !proof.is_read_only)
                 return note(t, node, proof.method, ONLY_ROOT, false, NULL, err);
         return note(t, node, proof.method, proof.text, is_owner == (r == CUTOFF_E_WRITTEN), NULL, err);
 }
@@ -130,7 +137,8 @@ static int try_luns(Job *j, const Trial *t, const char *node, struct storaged_er
         r = luns_restore(j, node, t->storage, err);
         if (r >= 0)
                 r = probe_storage(j, node, t->storage->id, "look", NULL, &seen, err);
-        if (r >= 0 && seen.reason) /* a trial write would mistake an unreadable LUN for a refusal */
+        /* Fail the test if the LUN can't be read, because a failed test write would then be mistaken for a refusal. */
+        if (r >= 0 && seen.reason)
                 r = note(t, node, "read the mapped LUN", seen.reason, false, NULL, err);
         else if (r >= 0)
                 r = try_write(j, t, node, false, err);

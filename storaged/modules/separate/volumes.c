@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Moves the volumes to the dedicated storage, or back. Each move is a task of the node with a journal of its own
- * (move/move.h), so after a crash we only have to ask the node how it has ended.
+ * Moves the volumes to the leaving node's dedicated storage, or back.
  *
- * The old volume is outdated from the first write on, so moving back copies the data again.
+ * Each move runs as a task on the leaving node, and has its own journal (move/move.h). So after a crash, the separation
+ * only has to ask that node how the move has ended. Moving back copies the data again, because the old volume is
+ * outdated as soon as the guest writes to the new one.
  */
 #include <assert.h>
 #include <inttypes.h>
@@ -145,8 +146,8 @@ static int note_moves(Separation *s, json_object *moves, const char **ret_busy)
 }
 
 /*
- * Waits for the node's moves, which continue when the node that began them crashes. Also checks the tasks, which exist
- * before their journals do.
+ * Waits for the moves on the leaving node, which continue even if the node that requested them crashes. Also checks the
+ * node's tasks, because a move that has just begun has a task, but no journal yet.
  */
 static int wait_for_moves(Job *j, Separation *s, struct storaged_error *err)
 {
@@ -323,8 +324,8 @@ int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, st
 }
 
 /*
- * Keeps the old volume if its copy is gone, since it may be all that is left. The guests' definitions can't show that,
- * as not every guest has one.
+ * Marks the old volume to be kept if its copy is gone, because the old volume may then have the only data. Checking the
+ * guests' definitions would not reveal every lost copy, because not every guest has a definition.
  */
 static int note_lost_copy(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
 {
@@ -359,7 +360,7 @@ int volumes_move(Job *j, void *separation, struct storaged_error *err)
         Separation *s = separation;
 
         TRY(wait_for_moves(j, s, err));
-        /* Guests and disks may have come and gone since the plan was made. */
+        /* Scan the node again, because guests and disks may have been added or removed since the plan was made. */
         TRY(scan_node(j, s, &plan, err));
         if (separation_update_volumes(s, &plan.volumes) < 0)
                 return error_oom(err);

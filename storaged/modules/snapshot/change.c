@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The journal of a change, and its calls to the storage and to the guest. */
+/*
+ * Writes the journal of a Change, which is one operation on a guest's snapshots, and makes its calls to the storage and
+ * to the guest.
+ */
 #include "modules/snapshot/change.h"
 
 #include <assert.h>
@@ -158,7 +161,10 @@ int change_save(Job *j, const Change *c, struct storaged_error *err)
         return job_record_write(j, &snapshot_record_kind, name, journal, NULL, err);
 }
 
-/* Sets `partial_until` with time to spare, so that the journal is seldom written again while the guest is paused. */
+/*
+ * Sets `partial_until`, the latest time at which a disk may get the new snapshot. The time has a margin, so that the
+ * journal seldom has to be written again while the guest is paused.
+ */
 int change_announce_disk(Job *j, Change *c, struct storaged_error *err)
 {
         uint64_t until = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC + SNAPSHOT_MAX_S;
@@ -257,9 +263,9 @@ int change_run_in_guest(Job *j, const Change *c, const ChangeDisk *d, const char
 }
 
 /*
- * Extends the thin disk of a stalled guest, so that QEMU can flush the disk before reopening it. In a full volume
- * group, the flush fails if a qcow2 table lies beyond the end of the volume, and only the removal of this snapshot can
- * end the guest's wait.
+ * Extends the thin disk of a guest that an I/O error has paused, so that QEMU can flush the disk before reopening it.
+ * If the volume group is full, a qcow2 table may lie beyond the end of the volume, which makes the flush fail. That
+ * would block the removal of this snapshot, which is the only way to free the space that the guest waits for.
  */
 static void extend_for_flush(Job *j, Change *c, ChangeDisk *d)
 {

@@ -3,9 +3,9 @@
 /*
  * A Change is one operation on the snapshots of a guest's disks. This header is private to the module.
  *
- * At every step, the volumes have all that the guest has written when they are opened by their names. So no data
- * depends on the journal if QEMU or the node dies. The journal only tells a restarted storaged which guest to
- * reconcile.
+ * At every step of a change, opening a volume by its name gives all the data that the guest has written. So if QEMU or
+ * the node dies, no data depends on the change's journal. The journal only tells a restarted storaged which guest has
+ * an unfinished change.
  */
 #include "core/storage/limit.h"
 #include "core/volume/operation-lock.h"
@@ -35,7 +35,7 @@ typedef struct Change {
         VEC(ChangeDisk) disks;
         bool has_paused;    /* the change has to resume the guest */
         bool may_be_frozen; /* the change has to thaw the guest's file systems */
-        bool is_in_place;   /* the guest stays on its images (in-place.c), or is stopped */
+        bool is_in_place;   /* the guest keeps the images that it has open (in-place.c), or is stopped */
         /* The newer snapshot that is being merged into the snapshot `name`, or NULL. */
         char *child_name, *child_link, *child_file;
         /* If not 0, the new snapshot may exist on only some disks, and was taken no later than this time. */
@@ -96,8 +96,9 @@ int change_thaw(Job *j, Change *c, struct storaged_error *err);
 /* Resumes the guest if this change has paused it. */
 int change_resume(Job *j, Change *c, struct storaged_error *err);
 /*
- * Pauses the guest, and makes it reopen the disk's images by their links (LAYERS_PINNED) or their paths
- * (LAYERS_BY_PATH). Takes the reference to `args`, which has further arguments for the operation "pin".
+ * Pauses the guest, and makes it reopen the disk's images. With LAYERS_PINNED, it opens them through links that survive
+ * a rename. With LAYERS_BY_PATH, it opens them by their normal paths. `args` has further arguments for the guest
+ * helper's operation "pin"; this function takes ownership of it.
  */
 int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, json_object *args,
                   struct storaged_error *err);
@@ -117,7 +118,10 @@ bool in_place_is_file(const Core *core, const ChangeDisk *d);
 int in_place_check(Job *j, const ChangeDisk *d, struct storaged_error *err);
 /* Takes the snapshot of all disks while the guest is paused. Takes ownership of `change`. */
 int in_place_add(Job *j, Change *change, struct storaged_error *err);
-/* Removes the new snapshot unless all disks have it. This is for a crash of storaged that the guest has survived. */
+/*
+ * Removes the new snapshot unless all disks have it. This cleans up after storaged has crashed during the snapshot
+ * while the guest kept running.
+ */
 void in_place_drop_partial(Job *j, Change *c);
 int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_error *err);
 
@@ -137,8 +141,8 @@ int rollback_run(Job *j, Change *c, struct storaged_error *err);
 /* Frees the layers that were replaced, and the spare space of the snapshot `image`. A failure is only logged. */
 void reconcile_space(Job *j, Change *c, const char *image);
 /*
- * Ends a change whose volumes agree with what the guest has open. A libvirt guest reopens its images by their paths,
- * and the journal is removed.
+ * Completes a snapshot change once the volumes' image chains match the images that the guest has open. Makes a libvirt
+ * guest reopen its images by their normal paths, and removes the change's journal.
  */
 int reconcile_finish(Job *j, Change *c, struct storaged_error *err);
 /* Makes the volumes agree with what the guest has open, resumes the guest, and removes the journal. */

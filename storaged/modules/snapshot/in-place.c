@@ -32,7 +32,10 @@ bool in_place_is_possible(const Core *core, const Guest *g, const DiskRef *n)
 
         if (!s || !n->is_attached || volid_is_overlay(n->volid))
                 return false;
-        /* A volume that is a chain of images stays a chain, even if the storage's settings have changed. */
+        /*
+         * Refuse a volume that already has snapshot layers. It remains a chain of images, even if the storage's
+         * settings have changed.
+         */
         GUEST_EACH_DISK_REF (layer, g)
                 if (disk_ref_is_on_snapshot_of(layer, n->volid))
                         return false;
@@ -60,8 +63,8 @@ int in_place_check(Job *j, const ChangeDisk *d, struct storaged_error *err)
 }
 
 /*
- * Refuses qcow2 files that are too large for a short pause. QEMU updates the reference count of each cluster, even of a
- * preallocated cluster, and serves no request meanwhile.
+ * Refuses qcow2 files that are so large that an internal snapshot would pause the guest for long. For such a snapshot,
+ * QEMU updates the reference count of each cluster, even of a preallocated one, and serves no request meanwhile.
  */
 static int check_pause(Job *j, Change *c, struct storaged_error *err)
 {
@@ -123,7 +126,10 @@ static int take_snapshots(Job *j, Change *c, size_t *n_taken, struct storaged_er
 
                 if (r >= 0)
                         r = change_disk(j, c, d, true, err);
-                /* After a timeout, the snapshot may still be taken once the guest has been resumed. */
+                /*
+                 * Count the disk after a timeout too, because it may still get the snapshot once the guest has been
+                 * resumed.
+                 */
                 if (r >= 0 || r == -ETIMEDOUT)
                         ++*n_taken;
                 TRY(r);
@@ -164,6 +170,7 @@ int in_place_add(Job *j, Change *change, struct storaged_error *err)
         if (r < 0)
                 undo_snapshots(j, c, n_taken);
         if (!is_reconciled)
-                (void) reconcile_later(job_get_core(j), TAKE(c)); /* on failure, storaged's next start reconciles */
+                /* If this fails, the next start of storaged finishes or undoes the change. */
+                (void) reconcile_later(job_get_core(j), TAKE(c));
         return r;
 }

@@ -22,7 +22,7 @@ void layers_deinit(Layers *l);
 enum layers_match {
         LAYERS_FOREIGN,
         LAYERS_BY_PATH,  /* the guest has all layers open, but by paths that a rename would change */
-        LAYERS_PINNED,   /* the guest has all layers open by their links */
+        LAYERS_PINNED,   /* the guest has all layers open through links that survive a rename */
         LAYERS_BYPASSED, /* like LAYERS_PINNED, but without the top layer, which is new or has been merged */
 };
 
@@ -30,7 +30,7 @@ enum layers_match layers_match(const Layers *l);
 /* Returns the stored layer with the given name, or NULL. The result is borrowed. */
 const Layer *layers_find(const Layers *l, const char *name);
 /*
- * Returns the link of the image that now lies above `snapshot`, if the guest has merged the image `link` into the
- * snapshot and has closed that image. Otherwise returns NULL.
+ * Checks whether the guest has merged the image at `link` into `snapshot`, and has closed that image. If so, returns
+ * the link to the image that now lies directly above the snapshot. Otherwise returns NULL.
  */
 const char *layers_find_above_merged(const Layers *l, const char *snapshot, const char *link);

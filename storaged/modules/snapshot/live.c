@@ -17,7 +17,10 @@ static int check_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *e
 {
         enum layers_match match;
 
-        /* Like every step on a chain, "settle" fails without the lease, and during a migration or move. */
+        /*
+         * The storage's step "settle" also serves as a check. Like every step on an image chain, it fails if this node
+         * lacks the volume's lease, or if the volume is being migrated or moved.
+         */
         TRY(change_step(j, c, d, "settle", STORAGED_CHAIN_TOP, err));
         TRY(change_run_in_guest(j, c, d, "check", err));
         TRY(change_read_layers(j, c, d, err));
@@ -115,13 +118,17 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err)
         r = apply_change(j, c, limit, err);
         if (r >= 0 && c->action == SNAPSHOT_ADD && reconcile_finish(j, c, &why) >= 0)
                 return 0;
-        /* Only a failure makes the task unstoppable. After a success, it must be able to stop at the next disk. */
+        /*
+         * Call job_undo() only after a failure, because it makes the task unstoppable. After a success, the user must
+         * still be able to stop the task at the next disk.
+         */
         if (r < 0)
                 job_undo(j);
         if (reconcile_change(j, c, &why) < 0) {
                 job_log(j, "WARN: storaged keeps trying to finish this%s: %s",
                         c->has_paused ? ", and then resumes the guest" : "", why.text);
-                (void) reconcile_later(job_get_core(j), TAKE(c)); /* on failure, storaged's next start reconciles */
+                /* If this fails, the next start of storaged finishes or undoes the change. */
+                (void) reconcile_later(job_get_core(j), TAKE(c));
                 TRY(r);
                 return error_set(err, why.code, "%s", why.text);
         }

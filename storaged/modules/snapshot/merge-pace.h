@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Computes the speed for merging a layer below the top. QEMU's limit also counts what the guest has trimmed, although
- * that causes no I/O. So the block job's speed is raised while the layer's device is read more slowly than the limit
- * allows.
+ * Computes the speed limit for a QEMU block job that merges a layer below the top of an image chain. QEMU also counts
+ * the ranges that the guest has trimmed against the limit, although they cause no I/O. To compensate, the job's speed
+ * is raised while the layer's device is read more slowly than the user's limit allows.
  */
 #include <stdint.h>
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Deletes a snapshot under a running guest: QEMU commits the layer above it, the child, into the snapshot's image,
- * which then takes the child's place and name. Until then the child hides all that has changed below it.
+ * Deletes a snapshot of a running guest's disk.
  *
- * If the child is the top, it is outdated by the guest's first write after the switch. So the guest is paused from
- * before the switch until the child is empty.
+ * The layer directly above the snapshot is called the child. QEMU commits the child's data into the snapshot's image,
+ * which then takes the child's place and name. Until then the disk's content is unaffected, because the child covers
+ * every block that the commit changes.
+ *
+ * If the child is the top layer, the guest is switched to the merged image, and its first write there would make the
+ * child outdated. So the guest is paused from before the switch until the child has been emptied.
  */
 #include "modules/snapshot/change.h"
 

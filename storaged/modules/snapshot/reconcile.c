@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Ends a change of snapshots from any point. The images that the guest has open decide the outcome: the guest is never
- * switched back.
+ * Finishes or undoes a change of snapshots, wherever it has stopped. The volumes are made to match the images that the
+ * guest has open. The guest is never switched back to other images.
  */
 #include "modules/snapshot/change.h"
 
@@ -20,8 +20,9 @@
 #include "wire/json-literal.h"
 
 /*
- * Replaces the merged child with the snapshot's image, which takes the child's name. The header of the image above must
- * therefore still name the child. libvirt has changed that header, so it is restored first.
+ * Replaces the child, which is the layer that was merged into the snapshot, with the snapshot's image. That image takes
+ * the child's name, so the header of the image `above` must still name the child as its backing file. libvirt has
+ * changed that header, so it is restored first.
  */
 static int replace_child(Job *j, Change *c, ChangeDisk *d, const char *above, struct storaged_error *err)
 {
@@ -32,14 +33,19 @@ static int replace_child(Job *j, Change *c, ChangeDisk *d, const char *above, st
 }
 
 /*
- * Replaces a top layer that the guest does not use with the image below. After a merge, the top is emptied first: the
- * volume then shows what the guest writes below, so the guest can resume before the renames. The disk is flushed
- * beforehand, because QEMU does not flush what a merge has copied last.
+ * Replaces a top layer that the guest does not use with the image below it.
+ *
+ * After a merge, the top layer is emptied first. Reading the volume then gives what the guest writes to the image
+ * below, so the guest can resume before the images are renamed. The disk is flushed before that, because QEMU does not
+ * flush the last data that a merge has copied.
  */
 static int replace_top(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        /* c->lock shows that the merge was not interrupted. After an interruption, the guest may be running. */
+        /*
+         * Shrink a thin volume only if the guest is certainly paused. That is so if c->lock is still held, which shows
+         * that the merge was not interrupted. After an interruption, the guest may be running.
+         */
         bool shortens = c->lock && d->layers.is_thin && d->layers.written > 0;
         char written[24];
 
@@ -113,9 +119,9 @@ static int unpin_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *e
 }
 
 /*
- * Hands a snapshot that only some disks may have over to the background removal of snapshots, and ends the change. No
- * storage is asked here, because a storage that is down would keep all disks locked. An older interrupted removal keeps
- * its record.
+ * Ends a change whose new snapshot may exist on only some disks, and records the snapshot for removal in the
+ * background. No storage is called here, because a storage that is down would keep all disks locked. If a disk already
+ * has the record of an interrupted removal, that record is not replaced.
  */
 static int leave_to_removals(Job *j, Change *c, struct storaged_error *err)
 {
@@ -207,7 +213,10 @@ int reconcile_change(Job *j, Change *c, struct storaged_error *err)
                 TRY(job_guest_await_turn(j, &c->control, err));
         if (c->is_in_place)
                 return reconcile_finish(j, c, err);
-        /* Thaw early, so that the guest does not wait for the storage. reconcile_finish() retries after a failure. */
+        /*
+         * Thaw the guest's file systems early, so that the guest does not wait for the storage. If this fails,
+         * reconcile_finish() tries again.
+         */
         if (!c->has_paused)
                 (void) change_thaw(j, c, &(struct storaged_error) STORAGED_ERROR_INIT);
         TRY(reconcile_disks(j, c, err));

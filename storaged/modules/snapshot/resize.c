@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Enlarges a disk under its running guest. The storage allows the size first; QEMU then changes the image. */
+/*
+ * Enlarges a disk while its guest runs. The storage first raises the size that the volume may have, and QEMU then
+ * resizes the image.
+ */
 #include "modules/snapshot/change.h"
 
 #include <storaged/plugin.h>

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Rolls several disks of a guest back. The guest must not start with only some of its disks rolled back. So each disk
- * first gets the move state MOVE_PHASE_ROLLING_BACK, which keeps all nodes from activating the disk. The disk's
- * rollback removes the state.
+ * Rolls several disks of a guest back to a snapshot.
  *
- * After a crash, storaged finishes the rollback if the last disk's state shows that all disks got their states. It must
- * also be certain that no guest has written meanwhile: libvirt's hook has refused the start, the logical volumes were
- * inactive, or the files have kept their ctime.
+ * The guest must not start with only some of its disks rolled back. So each disk first gets a record, the move state
+ * MOVE_PHASE_ROLLING_BACK, which keeps all nodes from activating the disk. Rolling the disk back removes that record.
+ *
+ * After a crash, storaged finishes the rollback on two conditions. First, the last disk's record must show that all
+ * disks got their records. Second, it must be certain that no guest has written to the disks meanwhile. That is so if
+ * libvirt's hook has refused the guest's start, if the logical volumes were inactive, or if the files have kept their
+ * ctime.
  */
 #include <assert.h>
 
@@ -23,8 +25,9 @@
 #include "wire/json-literal.h"
 
 /*
- * Writes a volume's rollback state if its present move state is `replaced`, or a rollback state. The state of a real
- * move is left alone, because it prevents an activation anyway.
+ * Writes the move state that marks a volume as being rolled back, but only if the volume's present move state is
+ * `replaced`, or belongs to a rollback. The state of a real move is left alone, because it prevents an activation
+ * anyway.
  */
 static int store_state(Job *j, const VolumeMoveState *m, enum volume_move_phase replaced, struct storaged_error *err)
 {
@@ -81,7 +84,10 @@ static bool seal_disk(Job *j, Change *c, ChangeDisk *d)
         }
         if (s->type->naming != STORAGED_NAMING_FILE || read_ctime(j, volid, &d->ctime, &ignored) < 0 || d->ctime == 0)
                 return false;
-        /* Wait until the second of the ctime is over, because a write in that second would not be detected. */
+        /*
+         * Wait until the clock has passed the second of the file's ctime, because a write within that second would
+         * leave the ctime unchanged.
+         */
         now = clock_usec(CLOCK_REALTIME);
         return (uint64_t) d->ctime != now / USEC_PER_SEC ||
                job_sleep(j, USEC_PER_SEC - now % USEC_PER_SEC, &ignored) >= 0;
@@ -156,7 +162,7 @@ static void states_deinit(RollbackStates *states)
         VEC_DEINIT(states);
 }
 
-/* Collects the states of this node's rollbacks that may be finished automatically. */
+/* Collects the move states of the volumes whose rollback this node has begun, and may finish automatically. */
 static int add_own_states(Job *j, const RecordKind *kind, RollbackStates *states, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
@@ -234,7 +240,10 @@ static int finish_guest(Job *j, const RollbackStates *states, const VolumeMoveSt
 {
         if (TRY(has_changed_file(j, states, last, err)))
                 return give_up(j, states, last, err);
-        /* Do nothing if a rollback to another snapshot was interrupted while it wrote its states. */
+        /*
+         * Do nothing if the disks' move states belong to different rollbacks. That happens if a rollback to another
+         * snapshot was interrupted while it wrote its move states.
+         */
         VEC_EACH (m, states)
                 if (m != last && str_eq(m->last, last->volume) && !str_eq(m->id, last->id))
                         return 0;

@@ -73,7 +73,10 @@ void volume_handle_live(Request *r)
 {
         AUTO(freep) char *volid = make_volid(r);
 
-        /* A request with "reclaim" comes from Proxmox VE, which talks to its guests itself. */
+        /*
+         * Don't involve the guest if the request has "reclaim". Such a request comes from Proxmox VE, which talks to
+         * its guests itself.
+         */
         if (volid && !params_get_bool(&r->params, "reclaim", false))
                 snapshot_ask_if_live(r->core, volid, r->route->op == VOLUME_RESIZE, on_known_if_live, r);
         else

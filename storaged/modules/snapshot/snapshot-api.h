@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* This module's part in the core's routes for volumes. */
+/*
+ * The handler that the core's volume routes call for snapshots and resizes, which may have to involve a running guest.
+ */
 #include "api/request.h"
 
 /*

@@ -70,8 +70,9 @@ static int find_guest(Job *j, Command *c, struct storaged_error *err)
 }
 
 /*
- * Returns true if the reason in the guest's `pinned` blocks this command. libvirt's own snapshots block only new paths
- * and layers, so they allow resizing a disk that has no chain.
+ * Returns true if this command is blocked by the guest's `pinned`, the reason why its disks can't be moved. If the
+ * reason is that the guest has libvirt's own snapshots, only new paths and layers are forbidden, so a disk without an
+ * image chain can still be resized.
  */
 static bool is_pinned(const Job *j, const Command *c)
 {
@@ -481,7 +482,10 @@ static bool can_resize_in_libvirt(const Guest *g, const char *volid)
 
         if (!is_running_domain || !n)
                 return false;
-        /* During a backup, only a file has to wait: the storage can enlarge other volumes without the guest. */
+        /*
+         * During a backup, leave the resize to the storage unless the volume is a file. The storage can enlarge other
+         * volumes without the guest, so only a file has to wait for the backup's end.
+         */
         if (str_eq(g->pinned, GUEST_IN_BACKUP) && (!path_is_local(n->path) || path_is_device(n->path)))
                 return false;
         if (!n->is_attached || !disk_ref_is_unshared(n) || n->pinned)

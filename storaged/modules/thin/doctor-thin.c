@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whether guests with thin disks can start on all nodes of their storage, and outlast the loss of another node. */
+/*
+ * The doctor's checks that guests with thin disks can start on all nodes of their storage, and keep running if another
+ * node is lost.
+ */
 #include <errno.h>
 
 #include "cluster/membership.h"

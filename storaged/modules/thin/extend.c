@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * QEMU reads the size of a device when a guest arrives. Whatever the guest has written beyond that size then reads as
- * zeroes, without an error. So during a migration the target extends the volume, and the source follows only after
- * that has succeeded. The volume's lock keeps a target from joining in between.
+ * Extends a thin volume, also while its guest migrates.
  *
- * Outside a migration, lvmlockd's locks are enough. They also tell us of one: LVM refuses to extend a shared volume.
+ * The target's QEMU reads the size of the device when the guest arrives. Whatever the guest has written beyond that
+ * size then reads as zeroes, without an error. So during a migration the target node extends the volume first, and the
+ * source node follows only after that has succeeded. The volume's lock keeps a new migration target from activating the
+ * volume in between.
+ *
+ * Outside a migration, lvmlockd's locks are enough. They also reveal a migration, because LVM refuses to extend a
+ * volume that two nodes share.
  */
 #include "modules/thin/extend.h"
 
@@ -42,7 +46,7 @@
 static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
 {
         (void) userdata, (void) w;
-        log_debug("%s", why->text); /* the next call replaces the worker */
+        log_debug("%s", why->text); /* only log the error, because the next call starts a new worker */
 }
 
 static int on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
@@ -184,8 +188,9 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
 }
 
 /*
- * Whether the guest can no longer arrive at the target's present device. A dead target never leaves the lease, and
- * nobody aborts the ticket of a failed `virsh migrate`. A ticket may also expire under a migration that still runs.
+ * Returns true if the guest's migration has failed, so that the size of the target node's device no longer matters. The
+ * guest is asked, because the records don't tell: a dead target stays in the volume's lease, nobody aborts the
+ * migration ticket of a failed `virsh migrate`, and a ticket may expire while its migration still runs.
  */
 static bool has_migration_failed(Job *j, const char *volid, const VolumeRecords *v)
 {
@@ -198,19 +203,24 @@ static bool has_migration_failed(Job *j, const char *volid, const VolumeRecords 
 
         if (job_inventory_here(j, &query, &guests, &ignored) < 0 || !(g = inventory_find_user(&guests, volid, NULL)))
                 return false;
-        if (!g->qmp && (domain = TEXTS("name", g->name))) /* libvirt keeps the monitor to itself */
+        /* Ask libvirt instead of QEMU, because libvirt does not share its guests' monitors. */
+        if (!g->qmp && (domain = TEXTS("name", g->name)))
                 return job_agent(j, AGENT_LIBVIRT, "migrate-look", NULL, domain, &answer, &ignored) >= 0 &&
                        !json_get_bool(answer, "migrating", true);
         if (v->ticket.state != TICKET_ABORTING || job_qmp(j, NULL, g, "query-migrate", NULL, &answer, &ignored) < 0)
                 return false;
         status = json_get_string(answer, "status");
-        /* "completed" may also be the earlier migration that brought the guest here. */
+        /*
+         * Count "completed" as a failure too, because it may refer to the earlier migration that brought the guest
+         * here.
+         */
         return !status || str_eq(status, "failed") || str_eq(status, "cancelled") || str_eq(status, "completed");
 }
 
 /*
- * Whether everything that changes the group takes the writer lock. Proxmox VE's own code does not, but on a managed
- * storage it runs only under the bypass lock (Storaged/Lvm.pm).
+ * Returns true if every program that changes the volume group's metadata takes storaged's writer lock. Proxmox VE's own
+ * LVM code does not take it. But on a managed storage, that code runs only under a separate lock, the bypass lock of
+ * Storaged/Lvm.pm.
  */
 static bool do_all_writers_lock(Job *j, const char *storage)
 {
@@ -260,8 +270,9 @@ static bool take_bypass(Job *j, const ThinCall *call, const char *volid, Cluster
 }
 
 /*
- * Takes the storage's lock, or bypasses it if its holder hangs, waits for a node that hangs, or is dead. An extension
- * chooses no name, so the volume's lock and the writer lock (plugins/common-lvm/writer.c) are enough.
+ * Takes the storage's lock for extending a volume. Goes ahead without that lock if its holder hangs, waits for a node
+ * that hangs, or is dead. That is safe because an extension chooses no volume name, so the volume's lock and the lock
+ * on the volume group's metadata (plugins/common-lvm/writer.c) are enough.
  */
 static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, ClusterLock **ret,
                            struct storaged_error *err)

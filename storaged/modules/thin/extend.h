@@ -13,9 +13,16 @@ typedef struct ThinCall {
         const char *storage, *volname;
         const char *uuid; /* the UUID of the volume's device; or NULL */
         bool is_for_guest;
-        bool is_for_merge; /* with is_for_guest: the extension may take even what guests leave of the reserve */
-        bool is_early;     /* with is_for_guest: the guest still has free space, so the reserve stays untouched */
-        bool is_outgrown;  /* the image needs more than the size that LVM has on record allows */
+        /*
+         * With is_for_guest: the extension is for a snapshot merge, and may use even that part of the volume group's
+         * reserve which guests may not.
+         */
+        bool is_for_merge;
+        /*
+         * With is_for_guest: the disk still has free space, so the extension must not use the volume group's reserve.
+         */
+        bool is_early;
+        bool is_outgrown;  /* the image needs more space than the full size that is recorded in LVM */
         bool has_locks;    /* the storage has its own locks, so the cluster's lock is needed only during a migration */
 } ThinCall;
 

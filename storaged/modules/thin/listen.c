@@ -74,7 +74,8 @@ static int run_listener(Job *j, void *data, struct storaged_error *err)
         while (r >= 0 && has_senders(thin_module_state(job_get_core(j))->watch, lane->agent))
                 r = listen_once(j, lane, err);
         qmp_hold_deinit(&lane->hold);
-        lane->is_busy = r < 0; /* after a failure the background task retries, and so keeps the lane */
+        /* After a failure, keep this listener marked as busy, because its background task will run it again. */
+        lane->is_busy = r < 0;
         return r;
 }
 

@@ -144,7 +144,10 @@ void thin_search_guests(Core *c)
 
 /* --- polling one guest, and acting on its answer */
 
-/* Returns the question for a guest: {DEVICE: {"threshold", and the counters so far}}. */
+/*
+ * Builds the request with which a guest is polled. It maps each thin device to the write threshold to set
+ * ("threshold"), and to the device's write counters so far.
+ */
 static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
 {
         AUTO_JSON *question = json_object_new_object();
@@ -160,7 +163,10 @@ static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
                 threshold = thin_get_threshold(&d->fill, &d->storage->pace);
                 (void) snprintf(device, sizeof(device), "%" PRIu64, d->device);
                 row = json_ensure(question, device, json_object_new_object);
-                /* A threshold that is passed already would fire at each write. */
+                /*
+                 * Set no write threshold if the image has already passed it, because it would raise an event at each
+                 * write.
+                 */
                 JSON_SET(row, J_UINT("threshold", sends_events && threshold > d->fill.end ? threshold : 0),
                          J_BOOL01("policy", !d->is_policy_known), J_UINT("written", d->fill.written),
                          J_UINT("writes", d->fill.n_writes));
@@ -169,7 +175,8 @@ static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
 }
 
 /*
- * Applies the guest's answer to one disk. Writes made during the wait still count, as the answer may not include them.
+ * Updates one disk with the guest's answer to a poll. The writes that were counted while the poll was under way stay in
+ * the counters, because the answer may not include them.
  */
 static void note_answer(ThinDisk *d, json_object *question, json_object *answer, uint64_t usec)
 {
@@ -184,7 +191,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         (void) snprintf(d->alert, sizeof(d->alert), "%s", json_get_string(row, "alert") ?: "");
         f->n_writes -= MIN(f->n_writes, json_get_uint(asked, "writes", 0));
         f->is_blind = !row;
-        if (!row) { /* the disk may be in the middle of a hot plug */
+        if (!row) { /* poll again later, because the disk may be in the middle of a hot plug */
                 thin_poll_guest(d->guest, now_usec() + AFTER_FAILURE_USEC);
                 return;
         }
@@ -204,7 +211,10 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         d->is_raw = json_get_bool(row, "raw", d->is_raw);
 }
 
-/* Has the disks measured again once the guest has arrived, since the images have grown on the source meanwhile. */
+/*
+ * Schedules a new measurement of the disks once a migrating guest has arrived, because its images have grown on the
+ * source node meanwhile.
+ */
 static void note_arrival(ThinWatch *w, ThinGuest *g, bool is_arriving)
 {
         VEC_EACH (d, &w->disks)
@@ -243,8 +253,9 @@ static void resume(Job *j, const ThinGuest *g)
 }
 
 /*
- * Pauses a plain QEMU whose guest would see a thin disk's write errors. QEMU asks nobody before it starts, so a pause
- * is the only refusal. A user who continues the guest accepts the risk.
+ * Pauses a plain QEMU guest that would get write errors, instead of being paused, if a thin disk were full. storaged
+ * can't refuse such a guest's start, because plain QEMU does not ask first. A user who resumes the guest accepts the
+ * risk.
  */
 static void refuse_if_unsafe(Job *j, ThinGuest *g)
 {

@@ -97,7 +97,10 @@ static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
         return 0;
 }
 
-/* Reports a stuck writer lock before any disk has to grow, because only the administrator may be able to remove it. */
+/*
+ * Reports a stuck writer lock, which keeps the volume group from changing. The report comes even before any disk has to
+ * grow, because the lock may need the administrator to remove it.
+ */
 static void check_writer_lock(Problems *list, const ThinStorage *s, const char *lock_name)
 {
         const char *vg = storage_get_volume_group(config_find(list->core->config, s->id));

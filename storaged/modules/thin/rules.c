@@ -5,9 +5,16 @@
 #include <sys/param.h>
 
 #define IN_FLIGHT (UINT64_C(32) << 20) /* what QEMU may have allocated for requests that have not ended */
-#define HEADROOM_S 600                 /* enough for the reboot of a node that keeps the group from changing */
+/*
+ * Keep free space for this many seconds of writes. That covers the reboot of a node that blocks changes to the volume
+ * group.
+ */
+#define HEADROOM_S 600
 #define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
-#define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
+/*
+ * The longest time that an extension is assumed to take. A longer delay is an outage, which no spare space can cover.
+ */
+#define DELAY_MAX_USEC (10 * USEC_PER_SEC)
 
 /*
  * Estimates the bytes that the image uses. If QEMU does not answer, each write since the last measurement is assumed to
@@ -32,10 +39,14 @@ static uint64_t get_urgent_margin(const ThinFill *f, const ThinPace *p)
 }
 
 /*
- * Returns the free space to keep for ten minutes of writes. The device's size has an upper bound. An extension adds
- * only the space between this headroom and that bound, and costs an LVM segment. So the headroom comes close to the
- * bound only if that gives a steadily growing image its full ten minutes; each extension is then half as large again as
- * the last. For any other disk, the headroom is smaller by an eighth of the disk's data.
+ * Returns the headroom: the free space that a thin disk keeps for ten minutes of writes.
+ *
+ * The device's size is bounded by 1.5 times its data plus two growth steps. An extension adds only the space between
+ * the headroom and that bound, so more headroom means more extensions, and each costs an LVM segment.
+ *
+ * So the headroom comes close to the bound only if that gives a steadily growing image its full ten minutes. Each
+ * extension is then 1.5 times as large as the previous one. For any other disk, the headroom is smaller by an eighth of
+ * the disk's data.
  */
 static uint64_t get_headroom(const ThinFill *f, const ThinPace *p)
 {
@@ -72,8 +83,10 @@ static uint64_t get_bound(uint64_t end, const ThinPace *p)
 }
 
 /*
- * Grows the device close to its bound, because each extension may add a segment, and the cost of every LVM command
- * grows with the square of their number. At the bound itself, the smallest trim would cost the guest a pause.
+ * Chooses a size just below the device's upper bound, which is 1.5 times its data plus two growth steps. Large
+ * extensions are better, because each may add an LVM segment, and the cost of every LVM command grows with the square
+ * of the number of segments. But at the bound itself, the smallest trim would make the volume shrink, which pauses the
+ * guest.
  */
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
 {
@@ -85,8 +98,8 @@ uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
 }
 
 /*
- * The volume keeps a quarter of its image's size as spare space. Otherwise the disk of a guest that trims all the time
- * would grow by single steps.
+ * Leaves a quarter of the image's size as spare space when the volume shrinks. Otherwise the disk of a guest that trims
+ * all the time would have to grow again in many single steps.
  */
 uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end)
 {

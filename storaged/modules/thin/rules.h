@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* When a thin disk grows or shrinks, by how much, and when its guest has to be asked. Pure. */
+/*
+ * Decides when a thin disk grows or shrinks, by how much, and when its guest must be asked how far it has written. Does
+ * no I/O.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -8,7 +11,8 @@
 
 #define THIN_POLL_USEC (200 * USEC_PER_MSEC)
 #define THIN_POLL_IDLE_USEC (750 * USEC_PER_MSEC)
-#define THIN_WRITE_COST (UINT64_C(256) << 10) /* the smallest write may take a cluster and a table */
+/* The space that even the smallest write may allocate: a qcow2 cluster and a table. */
+#define THIN_WRITE_COST (UINT64_C(256) << 10)
 
 /* How a storage's thin disks grow on this node. */
 typedef struct ThinPace {
@@ -27,23 +31,27 @@ typedef struct ThinTrend {
 /* How full a thin disk is. All sizes are in bytes. */
 typedef struct ThinFill {
         uint64_t size, limit;       /* the device's size now, and at most */
-        uint64_t end;               /* the image reaches, or wants to reach, at least this far */
+        uint64_t end;               /* the offset up to which the image at least extends, or QEMU has tried to write */
         uint64_t highest;           /* how far QEMU says that it has written */
         uint64_t above;             /* the data in a backup's overlays, which will be merged into the image */
         uint64_t rate;              /* the recent peak of the writes, in bytes a second */
         uint64_t written, n_writes; /* the bytes and writes since QEMU or the kernel's trace was last asked */
         ThinTrend trend;
-        bool is_exact;       /* QEMU has written at `end`, so no earlier run of a guest has written beyond it */
+        /* `end` is the image's real end: QEMU has written there, so no earlier run of a guest has written beyond it. */
+        bool is_exact;
         bool is_blind;       /* QEMU does not answer, or does not report this device */
         bool is_space_short; /* the group has no space for growth that is not urgent */
 } ThinFill;
 
 /*
- * Returns the free space at which the disk grows: ten minutes at the guest's rate, as far as the bound on its size
- * allows.
+ * Returns the margin: the disk is extended when less than this is free. The margin covers ten minutes at the guest's
+ * write rate, as far as the upper bound on the device's size allows.
  */
 uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p);
-/* Returns the offset at which only the margin is left, or 0 if the device has its full size. */
+/*
+ * Returns the write offset that triggers an extension, after which only thin_get_margin() bytes are free. Returns 0 if
+ * the device has its full size.
+ */
 uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p);
 /* Whether the guest may be paused unless the disk grows now. */
 bool thin_is_urgent(const ThinFill *f, const ThinPace *p);
@@ -57,14 +65,17 @@ uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p);
 uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end);
 /* Estimates the time until the guest would be paused. */
 uint64_t thin_get_usec_left(const ThinFill *f);
-/* Whether the writes since the last answer may have passed the threshold. */
+/* Returns true if the guest's writes since its last poll may have passed the offset at which the disk has to grow. */
 bool thin_needs_poll(const ThinFill *f, const ThinPace *p);
 /* Whether the next write may pass the end of a device that has its full size, as after clusters have leaked. */
 bool thin_may_overflow(const ThinFill *f);
 
 /* Notes that the image reaches to `end` at that time. */
 void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec);
-/* Update the peak rate and the delay. A new peak counts at once, and is forgotten slowly. */
+/*
+ * These functions update the peak write rate and the time that an extension takes. A higher value takes effect at once,
+ * and then decays slowly.
+ */
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec);
 uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec);
 uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * LVM changes a group one command at a time, so each storage has one job and one worker for its thin disks. The disk
- * that would be full first goes first; of those that are full, the one that has waited longest.
+ * Lists, measures and extends the thin disks of a storage. Each storage has only one job and one worker for that,
+ * because LVM changes a volume group one command at a time. The disk that would be full first is extended first. Among
+ * disks that are already full, the one that has waited longest goes first.
  */
 #include <inttypes.h>
 #include <sys/param.h>
@@ -23,7 +24,10 @@
                             */
 #define LIST_RETRY_USEC (5 * USEC_PER_SEC)
 #define RETRY_USEC USEC_PER_SEC
-#define REST_FACTOR 4 /* early growth takes at most a fifth of the time, so that other changes get the group's lock */
+/*
+ * Extensions that are not urgent take at most a fifth of the time, so that other changes get the volume group's lock.
+ */
+#define REST_FACTOR 4
 
 /* --- listing the storage's active thin disks */
 
@@ -48,7 +52,11 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
                 return -ENOMEM;
         d = thin_find_disk(w, device);
         if (!d->storage || !str_eq(d->uuid, json_get_string(row, "uuid")) || size < d->fill.size) {
-                uint64_t judged_pid = d->judged_pid; /* kept, or a reduction that fails would be repeated for ever */
+                /*
+                 * Remember that the disk was checked for surplus space under this process. Otherwise a failing attempt
+                 * to shrink it would be repeated for ever.
+                 */
+                uint64_t judged_pid = d->judged_pid;
 
                 free(d->failure);
                 *d = (ThinDisk) { .device = device, .storage = s, .judged_pid = judged_pid };
@@ -124,7 +132,10 @@ bool thin_disk_is_for_guest(const ThinDisk *d)
 {
         if (d->fill.above > 0)
                 return false;
-        /* A device that is no drive is the target of a copy, or a backup's scratch image, which can stall its guest. */
+        /*
+         * A device that the guest does not report as a drive counts only while the guest is stalled. It is either the
+         * target of a copy, or a backup's scratch image, which can stall the guest when it is full.
+         */
         return d->is_drive || !d->guest || d->guest->answer_usec == 0 || d->guest->is_stalled;
 }
 
@@ -150,8 +161,8 @@ static ThinDisk *find_again(const Job *j, const ThinDisk *was)
 }
 
 /*
- * Reads where the image ends, since QEMU knows only what it has written itself. If this fails, QEMU's first new cluster
- * shows the end.
+ * Reads from the image where its data ends, because QEMU knows only what its own process has written. If this fails,
+ * the end becomes known when QEMU allocates its first new cluster.
  */
 static void measure(Job *j, const ThinDisk *was)
 {
@@ -178,7 +189,10 @@ static void measure(Job *j, const ThinDisk *was)
         }
         end = MIN(json_get_uint(answer, "end", 0), d->fill.size);
         d->fill.end = MAX(d->fill.end, end);
-        /* With a trace, `end` includes unflushed writes, so the next measurement without one would look like a trim. */
+        /*
+         * Detect a trim by "flushed", not by `end`. While the kernel traces writes, `end` includes unflushed writes, so
+         * a later measurement without the trace would be lower, and look like a trim.
+         */
         flushed = MIN(json_get_uint(answer, "flushed", 0), d->fill.size);
         d->has_shrunk |= flushed > 0 && flushed < d->measured_end;
         d->measured_end = flushed ?: d->measured_end;
@@ -251,8 +265,8 @@ static void grow(Job *j, const ThinDisk *was)
 }
 
 /*
- * Checks an estimated need against the kernel's trace of writes, if there is one. Returns the disk if it still has to
- * grow.
+ * Verifies the estimate that a disk has to grow against the kernel's trace of its writes, if there is a trace. Returns
+ * the disk if it really has to grow.
  */
 static const ThinDisk *confirm_need(Job *j, const ThinDisk *wanting)
 {
@@ -277,7 +291,8 @@ static bool is_more_urgent(const ThinDisk *a, const ThinDisk *b)
         uint64_t left_a = thin_get_usec_left(&a->fill), left_b = thin_get_usec_left(&b->fill);
         uint64_t failed_a = a->failure ? a->retry_usec : 0, failed_b = b->failure ? b->retry_usec : 0;
 
-        if (failed_a != failed_b) /* failed disks go last, or two that fail slowly would take all turns */
+        /* Serve disks whose extension has failed last. Otherwise two disks that fail slowly would starve all others. */
+        if (failed_a != failed_b)
                 return failed_a < failed_b;
         if (a->is_behind != b->is_behind)
                 return a->is_behind;
@@ -348,5 +363,6 @@ void thin_serve(Core *c, ThinStorage *s)
         if (background_task_has(c, &serve_background_task, s->id))
                 return;
         if (s->list_usec <= now_usec() || next_to_grow(w, s) || next_to_measure(w, s))
-                (void) background_task_add(c, &serve_background_task, s->id, s); /* the next tick tries again */
+                /* If this fails, the next periodic check of the thin disks tries again. */
+                (void) background_task_add(c, &serve_background_task, s->id, s);
 }

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The record of a temporary extension is written before the volume is extended, and removed after it was reduced again.
- * Reducing is safe only while nothing writes. So it happens under the storage's lock, which keeps others from
- * activating the volume, and while the volume is closed. A running guest is paused only while its device is shortened,
- * and storaged holds its monitor, so nobody can continue it. The logical volume is reduced afterwards.
+ * Extends a thin volume for the duration of an operation such as a copy, and shrinks it afterwards. A record of the
+ * temporary extension is written before the volume is extended, and removed after it has shrunk again.
+ *
+ * Shrinking is safe only while nothing writes to the volume. So it happens while the volume is closed, and under the
+ * storage's lock, which keeps others from activating the volume.
+ *
+ * If a guest runs on the volume, the guest is paused, but only while its device is shortened. storaged holds QEMU's
+ * monitor meanwhile, so that nobody can resume the guest. The logical volume is reduced afterwards.
  */
 #include "modules/thin/temp-extension.h"
 
@@ -33,7 +37,10 @@
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
-/* Proxmox VE waits only 10 s for a guest's lock, so we must not keep it while somebody else has the storage's. */
+/*
+ * How long to wait for the storage's lock while holding a guest's lock. The wait is short, because Proxmox VE waits
+ * only 10 s for a guest's lock.
+ */
 #define WAIT_UNDER_GUEST_LOCK_USEC USEC_PER_SEC
 
 typedef struct TempExtension {
@@ -43,7 +50,11 @@ typedef struct TempExtension {
         bool is_short;          /* the extension has not reached the disk's full size */
         bool is_from_activator; /* the request comes from the process that has activated the volume */
         bool is_of_daemon;      /* the client is a daemon, whose process does not end with its copy */
-        bool is_surplus;        /* nothing was extended, so the record only stands for the guest's pause */
+        /*
+         * Only surplus space is being returned. Nothing was extended, so the record only notes that the guest is
+         * paused.
+         */
+        bool is_surplus;
         uint64_t cut;           /* where to cut surplus space; see thin_get_cut() */
         ClusterLock *lock;
         VolumeRecords *records;
@@ -71,7 +82,7 @@ static int temp_extension_init(TempExtension *l, Job *j, const char *volid, stru
         return volid ? volid_split(volid, l->storage, &l->volname, err) : error_oom(err);
 }
 
-/* Writes the record. `paused` is a guest that is about to be paused, or NULL. */
+/* Writes the record of the temporary extension. `paused` is a guest that is about to be paused, or NULL. */
 static int save(TempExtension *l, const Guest *paused)
 {
         AUTO_JSON *record = json_object_new_object();
@@ -100,7 +111,7 @@ static int check_lease(TempExtension *l)
         return 0;
 }
 
-/* Waits for the storage's LUNs. This hangs for as long as they do, so the caller must hold no lock. */
+/* Waits until the storage's LUNs answer. The wait lasts as long as the LUNs hang, so the caller must hold no lock. */
 static int await_luns(TempExtension *l)
 {
         return job_thin_await(l->job, &(ThinCall) { &l->worker, l->storage }, l->err);
@@ -224,7 +235,10 @@ static int trim_paused(TempExtension *l, const DiskRef *drive)
         (void) snprintf(offset, sizeof(offset), "%" PRIu64, MAX(written, l->cut));
         TRY(act(l, "thin-trim", "paused-at", offset, NULL));
         TRY(read_written(l, drive, &later));
-        /* libvirt or a second monitor can resume the guest. The watcher then restores the device. */
+        /*
+         * Fail if the guest has written meanwhile, because libvirt or a second monitor has resumed it. The thin disk
+         * watcher (watch.c) then restores the device's size.
+         */
         return later == written ? 0 : error_set(l->err, -EIO, "somebody has resumed its guest meanwhile");
 }
 
@@ -261,8 +275,9 @@ static int trim_running(TempExtension *l, const DiskRef *drive)
 /* --- ending a temporary extension */
 
 /*
- * Takes the guest's lock, and fails with -EAGAIN if its configuration has a `lock:` line. The task behind that line
- * would wait only 5 s for the monitor that storaged holds.
+ * Takes the guest's lock, and fails with -EAGAIN if its configuration has a `lock:` line. Such a line means that a
+ * Proxmox VE task is working on the guest. That task waits only 5 s for QEMU's monitor, so storaged must not occupy the
+ * monitor now.
  */
 static int lock_guest(TempExtension *l, const Guest *owner, int *ret_fd)
 {
@@ -278,8 +293,9 @@ static int lock_guest(TempExtension *l, const Guest *owner, int *ret_fd)
 }
 
 /*
- * Takes the guest's lock, which keeps a hot plug away, and then the storage's, in the same order as Proxmox VE.
- * -EAGAIN: the storage's lock is taken; the caller releases the guest's, and its background task tries again later.
+ * Takes the guest's lock, which prevents a hot plug, and then the storage's lock, in the same order as Proxmox VE.
+ * Returns -EAGAIN if the storage's lock is busy. The caller then releases the guest's lock, and its background task
+ * tries again later.
  */
 static int lock_with_guest(TempExtension *l, const Guest *owner, int *ret_fd)
 {
@@ -315,8 +331,8 @@ static int trim(TempExtension *l)
 }
 
 /*
- * Removes the record, or asks for a retry. -EIO is not retried: the image is damaged, or each attempt would pause its
- * guest.
+ * Removes the record of the temporary extension, or asks for a retry, according to the result `r`. -EIO is not retried,
+ * because either the image is damaged, or each attempt would pause its guest.
  */
 static int conclude(TempExtension *l, int r)
 {
@@ -352,14 +368,20 @@ static bool is_being_filled(const TempExtension *l)
         return l->guest ? str_eq(l->guest->state, "inmigrate") : l->is_of_daemon && !volume_is_free(l->records);
 }
 
-/* Tries to bring a short extension to the full size. After a failure, the client keeps what it has. */
+/*
+ * Tries again to extend a volume whose temporary extension did not reach the disk's full size. After a failure, the
+ * volume keeps its present size.
+ */
 static void extend_more(TempExtension *l)
 {
         const Core *c = job_get_core(l->job);
         AUTO_JSON *answer = NULL;
 
         l->is_from_activator = l->is_short = true;
-        /* The client may have ended the extension during the wait for the lock. */
+        /*
+         * Check under the lock that the extension is still wanted, because the client may have ended it during the
+         * wait.
+         */
         const bool is_still_needed = lock(l) >= 0 &&
                                      record_exists(&c->paths, &temp_extension_record_kind, l->volid) > 0 &&
                                      (volume_find_activator(l->records, c->node) || is_being_filled(l));
@@ -423,7 +445,8 @@ static int check_no_record(const TempExtension *l)
 }
 
 /*
- * Measures the image again: the watcher's figures may be outdated, or be those of a layer that has become a snapshot.
+ * Finds the offset at which to shrink the volume. The image is measured again, because the figures from watch.c may be
+ * outdated, or belong to a layer that has since become a snapshot.
  */
 static int find_cut(TempExtension *l, const DiskRef *drive, const ThinPace *pace)
 {
@@ -449,7 +472,7 @@ static int trim_surplus(TempExtension *l, const ThinPace *pace)
         TRY(find_guest(l));
         drive = guest_find_drive(l->guest, l->volid);
         if (!drive)
-                return 0; /* the watcher looks again at the next start */
+                return 0; /* the disk is checked for surplus space again when a guest next starts on it */
         if (l->guest->lock || !str_eq(l->guest->state ?: "running", "running") ||
             !(is_libvirt(l) ? drive->slot : drive->node_name))
                 return -EAGAIN;
@@ -459,7 +482,10 @@ static int trim_surplus(TempExtension *l, const ThinPace *pace)
         if (l->cut == 0)
                 return 0;
         r = trim_running(l, drive);
-        /* The background task removes the record, and resumes the guest if that has failed here. */
+        /*
+         * Wake the background task, which removes the temporary extension's record, and resumes the guest if that has
+         * failed here.
+         */
         background_task_schedule(c, &temp_extension_background_task, 0);
         if (r < 0 && r != -EAGAIN && r != -EBUSY) { /* no retry, since each attempt would pause the guest */
                 log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);

@@ -8,11 +8,20 @@
 #include "core/job/background-task.h"
 #include "modules/thin/rules.h"
 
-/* Extends the volume for the process that has activated it here. Replies {"size", "warning"?}. Copies its texts. */
+/*
+ * Extends a thin volume temporarily for the process that has activated it on this node. Replies with {"size",
+ * "warning"?}. The string arguments are copied.
+ */
 void temp_extension_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
-/* Reduces the volume again, because the process is done with it. Copies its texts. */
+/*
+ * Shrinks a thin volume again once the process no longer needs its temporary extension. The string arguments are
+ * copied.
+ */
 void temp_extension_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
-/* Applies thin_get_cut() to the disk of a running guest, as soon as nothing else works on it. */
+/*
+ * Shrinks the thin disk of a running guest as far as thin_get_cut() allows, as soon as no other operation uses the
+ * disk.
+ */
 void temp_extension_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace);
 /* Ends the temporary extensions of processes that have ended. */
 extern const BackgroundTask temp_extension_background_task;

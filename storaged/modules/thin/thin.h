@@ -10,7 +10,7 @@ void thin_end_watch(Core *c);
 struct Problems;
 void problems_of_thin_disks(struct Problems *list);
 /*
- * Counts the changes under way, for which a stop waits. A worker that is killed in a change leaves the group's writer
- * lock behind, and maybe the guest's device suspended.
+ * Returns the number of LVM changes in progress, which storaged waits for before it stops. A worker that was killed
+ * during a change would leave the volume group's writer lock behind, and might leave the guest's device suspended.
  */
 unsigned thin_count_changes(const Core *c);

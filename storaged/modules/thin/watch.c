@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An image can only grow by writes to its device, and the kernel counts those. So one read of /proc/diskstats tells
- * which guests may have come near the end of their devices, and only these are asked. An idle guest never is.
+ * Watches this node's thin disks, to find those that have to grow.
+ *
+ * An image grows only by writes to its device, and the kernel counts those writes. So one read of /proc/diskstats shows
+ * which guests may have come near the end of their devices. Only these guests are asked how far they have written. An
+ * idle guest is never asked.
  */
 #include "modules/thin/watch.h"
 
@@ -19,7 +22,7 @@
 #define DISKSTATS "/proc/diskstats"
 #define SECTOR 512
 #define PAGE 4096
-#define FIRST_DELAY_USEC USEC_PER_SEC /* assumed until an extension was measured */
+#define FIRST_DELAY_USEC USEC_PER_SEC /* The time that an extension is assumed to take until one has been measured. */
 #define BUSY_USEC (10 * USEC_PER_SEC) /* polling is fast for this long after a disk was written to */
 /* the interval between polls of a guest that sends events, or whose polls fail */
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC)
@@ -41,7 +44,10 @@ ThinDisk *thin_find_disk(const ThinWatch *w, uint64_t device)
         return w->disks.n ? bsearch(&device, w->disks.items, w->disks.n, sizeof(ThinDisk), by_device) : NULL;
 }
 
-/* Raises the limit if the guest has tried to write beyond it, for example because a crash has leaked clusters. */
+/*
+ * Raises the device's maximum size if the guest has tried to write beyond it, for example because a crash has leaked
+ * qcow2 clusters.
+ */
 void thin_update_limit(ThinDisk *d)
 {
         d->fill.limit = MAX(d->listed_limit, d->measured_limit);
@@ -63,8 +69,8 @@ bool thin_note_failure(char **failure, const struct storaged_error *err)
 enum { STAT_READS, STAT_WRITES = 4, STAT_SECTORS_WRITTEN = 6, STAT_MAX };
 
 /*
- * Counts the writes to a disk that uses the page cache, which reach the device too late. Each page that the guest's
- * process has written may be a new cluster of this disk.
+ * Estimates the writes to a disk that uses the page cache, because the device's counters show them too late. Each page
+ * that the guest's process has written counts as a write that may have allocated a new cluster of this disk.
  */
 static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
 {
@@ -79,8 +85,9 @@ static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
 }
 
 /*
- * Polls a libvirt guest whose process has written a lot. During a backup it writes to an overlay, which no event
- * reports, and the later merge can't wait for space.
+ * Polls a libvirt guest whose process has written a lot. During a backup, the guest writes to an overlay, and no event
+ * reports those writes. The thin disk must grow for them in advance, because the later merge of the overlay can't wait
+ * for space.
  */
 static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
 {
@@ -112,7 +119,11 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
 
                 d->fill.n_writes += stats[STAT_WRITES] - d->n_writes;
                 d->fill.written += bytes;
-                if (d->fill.above == 0) /* otherwise the writes are a merge, whose size is known */
+                /*
+                 * Update the write rate only if there is no overlay. Otherwise the writes come from its merge, whose
+                 * size is known.
+                 */
+                if (d->fill.above == 0)
                         d->fill.rate = thin_raise_rate(d->fill.rate, bytes, usec);
                 d->is_written = d->has_changed = true;
                 thin_module_state(c)->watch->busy_usec = now;
@@ -194,8 +205,8 @@ static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
 }
 
 /*
- * Whether the disk has to grow for a guest that still runs. No event reports a guest's end, so the writes may come from
- * a later resize or repair.
+ * Returns true if the disk has to grow, and its guest still runs. The guest is checked because no event reports its
+ * end, so the counted writes may come from a later resize or repair.
  */
 static bool needs_growth(Core *c, const ThinDisk *d)
 {
@@ -230,10 +241,13 @@ static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
                 thin_poll_guest(
                         g, MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
                                                                                                 : THIN_POLL_USEC)));
-        /* No counter of the kernel shows a write beyond the end of the device. */
+        /* Poll the guest if it may write beyond the end of the device, because no kernel counter shows such a write. */
         if (can_ask && thin_may_overflow(&d->fill))
                 thin_poll_guest(g, MAX(now, g->asked_usec + OVERFLOW_SPACING_USEC));
-        /* The header of a full image is written when the guest's manager enlarges it, or takes a snapshot inside it. */
+        /*
+         * Measure an image again if it was written to while its device has the maximum size. The maximum depends on the
+         * image's header, which changes when the guest's manager enlarges the image, or takes a snapshot inside it.
+         */
         if (d->has_changed && d->fill.size >= d->fill.limit && now - d->measured_usec >= SLOW_SPACING_USEC)
                 d->is_measured = false;
         if (needs_trace(d, now))
@@ -252,7 +266,7 @@ void thin_plan(Core *c)
         background_task_schedule(c, &thin_background_task, 0);
 }
 
-/* Reads the counters, and starts the work that is due. Never waits. */
+/* Reads the kernel's I/O counters, and starts the polls and extensions that are due. Never waits. */
 static int tick(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -282,8 +296,8 @@ static int tick(Job *j, void *data, struct storaged_error *err)
 /* --- choosing the storages to watch */
 
 /*
- * Whether /dev has active qcow2 volumes of the storage. The property `thin` does not decide, as disks stay thin without
- * it.
+ * Returns true if /dev has active qcow2 volumes of the storage. The storage's property `thin` is not consulted, because
+ * existing disks stay thin when that property is removed.
  */
 static bool has_active_images(const StorageConfig *s)
 {

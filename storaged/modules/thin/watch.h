@@ -28,25 +28,27 @@ typedef struct ThinStorage {
         uint64_t full_until_usec;
         uint64_t rest_until_usec; /* until then, only urgent growth is wanted */
         bool has_locks, is_worker_outdated;
-        bool wipes;    /* the storage has saferemove, so only `reclaim` may return space that once had data */
+        /* The storage has the property saferemove, so only the command `reclaim` may free space that once held data. */
+        bool wipes;
         char *failure; /* why the last listing has failed; or NULL */
 } ThinStorage;
 
 typedef struct ThinGuest {
         Guest process;                  /* the guest's process, without its disk references */
         char *events;                   /* the socket of a monitor that is ours alone; or NULL */
-        uint64_t due_usec;              /* when to ask the guest; 0 if no question is due */
-        uint64_t asked_usec;            /* when the last question began */
+        uint64_t due_usec;              /* when to poll the guest; 0 if no poll is due */
+        uint64_t asked_usec;            /* when the last poll of the guest began */
         uint64_t answer_usec;           /* when the guest last answered */
-        uint64_t written, counted_usec; /* the process's written bytes at the last question; when they were last read */
+        /* The bytes that the guest's process had written at the last poll, and when that counter was last read. */
+        uint64_t written, counted_usec;
         bool has_disks, is_being_asked, is_heard;
         bool is_arriving;
         /*
-         * The guest is not paused for unsafe disks: it ran before storaged could refuse it, or was already refused
-         * once.
+         * storaged does not pause this guest for having thin disks that could give it write errors. Either the guest
+         * already ran before storaged could check it, or it was already paused once for that reason.
          */
         bool is_admitted;
-        bool has_grown;  /* one of the guest's disks has grown since the last question */
+        bool has_grown;  /* one of the guest's disks has grown since the last poll */
         char *failure;   /* why the guest did not answer; or NULL */
         bool is_stalled; /* paused by an I/O error, although its drives have free space */
 } ThinGuest;
@@ -58,14 +60,15 @@ typedef struct ThinDisk {
         char volname[THIN_NAME_MAX], uuid[THIN_NAME_MAX];
         char alert[THIN_NAME_MAX]; /* the disk's name in threshold events; "" if no threshold is set */
         ThinFill fill;
-        uint64_t listed_limit, measured_limit; /* its full size by LVM's record, and by the header of its image */
+        /* The device's maximum size as recorded in LVM, and as derived from the image's header. */
+        uint64_t listed_limit, measured_limit;
         uint64_t n_reads, n_writes, n_sectors; /* the kernel's counters when they were last read */
         uint64_t n_pages;     /* the pages that the guest had written at that time, if the disk is cached */
         uint64_t wanted_usec; /* since when the disk has had to grow; or 0 */
         uint64_t retry_usec;
         uint64_t measured_usec; /* when its image was last read */
         uint64_t measured_end;  /* where the image ended then; unlike fill.end, this falls after a trim */
-        uint64_t judged_pid;    /* the last process under which the disk was checked for surplus space */
+        uint64_t judged_pid;    /* The pid that the guest had when the disk was last checked for surplus space. */
         bool has_shrunk;        /* the image has shrunk since the check for surplus space */
         bool has_changed;       /* the disk was written to since it was measured */
         bool is_counted, is_measured, is_listed;
@@ -92,7 +95,7 @@ typedef struct ThinWatch {
         VEC(ThinDisk) disks; /* sorted by device */
         ThinLane lanes[AGENT_MAX][THIN_LANES], listeners[AGENT_MAX];
         uint64_t counted_usec, busy_usec, searched_usec;
-        unsigned n_changes; /* the number of changes that workers are making */
+        unsigned n_changes; /* the number of LVM changes that workers are making */
 } ThinWatch;
 
 /* --- watch.c: tracking the disks and scheduling work */
@@ -111,13 +114,16 @@ void thin_plan(Core *c);
 
 /* --- serve.c: listing and extending the thin disks of a storage */
 void thin_serve(Core *c, ThinStorage *s);
-/* Whether a guest would wait for the disk's growth, which may then take the group's reserve. */
+/*
+ * Returns true if a guest would have to wait unless the disk grows. The extension may then use the free space that the
+ * volume group reserves for running guests.
+ */
 bool thin_disk_is_for_guest(const ThinDisk *d);
 
 /* --- poll.c: finding guests, and asking how far they have written */
 enum guest_agent thin_guest_get_agent(const ThinGuest *g);
 void thin_guest_free(ThinGuest *g);
-/* Schedules a question to the guest for that time, unless one is due earlier. */
+/* Schedules a poll of the guest for the time `usec`, unless a poll is due earlier. */
 void thin_poll_guest(ThinGuest *g, uint64_t usec);
 void thin_poll(Core *c);
 /* Finds out which guests have the disks open. */

@@ -9,5 +9,5 @@
  * text is NULL or has neither, and -EINVAL if it is malformed.
  */
 int bwlimit_find(const char *text, const char *operation, uint64_t *ret);
-/* Whether each part names an operation of Proxmox VE, and a rate. */
+/* Returns true if each comma-separated part of the text is OPERATION=RATE, with an operation that Proxmox VE knows. */
 bool bwlimit_is_valid(const char *text);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Values are text, except where Proxmox VE's API has a number or an object. */
+/*
+ * Parses and edits datacenter.cfg. Option values become JSON strings, except where Proxmox VE's API returns a number or
+ * an object.
+ */
 #include "wire/config/datacenter.h"
 
 #include <errno.h>

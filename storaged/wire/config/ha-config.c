@@ -290,8 +290,8 @@ static int read_resources(HaSection *s, const char *value)
 /* --- parsing and validating one section */
 
 /*
- * The consequence of a mistake in a file. A resource with any mistake is left alone: a misspelt `stopped` would start
- * the guest, and a misspelt volume would not be fenced.
+ * What is ignored because of a mistake in an HA configuration file. HA does not manage a resource that has any mistake,
+ * because a misspelt `stopped` would start the guest, and a misspelt volume would not be fenced.
  */
 enum loss {
         LOSES_LINE,
@@ -302,7 +302,8 @@ enum loss {
 
 typedef struct Key {
         const char *name;
-        unsigned types, required; /* sets of enum ha_type */
+        /* The section types that allow the key, and those that require it, as sets of enum ha_type. */
+        unsigned types, required;
         int (*read)(HaSection *s, const char *value);
         const char *advice;
         enum loss loss; /* the consequence of an invalid value */

@@ -37,7 +37,8 @@ enum ha_request {
 };
 
 enum ha_shutdown_policy {
-        HA_POLICY_CONDITIONAL, /* freeze for a reboot, else fail over */
+        /* At a reboot, the node's resources stay assigned to it (freeze). At any other shutdown, they fail over. */
+        HA_POLICY_CONDITIONAL,
         HA_POLICY_FREEZE,
         HA_POLICY_FAILOVER,
         HA_POLICY_MIGRATE,
@@ -58,7 +59,7 @@ typedef struct HaSection {
 
         /* The members of a resource. */
         enum ha_request request;
-        bool is_mistyped; /* the section has a mistake, so its request is `ignored` */
+        bool is_mistyped; /* the section has a mistake, so the resource's requested state is `ignored` */
         char *group, *domain;
         StrList volumes;
         unsigned max_restart, max_relocate;
@@ -85,7 +86,10 @@ extern const char *const ha_request_names[HA_REQUEST_MAX];
 
 /* Frees a configuration. A configuration starts zeroed, which stands for three missing files. */
 void ha_config_deinit(HaConfig *c);
-/* Reads one file, once. Accepts any text: what has no effect is listed in c->ignored. 0 or -ENOMEM. */
+/*
+ * Parses one HA configuration file into `c`; call this only once for each file. Any text is accepted, and the lines
+ * that have no effect are listed in c->ignored. Returns 0 or -ENOMEM.
+ */
 int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len);
 /* The section with this id. Borrowed, or NULL. */
 const HaSection *ha_config_find(const HaConfig *c, enum ha_file file, const char *id);

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Changes a file of sections (section.h) in place. People and other tools keep things there that storaged does not
- * understand, so the file is never written from memory: an edit drops lines and adds text after lines, and all other
- * lines keep their bytes. A file in UTF-16 becomes UTF-8. Lines count from 1. Pure; fuzzed through its users.
+ * Edits a configuration file that consists of sections (section.h).
+ *
+ * People and other tools keep things in such a file that storaged does not understand, so the file is never regenerated
+ * from its parsed form. An edit only drops lines and adds text after lines, and all other lines keep their bytes. The
+ * exception is a file in UTF-16, which becomes UTF-8.
+ *
+ * Lines count from 1. This code does no I/O, and is fuzzed through its callers.
  */
 #include "base/str.h"
 #include "wire/config/section.h"
@@ -14,11 +18,11 @@ enum {
         /* Adds a missing empty line before a section, because Proxmox VE's tools would ignore the section. */
         SECTION_EDIT_SEPARATE = 1 << 1,
         /*
-         * Adds and removes the empty line before a section with the section. By default, the empty line follows the
-         * section, as in Proxmox VE.
+         * Treats the empty line before a section as part of that section, so that both are added and removed together.
+         * By default, the empty line after a section belongs to it, as in Proxmox VE.
          */
         SECTION_EDIT_TIGHT = 1 << 2,
-        /* Lines end in LF as by default, but keep a CR before that. */
+        /* Ends lines with LF, as by default, but keeps an existing CR before the LF. */
         SECTION_EDIT_KEEP_CR = 1 << 3,
         /* Keeps the unindented lines within a section that is replaced or removed. */
         SECTION_EDIT_KEEP_COMMENTS = 1 << 4,

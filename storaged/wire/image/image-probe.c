@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A program that is not told a file's format guesses it from the first bytes, whatever the file is called. These are
- * the formats that QEMU would guess and that can name other files.
+ * Detects the image formats that can refer to other files, and that QEMU would recognize by itself. This matters
+ * because a program that is not told a file's format guesses it from the first bytes, whatever the file is called.
  */
 #include "wire/image/image.h"
 
@@ -48,7 +48,7 @@ int image_probe(ImageReadFn read, void *userdata, ImageInfo *ret)
                 return image_vmdk_read(read, userdata, ret);
         else if (memcmp(head, "QED", 4) == 0)
                 info.has_data_file = head[QED_FEATURES] & QED_HAS_BACKING;
-        else /* COWD holds the changes to a parent */
+        else /* VMware's COWD format, which holds the changes to a parent image */
                 info.has_extents = memcmp(head, "COWD", 4) == 0 || is_vmdk_descriptor(head, (size_t) n);
         *ret = info;
         return 0;

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What storaged and storaged-guard exchange, in GUARD_DIRECTORY below the root. A call is one connection with one frame
- * each way (frame.h). The guard publishes its state in a file, from which it also continues after a restart. The two
- * programs may be of different releases, so members are only ever added.
+ * The protocol between storaged and storaged-guard, the daemon that holds the watchdog. Its files are in
+ * GUARD_DIRECTORY below the root directory.
+ *
+ * A call is one connection, with one frame in each direction (frame.h). The guard publishes its state in a file, and
+ * also restores its state from that file after a restart. The two programs may be of different releases, so JSON
+ * members may be added, but never removed.
  */
 #include "wire/domain-xml.h"
 
@@ -11,21 +14,34 @@
 #define GUARD_SOCKET GUARD_DIRECTORY "/socket"
 #define GUARD_STATE GUARD_DIRECTORY "/state.json"
 #define GUARD_QUORUM_CHECK GUARD_DIRECTORY "/pulse" /* the file with HaGuard.quorum_check_usec */
-#define GUARD_NOTE "disks-%s.json"                  /* the note of a domain, by UUID, in GUARD_DIRECTORY */
-/* This suffix on a note's file name means that the guard that sent the note is not known to have ended. */
+/* The file in GUARD_DIRECTORY that lists the disks which a libvirt domain writes to (GuardNote). %s is its UUID. */
+#define GUARD_NOTE "disks-%s.json"
+/*
+ * The suffix of a flag file beside a GUARD_NOTE file. The flag means that the guard which sent that list of disks is
+ * not known to have ended.
+ */
 #define GUARD_CURRENT ".current"
 #define GUARD_STATE_SIZE_MAX (16u << 20)
 
-/* A guest is a process, or a whole control group. */
+/* A guest that the guard supervises: either one process, or a whole control group. */
 typedef struct GuardGuest {
         char *id;
         int pid;            /* 0 if the guest has no process */
         uint64_t started;   /* the process's start time from /proc/PID/stat; the guard fills it in */
         char *cgroup;       /* as systemd names it, "/system.slice/web.service"; or NULL */
-        bool is_starting;   /* the guest has had GUARD_OP_ADMIT, and no GUARD_OP_NAME since */
-        char *suspended;    /* the UUID of a domain that storaged has paused ahead of a freeze, and has to resume */
-        uint64_t disks;     /* a hash of the disks in the guest's last note, or 0 without a note */
-        uint64_t held_usec; /* since when the guest is frozen to wait for its note's delivery, or 0 */
+        bool is_starting;   /* the guard got GUARD_OP_ADMIT for the guest's start, but no GUARD_OP_NAME since */
+        /*
+         * The UUID of a libvirt domain that storaged has paused before the guard froze it, and that storaged has to
+         * resume.
+         */
+        char *suspended;
+        /* A hash of the guest's disks as last announced to all guards (GuardNote), or 0 if none were announced. */
+        uint64_t disks;
+        /*
+         * Since when the guest has been frozen while its new list of disks (GuardNote) is delivered to all guards, or
+         * 0.
+         */
+        uint64_t held_usec;
 } GuardGuest;
 
 /*
@@ -34,7 +50,8 @@ typedef struct GuardGuest {
  */
 typedef struct GuardNote {
         DomainDisks domain;
-        uint64_t status_ns; /* the time of the status file that the note was read from, or 0 without a note */
+        /* The time of libvirt's status file from which the disks were read, or 0 if there is no GuardNote. */
+        uint64_t status_ns;
         uint64_t held_usec; /* GuardGuest.held_usec, by which the sender recognizes its note */
 } GuardNote;
 
@@ -42,7 +59,8 @@ typedef struct GuardState {
         bool is_in_charge;  /* the guard owns the watchdog, armed or not, and storaged leaves the device alone */
         char *device;       /* the watchdog's path below the root directory */
         unsigned timeout_s; /* the watchdog's timeout as the driver has set it, or 0 if disarmed */
-        uint64_t majority;  /* the votes that a quorum check needs, or 0 if any quorum will do */
+        /* The votes that the guard requires when it checks the quorum, or 0 if any quorum of Corosync is enough. */
+        uint64_t majority;
         bool is_paused, is_condemned, can_be_fenced;
         VEC(GuardGuest) guests;
 } GuardState;
@@ -80,7 +98,10 @@ void guard_request_deinit(GuardRequest *q);
  */
 int guard_state_read(const char *root, GuardState *ret, struct storaged_error *err);
 void guard_note_deinit(GuardNote *n);
-/* Reads a domain's note into a zeroed struct, without blocking. The struct stays zeroed if there is no note. */
+/*
+ * Reads the last announced list of the disks that a domain writes to, without blocking. *ret must be zeroed, and stays
+ * zeroed if there is no such list.
+ */
 int guard_note_read(const char *root, const char *uuid, GuardNote *ret, struct storaged_error *err);
 /*
  * Receives a message of one packet. Fails with -EAGAIN, -EPROTO, or -ECONNRESET if the other side has closed. *ret_fd

@@ -10,7 +10,7 @@ char *join_encode_base64(const void *data, size_t len);
 /* Decodes Base64, and appends the bytes. Fails with -EINVAL or -ENOMEM. */
 int join_decode_base64(const char *text, StrBuf *ret);
 
-/* A token is Base64 of {"address", "port", "fingerprint", "cluster", "secret"}, all strings. */
+/* Parses a join token, which is the Base64 of {"address", "port", "fingerprint", "cluster", "secret"}, all strings. */
 int join_parse_token(const char *text, json_object **ret, struct storaged_error *err);
 
 /* Corosync's key as Proxmox VE sends it: a string with one character from U+0000 to U+00FF for each byte. */

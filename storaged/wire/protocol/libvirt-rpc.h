@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* As much of libvirt's protocol as the relay needs to let only a migration through. Pure; fuzzed. */
+/*
+ * Parses just enough of libvirt's RPC protocol for storaged's relay to libvirtd, which passes on only the messages of a
+ * migration. Does no I/O, and is fuzzed.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

@@ -148,7 +148,10 @@ static Privileges on_guest(const char *text, const char *name, const char *uuid)
         return rights_get(u, "ann@pve", path).all;
 }
 
-/* Returns user.cfg after n1 has seen its guest aa and n2's guest bb under these names. The caller frees the text. */
+/*
+ * Returns user.cfg after node n1 has updated it for two guests with the given names: its own guest with the UUID "aa",
+ * and n2's guest with the UUID "bb". The caller frees the text.
+ */
 static char *update(const char *text, char *name_of_aa, char *name_of_bb)
 {
         const Guest guests[] = { { name_of_aa, .uuid = "aa", .node = "n1" },

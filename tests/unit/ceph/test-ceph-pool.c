@@ -40,7 +40,10 @@ static bool is_file(const char *name)
         return access(path, F_OK) == 0;
 }
 
-/* Fakes the plugin's action. It leaves the user's key, and the file *.creating if the caller has more to do. */
+/*
+ * Fakes the Ceph plugin's action. It writes the Ceph user's key, and leaves the marker file *.creating if the caller
+ * still has to finish the creation.
+ */
 int __wrap_job_act_here(Job *j, const ActionCall *action, json_object **ret, struct storaged_error *err);
 int __wrap_job_act_here(Job *j, const ActionCall *action, json_object **ret, struct storaged_error *err)
 {

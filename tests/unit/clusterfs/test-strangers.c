@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Tests which foreign or removed nodes clusterfs keeps out of a term. */
+/* Tests which nodes clusterfs refuses to synchronize with, because they belong to another cluster or were removed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,8 +23,8 @@ static MemberState member(uint32_t nodeid, uint64_t term, char id, const char *r
 }
 
 /*
- * Checks the verdicts in every rotation of the members. `want` has a letter for each member, or is NULL for no
- * decision.
+ * Checks which of three members are judged to be foreign or removed, in every rotation of their order. `want` has a
+ * letter for each member's verdict, or is NULL if no decision is expected.
  */
 static void expect(const char *want, MemberState a, MemberState b, MemberState c)
 {

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Runs jobs against fake answers. A test replaces the functions that its job calls by `__wrap_` functions. Each passes
- * its callback to play_reply(), which records the call, and answers or fails it from the event loop. play_cuts()
- * repeats the job, and interrupts it once at every wait: before the answer, which then comes late, and after it.
+ * A test harness that runs jobs against fake answers.
+ *
+ * A test replaces the functions that its job calls by `__wrap_` functions. Each of these passes its callback to
+ * play_reply(), which records the call, and later answers or fails it from the event loop.
+ *
+ * play_cuts() runs the job repeatedly, and interrupts it at another point each time. Every wait is interrupted once
+ * before its answer, which then comes late, and once after it.
  *
  * Include cmocka before this header. A `__wrap_` function may run on a job's stack, so it must not assert.
  */
@@ -37,7 +41,8 @@ typedef struct Play {
         char root[SCRATCH_MAX];
         Core core;
         StrBuf calls;              /* a line for each call */
-        const char *fails[3];      /* calls whose line begins like one of these fail with "played" */
+        /* A call fails with the message "played" if its line in `calls` begins with one of these strings. */
+        const char *fails[3];
         int fail_code;             /* the error of a failing call; 0 means -EIO */
         unsigned fail_at, n_calls; /* the call of play_step() that fails, counted from 1 */
         enum play_cut cut;
@@ -59,7 +64,7 @@ static void play_cut_off(void)
         if (play->cut == PLAY_STOPPED)
                 (void) task_store_stop(play->core.tasks, play->upid, &err);
         else
-                play->core.is_stopping = true; /* play_run() does the rest */
+                play->core.is_stopping = true; /* play_run() completes the simulated shutdown */
 }
 
 static bool play_is_cut_here(void)
@@ -139,7 +144,10 @@ static inline __attribute__((format(printf, 4, 5))) void play_reply(reply_fn fn,
                 abort();
 }
 
-/* For a replaced function that returns its result at once. Notes the line, and fails like play_reply(). */
+/*
+ * Records a call as the line `fmt`, for a fake function that returns its result directly instead of through a callback.
+ * Fails if the test has asked for that, as play_reply() does.
+ */
 static inline __attribute__((format(printf, 2, 3))) int play_step(struct storaged_error *err, const char *fmt, ...)
 {
         AUTO(freep) char *line = NULL;

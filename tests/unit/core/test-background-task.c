@@ -228,7 +228,8 @@ static void wakeups_during_a_run_lead_to_one_more(void **state)
         }
         background_task_begin(&play->core, &background_task);
         assert_int_equal(settle(), 1);
-        seen.result = -EIO; /* a pending wakeup skips the pause after this failure */
+        /* The run fails, but the next run starts without a retry delay, because a wakeup is pending. */
+        seen.result = -EIO;
         end_run();
         assert_int_equal(seen.n_runs, 2);
         seen.result = 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Edits of storage.cfg: the file and the secrets change together or not at all. */
+/* Tests that an edit of storage.cfg changes the file and the storage's secrets together or not at all. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Jobs: waits and their answers, two parts at a time, and every way in which a job can end early. */
+/*
+ * Tests jobs: waiting for answers, running two parts of a job concurrently, and every way in which a job can end early.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +12,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #if defined(__SANITIZE_ADDRESS__)
-#define RUNNING_ON_VALGRIND 1 /* gdb can't follow ASan's swapcontext(3) either */
+#define RUNNING_ON_VALGRIND 1 /* treat ASan like valgrind, because gdb can't follow its swapcontext(3) either */
 #elif __has_include(<valgrind/valgrind.h>)
 #include <valgrind/valgrind.h>
 #else
@@ -352,7 +354,7 @@ static void queue_for_a_lock(void **state)
         begin(run_both, "some-lock", true);
         loop_idle();
         assert_status("step", "waiting for lock 'some-lock'");
-        stop(second); /* leaves the queue */
+        stop(second); /* the stop removes the second job from the queue */
         loop_until(1);
         stop(first);
         loop_until(3);
@@ -511,7 +513,7 @@ static void too_many(void **state)
         assert_string_equal(json_get_string(json_object_array_get_idx(rows, 0), "name"), "try it");
 }
 
-/* Whichever stack can't be mapped, there is one reply, and nothing is left behind. */
+/* Fails the mmap() of each of a job's stacks in turn. The job must reply exactly once, and leak nothing. */
 static void out_of_memory(void **state)
 {
         unsigned n_failed = 0;

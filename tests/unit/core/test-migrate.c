@@ -18,10 +18,11 @@
 #define ABORT(n) "abort " DISK(n) " to n2\n"
 
 static MigrateCall call;
-static const char *renewed;                           /* the volume that already had a ticket */
-static const char *tickets[4];                        /* the volumes whose tickets the recovery finds */
-static const char *waits;                             /* the volume whose ticket needs no action from this node */
-static enum { LOOK_WELL, LOOK_FAILS, LOOK_NEWS } how; /* what happens when the recovery reads the tickets */
+static const char *renewed;                           /* the volume that already had a migration ticket */
+static const char *tickets[4];                        /* the volumes whose migration tickets the recovery finds */
+/* the volume whose migration ticket needs no action from this node */
+static const char *waits;
+static enum { LOOK_WELL, LOOK_FAILS, LOOK_NEWS } how; /* What happens when the recovery reads the migration tickets. */
 
 /* --- fakes for the functions that a migration calls */
 
@@ -61,7 +62,9 @@ static int read_nothing(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* Fakes reading a volume's lease. Any node has to drop a ticket that has no lease. */
+/*
+ * Fakes reading a volume's lease. If the volume has a migration ticket but no lease, any node has to drop that ticket.
+ */
 int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
@@ -138,7 +141,8 @@ static void one_volume(void **state)
 {
         (void) state;
         call = (MigrateCall) { .op = MIGRATE_COMMIT, .volume = "s1:100/vm-100-disk-9.raw" };
-        run("commit s1:100/vm-100-disk-9.raw to -\n", ""); /* a named volume is passed on, shared or not */
+        /* A volume that the request names explicitly is handed over even if its storage is not shared. */
+        run("commit s1:100/vm-100-disk-9.raw to -\n", "");
         assert_int_equal(json_object_array_length(play->result), 1);
 }
 
@@ -173,7 +177,10 @@ static void failed_commit(void **state)
         run("commit " DISK("0") " to n2\n", "played");
 }
 
-/* Checks that a shutdown of storaged aborts no prepared volume, whose ticket says how to continue. */
+/*
+ * Checks that a shutdown of storaged does not abort the migration of a prepared volume. No abort is needed, because the
+ * volume's migration ticket says how to continue.
+ */
 static void check_end(Core *c)
 {
         (void) c;
@@ -188,9 +195,12 @@ static void cut_off_at_every_wait(void **state)
         assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_end), 7);
 }
 
-/* --- tests of the recovery of leftover tickets */
+/* --- tests of the recovery of leftover migration tickets */
 
-/* Runs the recovery until it waits for its timer, and compares its calls. */
+/*
+ * Runs the recovery of migration tickets until it waits for its timer, and checks that it has made the expected
+ * `calls`.
+ */
 static void recover(const char *calls)
 {
         Core *c = &play->core;
@@ -239,7 +249,7 @@ static void one_failure_keeps_nobody_waiting(void **state)
         recover(RECOVER("0") RECOVER("1"));
 }
 
-/* If a ticket changes while the recovery runs, the recovery runs again at once and sees the change. */
+/* If a migration ticket changes while the recovery runs, the recovery runs again at once and sees the change. */
 static void news_while_it_runs(void **state)
 {
         (void) state;
@@ -261,7 +271,7 @@ static void looks_again_later(void **state)
         assert_string_equal(play->calls.data, RECOVER("0"));
 }
 
-/* Interrupts the recovery while it reads the tickets, and before and after the first answer. */
+/* Interrupts the recovery while it reads the migration tickets, and before and after the first answer. */
 static void recovery_cut_off(void **state)
 {
         for (unsigned at = 1; at <= 5; at++) {

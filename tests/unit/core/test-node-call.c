@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Calls to one node and to its tasks. n2 answers from a script; n1, which runs the job, by its real routes. */
+/*
+ * Tests a job's calls to a node and to that node's tasks. Node n2 gives scripted answers. Node n1, which runs the job,
+ * answers through its real API routes.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -246,7 +246,10 @@ static void prepare_new(Core *c)
         is_new = true;
 }
 
-/* A leftover probe file is not a failure, because the plugin removes it later. */
+/*
+ * Checks the result after a shutdown of storaged. The job succeeds if only the removal of its probe file was
+ * interrupted, because the plugin removes that file later.
+ */
 static void check_end(Core *c)
 {
         (void) c;

@@ -160,7 +160,8 @@ static void each_kind_is_told_from_all_others(void **state)
                 if (!strchr(kind->path, '*'))
                         continue;
                 /*
-                 * Compare the directories of all kinds, because removing a kind's records removes its whole directory.
+                 * Compare the directories of all record kinds, which must not overlap, because removing a kind's
+                 * records removes its whole directory.
                  */
                 assert_int_equal(record_directory(&paths, kind, &dir), 0);
                 RECORD_KIND_EACH (other) {

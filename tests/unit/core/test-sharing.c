@@ -11,7 +11,7 @@
 
 #define SAN "{'id': 'a', 'luns': '31,32', 'san': 1}"
 #define DISK "{'id': 'a', 'luns': '31,32', 'san': 0}"
-#define UNNAMED_DISK "{'id': 'a'}" /* without a WWID, or as release 0.4 answers */
+#define UNNAMED_DISK "{'id': 'a'}" /* a node's answer for a disk without a WWID, or any answer of release 0.4 */
 #define FAILS "null"
 
 /* Judges the answers of two nodes, or of one node if `second` is NULL. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Walks the table of every procedure with fake steps, and lets it fail or crash at each save, fault point, step and
- * undo. The real steps are tested with their modules.
+ * Tests the step tables of all multi-step procedures. Each table is run with fake steps, and is made to fail or crash
+ * at each write of the journal, fault point, step and undo. The real steps are tested with their modules.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -22,7 +22,10 @@
 
 #define STEPS_MAX 32
 
-/* Stored journals have these names, so they must stay. `!` marks the point of no return. */
+/*
+ * The expected step names of each procedure. They must not change, because stored journals contain them. `!` marks the
+ * point of no return.
+ */
 static const struct {
         const Procedure *procedure;
         const char *names; /* NULL if the procedure has no journal */
@@ -93,7 +96,10 @@ static void imitate(const Procedure *real)
         skipped = NULL;
 }
 
-/* Calls `walk` (run or undo) at `from`, and lets the call with that number fail; 0: none. */
+/*
+ * Calls `walk`, which runs or undoes a procedure, starting at the step `from`. The call with the given number is made
+ * to fail; with 0, no call fails.
+ */
 static int walk_from(int (*walk)(Job *, StepRun *, struct storaged_error *), const Step *from, unsigned fail_at)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

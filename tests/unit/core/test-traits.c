@@ -145,7 +145,10 @@ static void members_beyond_the_declared_size_are_not_read(void **state)
         assert_string_equal(b.data, "{\"flags\":[\"luns\"],\"location\":\"/a\"}");
 }
 
-/* The plugins declare the traits of the built-in table, so a node answers the same with and without a plugin. */
+/*
+ * Checks that each plugin declares the same traits as the core's built-in table, so that a node answers the same
+ * whether or not it has the plugin.
+ */
 static void our_plugins_agree_with_the_table(void **state)
 {
         static const char *const types[] = { "cephfs", "cifs", "dir", "lvm", "lvmthin", "nfs", "rbd" };
@@ -167,7 +170,8 @@ static void our_plugins_agree_with_the_table(void **state)
                 text = strchr(result.out, '\n') ?: ""; /* skips the line with the plugin's path */
                 assert_int_equal(json_parse(text, strlen(text), &declared), 0);
                 known.size = sizeof(known);
-                known.flags |= STORAGED_TRAIT_HOST_STREAMS; /* not in the table, or older plugins would inherit it */
+                /* The built-in table omits this trait on purpose, because older plugins would otherwise inherit it. */
+                known.flags |= STORAGED_TRAIT_HOST_STREAMS;
                 if (strstr(text, "volume-locks"))
                         known.flags |= STORAGED_TRAIT_VOLUME_LOCKS;
                 if ((known.flags & STORAGED_TRAIT_CONTENT_DIRS) || str_eq(types[i], "lvm") || str_eq(types[i], "rbd"))

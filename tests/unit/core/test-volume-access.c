@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* volume_access_next(), for every intent of three nodes in every state of a volume's records. */
+/*
+ * Tests volume_access_next() for every kind of access by each of three nodes, in every state of a volume's records,
+ * such as its lease and migration ticket.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,8 +27,8 @@ static unsigned pick(unsigned *number, unsigned base)
 }
 
 /*
- * Sets up state number `n`, or returns false if there is none. The nodes are alike, so a ticket is always from n1 to
- * n2.
+ * Sets up combination number `n` of the volume's records, or returns false if there is no such combination. The nodes
+ * are interchangeable, so only migration tickets from n1 to n2 are covered.
  */
 static bool set_state(unsigned n)
 {

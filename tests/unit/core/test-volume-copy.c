@@ -148,7 +148,7 @@ static void begin(Core *c)
                     play_on_end, NULL);
 }
 
-/* Nothing may stay locked or in use. */
+/* Checks that the copy has left nothing locked or in use. */
 static void check_left(Core *c)
 {
         AUTO_JSON *locks = cluster_locks_to_json(c->locks);
@@ -337,7 +337,8 @@ static void export_fails_to_node(void **state)
         play->fails[0] = "export";
         play_run(begin);
         assert_string_equal(play->text, "played");
-        assert_non_null(strstr(play->calls.data, DELETE)); /* the other node does not wait for the rest */
+        /* The other node's task is stopped, so that it does not wait for the rest of the data. */
+        assert_non_null(strstr(play->calls.data, DELETE));
 }
 
 static void node_lost(void **state)

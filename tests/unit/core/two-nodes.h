@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * For play.h: a cluster of n1, which runs the job, and n2. The test answers what a node is asked for. Each request is a
- * line of play->calls: "n2 lock-stop vgname=vg1", with the locks of storages that are held meanwhile. One storage is
- * defined: 'ibm' on volume group vg1.
+ * A fake cluster for tests that use play.h. It has the nodes n1, which runs the job, and n2. The test supplies each
+ * node's answers.
  *
- * The test includes cmocka before this.
+ * Each request is recorded as a line in play->calls, such as "n2 lock-stop vgname=vg1". The line also names the storage
+ * locks that are held during the request.
+ *
+ * One storage is defined: 'ibm', on the volume group vg1. Include cmocka before this header.
  */
 #include "api/http/server.h"
 #include "modules/guest/inventory.h"
@@ -234,7 +236,10 @@ static inline unsigned nodes_cuts(enum play_cut cut, void (*begin)(Core *c), voi
         return play_cuts(cut, nodes_prepare, begin, check);
 }
 
-/* Runs the job once for each request in `calls`, refuses that request with "played", and then calls `check`. */
+/*
+ * Runs the job once for each request in `calls`, makes that request fail with the message "played", and then calls
+ * `check`.
+ */
 static inline void nodes_refuse_each(const char *calls, void (*begin)(Core *c), void (*check)(Core *c))
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;

@@ -14,7 +14,7 @@
 #define ROOM(bytes) "'possible':true,'avail':" #bytes
 #define LOSES "'snapshots':{'fate':'lost'}"
 
-static json_object *answers; /* {target: its row for every volume} */
+static json_object *answers; /* maps each target storage to the move plan that is returned for every volume */
 static json_object *listed;
 static Drain drain = { .storage = "old" };
 
@@ -72,7 +72,10 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         return drain_plan_write(&made, *ret);
 }
 
-/* Returns VMID>TARGET for each move, VMID!CODE for each blocked volume, and VMID for each old one. */
+/*
+ * Plans a drain, and returns a summary: VMID>TARGET for each move, VMID!CODE for each blocked volume, and VMID for each
+ * old volume that an earlier move has left.
+ */
 static const char *plan(const char *list, const char *targets, const char *rows)
 {
         static const char *const kinds[][3] = { { "moves", ">", "target" },

@@ -118,7 +118,7 @@ static void limit_is_shared_by_the_moves_that_can_run(void **state)
         assert_int_equal(drain_share_rate(0, 5, 2), 0);
         assert_int_equal(drain_share_rate(12 * 1024, 5, 2), 6);
         assert_int_equal(drain_share_rate(12 * 1024, 3, 4), 4);
-        assert_int_equal(drain_share_rate(1024, 4, 4), 1); /* 0 would lift the limit */
+        assert_int_equal(drain_share_rate(1024, 4, 4), 1); /* The rate is at least 1, because 0 would mean no limit. */
 }
 
 static void drain_gives_up_after_three_rounds_in_vain(void **state)

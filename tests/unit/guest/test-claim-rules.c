@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The decisions of a claim: what may be cleared, how a migration has ended, and what proves that HA has fenced a node.
+/*
+ * Tests the decisions that are made when a node acquires a volume for a guest: which stale leases and migration tickets
+ * may be cleared, how a migration has ended, and what proves that HA has fenced a node.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,7 +20,9 @@
 
 static VolumeRecords records;
 
-/* Gives the lease to node s, with a ticket in the given state for node t. */
+/*
+ * Gives the volume's lease to the source node "s", with a migration ticket in the given state for the target node "t".
+ */
 static void hold(enum ticket_state state, bool has_joined)
 {
         records.lease = LEASE_INIT;

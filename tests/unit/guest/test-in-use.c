@@ -101,7 +101,10 @@ static void a_mapping_has_a_path_for_each_node(void **state)
 
 static void verdicts(void **state)
 {
-        /* A letter for each intent, in their order: . passes, w warns, s switches, X refuses. */
+        /*
+         * The test cases. The expected result has a letter for each intended operation, in the order of their enum: '.'
+         * passes, 'w' warns, 's' switches, 'X' refuses.
+         */
         static const struct {
                 const char *conf;
                 enum state state;

@@ -137,13 +137,16 @@ static void only_a_pause_that_lasts_is_a_problem(void **state)
 
         modules_register_all();
         thin_module_state(&c)->watch = (void *) state;
-        assert_int_equal(count_after_look(&c, &g, "automatic resuming is off", false), 0); /* the disk will grow */
+        /* No problem is reported, because the guest's thin disk is about to grow. */
+        assert_int_equal(count_after_look(&c, &g, "automatic resuming is off", false), 0);
         pauses_forget(&c, &g);
         assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
         guest_module_state(&c)->pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
-        assert_int_equal(count_after_look(&c, &g, NULL, true), 1); /* resuming does not help */
+        /* A problem is reported once resuming the guest has not helped for a while. */
+        assert_int_equal(count_after_look(&c, &g, NULL, true), 1);
         g.state = NULL;
-        assert_int_equal(count_after_look(&c, &g, NULL, false), 1); /* the guest's monitor is busy */
+        /* The problem remains while the guest's state is unknown because its monitor is busy. */
+        assert_int_equal(count_after_look(&c, &g, NULL, false), 1);
         g.state = "running";
         assert_int_equal(count_after_look(&c, &g, NULL, false), 0);
         g.state = "io-error";

@@ -15,7 +15,10 @@
 #define THREE "vm: a\n\nvm: b\n\nvm: c\n"
 #define LAST 2 /* the index of the last node, and of the resource on that node */
 
-/* Decides, and writes the records. */
+/*
+ * Makes the HA manager decide at `now_usec`, with its last quorum check at the given time, and writes the resulting
+ * records.
+ */
 static void decide_with_quorum_check(Fixture *f, uint64_t now_usec, uint64_t quorum_check_usec)
 {
         f->c.now_usec = f->c.wall_usec = now_usec;
@@ -201,7 +204,10 @@ static void timers_do_not_run_before_membership_events(void **state)
         (void) state;
         decide_with_quorum_check(f, T0 + 18 * S, T0 + 17 * S - 1);
         assert_int_equal(f->records[LAST].state, HA_STATE_FENCE);
-        /* The quorum check is late enough, but older than the record that was read. */
+        /*
+         * The quorum check is now late enough, but the failover must still wait, because the check is older than the
+         * lost node's record.
+         */
         f->node_facts[LAST].record_usec = T0 + 18 * S;
         decide_with_quorum_check(f, T0 + 18 * S, T0 + 17 * S);
         assert_int_equal(f->records[LAST].state, HA_STATE_FENCE);
@@ -428,7 +434,10 @@ static void the_plan_says_what_keeps_a_failure_from_being_absorbed(void **state)
         assert_int_equal(plan(f, 1).status.reason, HA_REASON_DISARMED);
 }
 
-/* Builds a cluster whose resources are all in one group. In each hundred, 31 are kept apart, and 4 together. */
+/*
+ * Builds a cluster with 1000 HA resources, all in one group. Of every hundred resources, rules keep 31 on different
+ * nodes, and 4 on the same node.
+ */
 static Fixture *with_1000_resources(void)
 {
         AUTO(strbuf_deinit) StrBuf resources = STRBUF_INIT, rules = STRBUF_INIT;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Plays the scenarios of high availability, and shows that the player can fail. */
+/* Runs the HA scenarios, and checks that the scenario runner reports a failure when it should. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

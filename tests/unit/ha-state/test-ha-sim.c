@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The simulator of high availability: the real code passes it, and each mutant fails it. SEED=N picks other seeds. */
+/*
+ * Runs the HA simulator. The real code must pass, and each mutant (a deliberate bug) must fail. SEED=N picks other
+ * random seeds.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -36,7 +39,10 @@ static void no_seed_breaks_an_invariant(void **state)
         assert_true(sum.failovers > SEEDS / 2 && sum.moves > SEEDS && sum.resets > SEEDS / 10 && sum.kills > SEEDS);
 }
 
-/* Whether the seed exposes the mutant. A cluster that merely does not come to rest does not count. */
+/*
+ * Returns true if the simulation with this seed detects the deliberate bug `mutant`. It does not count as a detection
+ * if the cluster merely never becomes stable.
+ */
 static bool is_caught(uint64_t seed, enum mutant mutant)
 {
         int broken = sim_run(seed, mutant, false).broken;
@@ -46,7 +52,10 @@ static bool is_caught(uint64_t seed, enum mutant mutant)
 
 static void each_mutant_fails_a_seed_that_the_real_code_passes(void **state)
 {
-        /* Few seeds catch these mutants, so the search begins at a seed that once did. */
+        /*
+         * The first random seed to try for each deliberate bug that only few seeds detect. Each of these seeds has
+         * detected its bug before.
+         */
         static const uint64_t hints[MUTANT_MAX] = {
                 [MUTANT_NO_NUMBER] = 1609, [MUTANT_TIMERS_FIRST] = 403, [MUTANT_ALL_FIT] = 2488
         };

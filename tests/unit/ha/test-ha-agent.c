@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which guests can fail over, and whose volumes a new owner may take. */
+/* Tests which guests can fail over, and which volumes the node that takes over a guest may take. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -162,7 +162,7 @@ static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
         assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_KEEP);
         by_hand.is_defined_here = true;
         assert_int_equal(ha_judge_orphan(&r, &by_hand), HA_ORPHAN_RELEASE);
-        r.target = 1; /* the guest may run on the target, whose guard forgets it */
+        r.target = 1; /* The guest was migrating, so it may run on the target node, whose guard stops tracking it. */
         assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_RELEASE);
         r.is_released = true;
         assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { .is_domain = true }), HA_ORPHAN_KEEP);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Tests the doctor's rows, with fake storages, fake plugins and a fake second node. */
+/* Tests the findings of the `doctor` command, with fake storages, fake plugins and a fake second node. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -333,7 +333,8 @@ static void many_storages_stay_below_the_job_limit(void **state)
         play_run(examine_cluster);
         c->events = &play_events;
         assert_int_equal(n_proofs, JOBS_MAX / 2 + 1);
-        assert_in_range(2 * n_proofs_peak, 4, JOBS_MAX / 4); /* each proof takes two jobs */
+        /* Each test of whether the nodes share a storage takes two jobs. */
+        assert_in_range(2 * n_proofs_peak, 4, JOBS_MAX / 4);
 }
 
 static void count_answer(void *count, const Reply *reply, const struct storaged_error *err)
@@ -376,7 +377,10 @@ static void check_cut_off(Core *c)
         assert_null(play->result);
 }
 
-/* After its last answer a job may still return its result. */
+/*
+ * Checks that an interrupted job was cancelled or has a result. It may still return its result if it had got its last
+ * answer.
+ */
 static void check_cut_off_or_done(Core *c)
 {
         (void) c;

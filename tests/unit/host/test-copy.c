@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The copy engine on disks in memory, which count what is done to them. */
+/* Tests the copy engine on fake disks in memory, which count the requests that they get. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -23,8 +23,9 @@ typedef struct Memory {
         Disk disk; /* must be the first member */
         uint8_t *data;
         uint64_t data_end;            /* the disk is a hole from this offset on */
-        uint64_t fails_at, damage_at; /* the request with this byte fails, or writes it wrongly */
-        uint64_t waits_at;            /* the write with this byte waits until the disk is read */
+        /* A request that covers the offset `fails_at` fails. A write that covers `damage_at` corrupts that byte. */
+        uint64_t fails_at, damage_at;
+        uint64_t waits_at;            /* a write that covers this offset waits until the disk is read */
         _Atomic uint64_t n_read, n_written, n_flushes;
         _Atomic bool was_read_unflushed;
 } Memory;

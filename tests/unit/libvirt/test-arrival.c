@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the target of a migration does with its copy of a guest. */
+/* Tests what the target node of a migration does with its instance of the guest. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

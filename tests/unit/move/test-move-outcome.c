@@ -39,7 +39,7 @@ static void copy_follows_the_configuration_once_it_switches(void **state)
         assert_int_equal(outcome_of_copy(&move, GUEST_NAMES_TO, &err), SIDE_TO);
         assert_int_equal(outcome_of_copy(&move, GUEST_NAMES_FROM, &err), SIDE_FROM);
         assert_unknown(outcome_of_copy(&move, GUEST_NAMES_NEITHER, &err), -ESTALE, "names neither");
-        move.spec = &(MoveSpec) { 0 }; /* storaged was never down */
+        move.spec = &(MoveSpec) { 0 }; /* A move with a spec is not being recovered, so storaged was never down. */
         assert_int_equal(outcome_of_copy(&move, GUEST_NAMES_NEITHER, &err), SIDE_FROM);
         move.spec = NULL;
         disk.source.use.guest.vmid = 0;

@@ -283,7 +283,8 @@ static void first_obstacle_of_the_target_is_reported(void **state)
                 const char *reason;
         } cases[] = {
                 { { .is_active = true, .avail = 10 * MIB }, OBSTACLE_NONE, NULL },
-                { { .avail = 0 }, OBSTACLE_NONE, NULL }, /* never tried, so its space is not known */
+                /* The target storage was never activated, so its free space is unknown. */
+                { { .avail = 0 }, OBSTACLE_NONE, NULL },
                 { { .is_active = true }, OBSTACLE_SPACE, "it needs 10 MiB, and storage 'files' has 0 MiB free" },
                 { { .is_active = true, .forbidden = "no" }, OBSTACLE_FORBIDDEN, "no" },
                 { { .forbidden = "no", .inactive = "down" }, OBSTACLE_UNUSABLE, "storage 'files' is not active: down" },

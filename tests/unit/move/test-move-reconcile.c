@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The end of a move, from each state that a crash can leave, and with a failure at each call. */
+/* Tests finishing or undoing a move, from each state that a crash can leave, and with a failure at each call. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -324,7 +324,8 @@ static void journal_that_does_not_say_enough_is_refused(void **state)
 {
 #define DISK "{'id':'100','storage':'bb','from':'" FROM "'}"
         static const char *const journals[] = {
-                "'method':'copy','state':'settled','disks':[" DISK "]", /* does not name the live side */
+                /* Invalid: the journal does not say whether the source or the target has the current data. */
+                "'method':'copy','state':'settled','disks':[" DISK "]",
                 "'method':'copy','state':'merging','disks':[" DISK "]",
                 "'method':'teleport','state':'copying','disks':[" DISK "]",
                 "'method':'copy','state':'copying','disks':[" DISK "," DISK "]",

@@ -69,7 +69,10 @@ int daemon_tell(const char *command, unsigned timeout_ms, struct storaged_error 
         return answer;
 }
 
-/* The LUN of these tests has no path that has missed the rescan. */
+/*
+ * Fails the test if a path is taken out of multipathd. That is only done to a path that has missed the rescan, and
+ * these tests have none.
+ */
 int act_park_path(Act *a, const char *dev)
 {
         (void) a;

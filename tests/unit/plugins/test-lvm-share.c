@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* How scarce space is divided among guests and jobs. */
+/* Tests how a volume group's scarce free space is divided among guests and jobs. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

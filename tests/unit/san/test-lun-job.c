@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The jobs on LUNs with two simulated nodes, which check the order of the steps. Each job is interrupted at each of its
- * waits, and each of its requests fails once; run again, the job must complete.
+ * Tests the jobs that remove, resize and scan LUNs, on two simulated nodes that check the order of the steps. Each job
+ * is interrupted at each of its waits, and each of its requests fails once. When the job is then run again, it must
+ * complete.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -316,8 +317,8 @@ static void remove_refused_by_checks(void **state)
 }
 
 /*
- * A physical volume is removed with --force. An open LUN is removed if it has no active path, as its I/O hangs until
- * the flush.
+ * Checks that --force removes a LUN with a physical volume. Also checks that an open LUN is removed if it has no active
+ * path, because its I/O would hang until its multipath map is flushed.
  */
 static void remove_forced_or_without_paths(void **state)
 {
@@ -353,7 +354,10 @@ static void remove_undone(void **state)
         assert_untouched();
 }
 
-/* Once all nodes have flushed, nothing is undone, and a node that goes down is left out. */
+/*
+ * Checks that a removal is not undone once all nodes have flushed the LUN's multipath map, and that a node which then
+ * goes down is skipped.
+ */
 static void remove_after_the_flush(void **state)
 {
         (void) state;
@@ -361,7 +365,7 @@ static void remove_after_the_flush(void **state)
         assert_string_equal(run(lun_remove), "played; run pvesm lun remove " WWID " again to resume");
         assert_string_equal(journal_step(), "delete");
         nodes_members[0].is_online = false;
-        is_quorate = false; /* this side can't tell who is down */
+        is_quorate = false; /* without quorum, the node can't tell which nodes are down */
         assert_contains(run(lun_remove), "played; run pvesm lun remove");
         is_quorate = true;
         assert_string_equal(run(lun_remove), "OK");
@@ -376,7 +380,7 @@ static void remove_while_a_node_dies(void **state)
         (void) state;
         for (int i = 0; i < 2; i++) {
                 new_cluster();
-                dies_at = "lun-flush"; /* the node may still have had data to write */
+                dies_at = "lun-flush"; /* n2 may still have had data to write, so the removal must be undone */
                 is_noticed = i == 1;
                 assert_string_equal(run(lun_remove), "played");
                 assert_string_equal(play->calls.data, LOOK BOTH("lun-block") BOTH("lun-flush") UNBLOCK("0"));
@@ -417,7 +421,11 @@ static void assert_removal_consistent(enum harm harm)
         if (str_eq(step, "") && is_mapped)
                 assert_untouched();
         else if (str_eq(step, "block") || str_eq(step, "flush"))
-                assert_int_equal(harm, END); /* after any other fault, the job has undone these steps */
+                /*
+                 * Only a shutdown of storaged leaves the journal at these steps. After any other fault, the job undoes
+                 * them.
+                 */
+                assert_int_equal(harm, END);
         else
                 assert_false(nodes[1].has_map && nodes[2].has_map);
 }
@@ -442,7 +450,10 @@ static void remove_with_a_fault_at_each_point(void **state)
                         assert_string_equal(journal_step(), "");
                         for (unsigned i = 1; i < 3; i++) {
                                 assert_false(nodes[i].has_disks || nodes[i].has_map);
-                                /* Only a node on which lun-unblock itself failed may keep its block. */
+                                /*
+                                 * The LUN may stay blocked on a node only if the request lun-unblock itself has failed
+                                 * there.
+                                 */
                                 assert_false(harm <= END && nodes[i].is_blocked);
                         }
                         is_over = !was_harmed();

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which LUNs are a storage's, by the record of its volume group. */
+/* Tests how the record of a storage's volume group decides which LUNs belong to the storage. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

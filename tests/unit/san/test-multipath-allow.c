@@ -154,7 +154,11 @@ static void storaged_ends_at_each_wait(void **state)
         (void) state;
         n_changed = 0;
         n = nodes_cuts(PLAY_END, begin, check_ended);
-        assert_int_equal(n, 11); /* the waits: lock 1, check 2, nodes 3, LUNs 3, files 2 */
+        /*
+         * The job waits once for the lock, twice for the check, 3 times for the nodes, 3 times for the LUNs, and twice
+         * for files.
+         */
+        assert_int_equal(n, 11);
         assert_int_equal(n_changed, n - 3);
 }
 

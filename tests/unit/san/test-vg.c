@@ -185,7 +185,10 @@ static void steps_in_order(void **state)
         }
 }
 
-/* With dlm, vgcreate has waited for this node's locks. */
+/*
+ * Tests creating a group with other lock managers. With dlm, the creating node gets no lock-start, because vgcreate has
+ * already waited for its locks to start.
+ */
 static void other_lock_managers(void **state)
 {
         (void) state;

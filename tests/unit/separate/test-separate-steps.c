@@ -289,8 +289,9 @@ static const char *replay(json_object *line, enum separate_phase which)
 }
 
 /*
- * Each line has a journal that 0.2.0 wrote at one of its steps, with only the last line of its log. Beside it stands
- * what 0.2.0 does with it, for each command that applies: the steps that it runs, or its refusal.
+ * Checks that the journals of release 0.2.0 are resumed and aborted as that release did. Each line of the test data has
+ * a journal that 0.2.0 wrote at one of its steps, with its log cut to the last line. It also has what 0.2.0 does with
+ * that journal for each applicable command: the steps that it runs, or its refusal.
  */
 static void journals_of_0_2_0_resume_and_abort_as_they_did(void **state)
 {

@@ -9,7 +9,7 @@
 #include "modules/snapshot/layers.h"
 #include "modules/snapshot/merge-pace.h"
 
-/* Paths are small letters, links are capitals. */
+/* The test's image chain. Each layer has a name, a path (a lower-case letter) and a link (a capital). */
 static Layer stored[] = { { "current", "t", "T" }, { "new", "n", "N" }, { "old", "o", "O" } };
 
 static Layers make(const char *open)
@@ -74,7 +74,7 @@ static void a_merge_hurries_only_across_what_it_does_not_read(void **state)
                 speed = merge_pace_next(&p, rate, 0, half_second);
         assert_int_equal(speed, 64 * rate);
         assert_int_equal(merge_pace_next(&p, rate, 10 * rate, half_second), rate);
-        for (int i = 0; i < 16; i++) /* the speed stays low until the burst is made up for */
+        for (int i = 0; i < 16; i++) /* the speed is not raised until the earlier burst has been compensated */
                 assert_int_equal(merge_pace_next(&p, rate, 0, half_second), rate);
         assert_int_equal(merge_pace_next(&p, 0, rate, half_second), 0);
 }

@@ -66,7 +66,10 @@ static void ten_minutes_are_kept_as_soon_as_they_fit_the_bound(void **state)
         }
 }
 
-/* plugins/common-lvm/reserve.c reserves metadata space for 64 segments. */
+/*
+ * Checks that a disk grows to its full size in at most 64 LVM segments, because plugins/common-lvm/reserve.c reserves
+ * metadata space for that many.
+ */
 static void the_fastest_guest_takes_at_most_64_segments(void **state)
 {
         ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .rate = 4 * GIB };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where `pvesm` becomes `storagectl`, and where it must not. */
+/* Tests where the command name `pvesm` is replaced with `storagectl` in messages, and where it must stay. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

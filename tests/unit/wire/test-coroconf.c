@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which corosync.conf is that of a cluster, and which one only came with the package. */
+/*
+ * Tests how the corosync.conf of a real cluster is told apart from the default file that Corosync's package installs.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* An edit changes the lines that it is about, and no others. */
+/* Tests that an edit of a configuration file changes only the intended lines. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -39,13 +39,16 @@ int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
 int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err);
 /* Replaces the keys that the node knows. */
 int job_isolate_renew_keys(Job *j, const char *node, struct storaged_error *err);
-/* Drops the node's directory and the leases of its storages. */
+/* Removes from the cluster the departed node's directory, and the leases on the storages that left with the node. */
 int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err);
 
 /* --- on Proxmox VE, the steps above change neither corosync.conf nor a service */
 
 /* Logs the commands that the administrator has to run on Proxmox VE. */
 void isolate_log_pve_steps(const Job *j, const char *node);
-/* Each of these fails unless the administrator has completed the commands on that side. */
+/*
+ * These functions fail unless the administrator has run the Proxmox VE commands for the separation, on the leaving node
+ * and in the cluster respectively.
+ */
 int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *err);
 int job_isolate_check_pve_cluster(Job *j, const char *node, struct storaged_error *err);

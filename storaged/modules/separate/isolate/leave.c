@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Takes this node out of the cluster, or makes it rejoin. Either copy of corosync.conf would restore the other one, so
- * both are removed while Corosync is masked and clusterfs is held in local mode.
+ * Takes this node out of the cluster, or makes it rejoin.
+ *
+ * corosync.conf exists both in /etc/pve and on the node's own disk, and either copy would restore the other. So both
+ * are removed while Corosync's unit is masked and clusterfs is held in local mode.
  *
  * Invariant, also across a reboot: Corosync can't start while the node can change its /etc/pve tree without the
  * cluster.
@@ -27,7 +29,7 @@
 
 typedef struct Way {
         StepRun run;
-        json_object *conf; /* the kept corosync.conf */
+        json_object *conf; /* the corosync.conf that was saved for rejoining */
 } Way;
 
 static int copy(Job *j, const char *from, const char *to, mode_t mode, struct storaged_error *err)
@@ -79,8 +81,8 @@ static int restore_files(Job *j, void *way, struct storaged_error *err)
 #define REMOVE(file) .run = remove_file, .detail = (file)
 
 /*
- * These steps need no journal: after a crash all of them are repeated. Each is named after the fault point that follows
- * it.
+ * The steps that take this node out of the cluster. They need no journal, because all of them are repeated after a
+ * crash. Each step is named after the fault injection point that follows it.
  */
 static const Step steps_out[] = {
         { "isolate.disabled", CONTROL("disable", SERVICE_COROSYNC) }, /* first: a masked unit can't be disabled */
@@ -92,7 +94,10 @@ static const Step steps_out[] = {
         { "isolate.shared-conf-removed", REMOVE(FILE_SHARED_CONF) },
         { "isolate.own-conf-removed", REMOVE(FILE_OWN_CONF) },
         { "isolate.key-removed", .run = remove_key },
-        /* With --sync log or normal, the removal from the tree is only safe on disk after a stop. */
+        /*
+         * Stop clusterfs to make the removal from /etc/pve durable. With `--sync log` or `--sync normal`, only a stop
+         * guarantees that.
+         */
         { "isolate.flushed", CONTROL("stop", SERVICE_CLUSTERFS) },
         { "isolate.unmarked", REMOVE(FILE_LOCAL) },
         { "isolate.restarted", CONTROL("start", SERVICE_CLUSTERFS) },

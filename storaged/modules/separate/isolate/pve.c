@@ -9,7 +9,10 @@
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/isolate/tree.h"
 
-/* HA stays stopped until the other nodes' guests are gone from this side, or it would start them here. */
+/*
+ * Logs the commands to run on the leaving node. They keep Proxmox VE's HA stopped until the other nodes' guests are
+ * removed from this node's /etc/pve, because HA would otherwise start those guests here.
+ */
 static void log_steps_of_node(const Job *j, const char *node)
 {
         job_log(j, "On node %s, run:", node);
@@ -17,7 +20,10 @@ static void log_steps_of_node(const Job *j, const char *node)
         job_log(j, "    systemd-run --unit pmxcfs-local --service-type forking pmxcfs -l");
         job_log(j, "    rm -f " FILE_SHARED_CONF " " FILE_OWN_CONF " " FILE_AUTHKEY " /etc/pve/ha/resources.cfg");
         job_log(j, "    rm -f /etc/pve/ha/manager_status"); /* that file would keep the node in maintenance */
-        /* With the same keys, a login on one side would be valid on the other. */
+        /*
+         * Have the keys replaced, because with the same keys a login to the node would be valid in the cluster, and
+         * vice versa.
+         */
         job_log(j, "    rm -f /etc/pve/authkey.pub* /etc/pve/pve-root-ca.pem /etc/pve/pve-www.key "
                    "/etc/pve/local/pve-ssl.*");
         job_log(j, "    rm -f /etc/pve/priv/authkey.key /etc/pve/priv/pve-root-ca.*");

@@ -33,8 +33,8 @@
 #define TIMEOUT_S 120
 
 /*
- * Files, besides the records, that are useless without the cluster, or harmful: HA would recover the other nodes'
- * guests here.
+ * The files that are removed from the departed node, in addition to storaged's records. They are useless without the
+ * cluster, or harmful: with HA's files, HA would recover the other nodes' guests here.
  */
 static const char *const cluster_only[] = {
         "/etc/corosync/qdevice/net/nssdb", "/etc/pve/cluster.cfg",      "/etc/pve/ha",
@@ -183,7 +183,10 @@ static int drop_records_of(Job *j, const RecordKind *kind, const char *storage, 
         return r;
 }
 
-/* A storage that is restricted to the node leaves with it; any other shared one stays. */
+/*
+ * Returns true if the storage leaves the cluster with the node, because it is restricted to that node. Any other shared
+ * storage stays.
+ */
 static bool leaves_with(const StorageConfig *s, const char *node)
 {
         return s->nodes.n == 1 && strlist_has(&s->nodes, node);
@@ -214,8 +217,8 @@ static int drop_records(Job *j, const char *node, struct storaged_error *err)
 /* --- removing the cluster's files from the node that has left */
 
 /*
- * Checks that this node is alone, and asks clusterfs itself, too: the cleanup that follows would wreck the cluster's
- * tree.
+ * Checks that this node has left the cluster, and also asks clusterfs directly. If the node were still connected, the
+ * following cleanup would destroy the cluster's /etc/pve.
  */
 static int check_alone(Job *j, void *unused, struct storaged_error *err)
 {
@@ -269,7 +272,10 @@ static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, own_locks = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        /* Remove the kept corosync.conf first, so that the node can no longer rejoin with a partial tree. */
+        /*
+         * First remove the corosync.conf that was saved for rejoining, so that the node can't rejoin with a partly
+         * deleted /etc/pve.
+         */
         TRY(job_member_remove_records(j, &local_isolation_record_kind, NULL, err));
         RECORD_KIND_EACH (kind)
                 if (kind->leave == LEAVE_DROPPED || kind->leave == LEAVE_WITH_NODE)

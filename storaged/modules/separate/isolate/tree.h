@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the steps of an isolation share. */
+/* Declarations shared by the steps that turn a cluster member into a standalone node. */
 #include "core/job/job.h"
 
 #define DIR_UNDO_NODE "/var/lib/storaged/isolate" /* corosync.conf and authkey, for rejoining */

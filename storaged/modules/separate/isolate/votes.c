@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The changes of corosync.conf by the nodes that stay. The node loses its vote while it is still there: from then on
- * the others have their quorum without it, and it never has one without them.
+ * Changes corosync.conf on the nodes that stay in the cluster. The leaving node loses its vote while it is still a
+ * member. From then on the other nodes have quorum without it, and it never has quorum without them.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -140,7 +140,7 @@ int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err)
         if (services_belong_to_pve(job_get_core(j)))
                 return job_lockspaces_check_left(j, node, err);
         TRY(remember(j, node, "vote", &before, err));
-        /* A node that misses this change would still count its own vote. */
+        /* Require all nodes to be online, because a node that missed this change would still count its own vote. */
         TRY(conf_check_online(job_get_core(j), before, err));
         TRY(job_lockspaces_check_left(j, node, err));
         TRY(job_conf_set_votes(j, node, 0, err));
@@ -206,8 +206,8 @@ static int announce(Job *j, json_object *entry, struct storaged_error *err)
                                  node);
         r = job_isolate_backup(j, node, err);
         /*
-         * The node leaves cleanly: it was detached from all shared storages, and had left its lockspaces when it lost
-         * its vote.
+         * Announce the node's removal as a clean one. The node was detached from all shared storages, and had left its
+         * lockspaces when it lost its vote.
          */
         if (r >= 0)
                 r = job_renewal_announce(j, node, (uint32_t) coroconf_get_number(entry, "nodeid", 0),
