@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The program contains the manual's page of codes, so that the help works without an installed manual. */
+/*
+ * Looks up the problem codes of `doctor` and `health` for the help. The manual's page that lists these codes is
+ * compiled into the program, so that the help works without an installed manual.
+ */
 #include "base/alloc.h"
 #include "cli/codes.h"
 

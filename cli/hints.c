@@ -51,7 +51,11 @@ static void suggest(const Cli *c, const char *typed, json_object *types)
                 JSON_EACH (property, json_get(type, "properties"))
                         offer(&n, json_get_string(property, "name"));
         }
-        if (!n.name || n.distance == 0) /* an exact match is a property of another type */
+        /*
+         * Suggest nothing if the name matches exactly: it is then no typing error, but a property of another storage
+         * type.
+         */
+        if (!n.name || n.distance == 0)
                 return;
         (void) fputs("did you mean '--", stderr);
         output_text(stderr, n.name);
@@ -105,7 +109,10 @@ static void print_other_errors(Cli *c, json_object *known)
         }
 }
 
-/* Prints the missing options of a type of realm or notification target, of which the daemon names only the first. */
+/*
+ * Prints the required options that are missing for the chosen type of realm or notification target. This is needed
+ * because the daemon's error names only the first missing option.
+ */
 static void print_missing_of_type(const Cli *c, json_object *errors)
 {
         static const struct {

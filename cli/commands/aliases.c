@@ -21,7 +21,10 @@ const Alias storage_aliases[] = {
         { "fencing remove", "unfence", VERB_EXACT | VERB_LISTED },
         { "ha list", "ha config", VERB_EXACT },
 
-        /* A user who guesses `fence list` must not fence a node. `fencing add list` fences a node called "list". */
+        /*
+         * Treat `fence list` as the listing command, so that a user who guesses this name does not fence a node. To
+         * fence a node that is really called "list", use `fencing add list`.
+         */
         { "fence list", "fencing list", VERB_EXACT },
 
         /* Command names that earlier versions of Proxmox VE used. */

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Stores the cluster's identity in the replicated file tree, and excludes removed nodes and nodes of other clusters
- * from each term.
+ * Stores the cluster's identity in the replicated file tree. Whenever the daemons form a new group (a new "term"), this
+ * file's code excludes removed nodes and nodes of other clusters.
  *
- * The first member proposes an identity once storaged has created the cluster's certificate authority, and confirms it
- * when all configured nodes have stored it. Nodes are refused only after the identity is confirmed, because a proposal
- * that was lost in a split or a crash must not lock a member out.
+ * The identity is set in two steps. The first member proposes an identity once storaged has created the cluster's
+ * certificate authority. It confirms the identity when all configured nodes have stored it.
+ *
+ * Nodes are refused only after the identity is confirmed, because a proposal that was lost in a split or a crash must
+ * not lock a member out.
  */
 #include "clusterfs/engine/engine-parts.h"
 
@@ -52,7 +54,10 @@ static bool is_proposer(const Engine *e)
 
 static bool is_stored_by_all(const Engine *e, uint64_t index)
 {
-        size_t n = 1; /* counts this node, which stores the proposal no later than the confirmation */
+        /*
+         * Start at 1 to count this node, which stores the proposed identity no later than it stores the confirmation.
+         */
+        size_t n = 1;
 
         for (size_t i = 0; i < e->peers.n; i++) {
                 const Peer *p = &e->peers.items[i];
@@ -63,8 +68,9 @@ static bool is_stored_by_all(const Engine *e, uint64_t index)
 }
 
 /*
- * Sends the identity file to the group. A Change is not used, because it would be sent again in the next term, when
- * another member may have made its own proposal.
+ * Sends the file with the cluster's identity directly to all daemons of the group. It is not queued as a Change,
+ * because a Change is sent again after the group has re-formed (in the next term). By then, another member may have
+ * proposed its own identity.
  */
 static void send_id(Engine *e, const Node *dir, const ClusterId *id)
 {
@@ -79,7 +85,7 @@ static void send_id(Engine *e, const Node *dir, const ClusterId *id)
         StrBuf b = STRBUF_INIT;
 
         op_encode(&b, &op);
-        /* after a failure, the next term tries again */
+        /* Ignore a failure, because the identity is sent again when the group next re-forms (in the next term). */
         (void) engine_send(e, FRAME_CHANGE, FRAME_FLAG_ACK, 0, &b, false);
 }
 
@@ -140,7 +146,10 @@ static void refuse(Engine *e, const MemberState *s, enum stranger why)
         corosync_restart(e->corosync);
 }
 
-/* Refuses the members that don't belong to the cluster. Returns false if no term can begin in this configuration. */
+/*
+ * Refuses the group members that don't belong to the cluster. Returns false if replication can't start (no term can
+ * begin) with the current set of members.
+ */
 bool engine_refuse_foreign_nodes(Engine *e)
 {
         AUTO(freep) MemberState *states = calloc(e->peers.n, sizeof(MemberState));
@@ -167,8 +176,9 @@ bool engine_refuse_foreign_nodes(Engine *e)
                         refuse(e, &states[i], found[i]);
         }
         /*
-         * Ignore the refused nodes only if all members check identities. The first release counts a foreign node's
-         * state until that node has left, and all members must agree on the term.
+         * Leave the refused nodes out only if all members check cluster identities. A member that runs storaged's first
+         * release uses a foreign node's state until that node has left. We must then do the same, so that all members
+         * agree on the new replication term.
          */
         for (size_t i = 0; do_all_check && i < e->peers.n; i++)
                 e->peers.items[i].is_excused |= e->peers.items[i].is_stranger;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Lets one of two nodes with a quorum device write alone, by the rules of pair.h. Each daemon promises that after
- * leaving the group it will wait for its partner. An empty file in the state directory records that promise.
+ * In a cluster of two nodes with a quorum device, lets one node write while the other node's daemon is down. pair.h has
+ * the rules. Each daemon promises that after leaving the group it will wait for its partner. An empty file in the state
+ * directory records that promise.
  */
 #include "clusterfs/engine/engine-parts.h"
 
@@ -18,8 +19,9 @@ static const char *promise_path(const Engine *e, char ret[static PATH_MAX])
 }
 
 /*
- * Returns whether the group has exactly two daemons, and the cluster at most two voters. The daemons promise to wait
- * for each other even without a quorum device, because a device may be added during the term.
+ * Returns whether the group has exactly two daemons, and the cluster at most two voters. Such daemons promise to wait
+ * for each other after leaving the group. They do so even without a quorum device, because a device may be added while
+ * they run.
  */
 static bool is_pair(const Engine *e)
 {
@@ -64,8 +66,8 @@ void engine_pair_report_wait(const Engine *e)
 }
 
 /*
- * Before a term of two daemons, records on disk that this daemon will wait for its partner if it leaves the group.
- * Returns whether the partner may rely on that promise.
+ * Records on disk that this daemon will wait for its partner if it leaves the group. This happens before exactly two
+ * daemons begin to replicate (begin a term). Returns whether the partner may rely on that promise.
  */
 bool engine_pair_promise(Engine *e)
 {
@@ -85,8 +87,8 @@ bool engine_pair_promise(Engine *e)
 }
 
 /*
- * Updates this daemon's role once it has the file tree of a new term. A term without the partner cancels this node's
- * promise to wait for the partner.
+ * Updates this daemon's PairRole once the group has re-formed and this daemon has the current file tree. If the new
+ * group lacks the partner, this node's promise to wait for the partner is cancelled.
  */
 void engine_pair_on_active(Engine *e)
 {

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Finds the members that belong to another cluster. Each member checks the others against its own file tree. From a
- * foreign node's point of view all others are foreign, so we use the verdict of the member that is refused by the
- * fewest members. The age of a tree proves nothing, because a node that ran alone can have any term number.
+ * Finds the group members that belong to another cluster. Each member checks the others against its own file tree. From
+ * a foreign node's point of view all others are foreign, so we use the verdict of the member that is refused by the
+ * fewest members.
+ *
+ * We can't simply trust the member with the newest tree. A tree's age is given by the number of its replication term,
+ * and a node that ran alone can have reached any number.
  */
 #include "clusterfs/engine/foreign-nodes.h"
 
 /*
- * Returns whether the tree of `b` belongs to another cluster than that of `a`. All members have stored a confirmed
- * identity, so a tree that lacks the identity is either older, and gets replaced, or foreign.
+ * Returns whether the file tree of `b` belongs to another cluster than that of `a`. A cluster's identity is confirmed
+ * only after all members have stored it. So a tree that lacks a confirmed identity is either an older tree, which will
+ * be replaced, or the tree of another cluster.
  */
 static bool is_foreign_to(const MemberState *a, const MemberState *b)
 {
@@ -21,7 +25,10 @@ static enum stranger classify_member(const MemberState *by, const MemberState *s
                 return ORIGIN_MEMBER;
         if (is_foreign_to(by, s) || is_foreign_to(s, by))
                 return ORIGIN_FOREIGN;
-        /* A node that joins anew has no last term, and does not count as removed. */
+        /*
+         * Check the list of removed nodes only for a node that has replicated before (last.term > 0). A node that joins
+         * anew does not count as removed.
+         */
         for (size_t i = 0; s->last.term > 0 && i < by->removed.n; i++)
                 if (by->removed.items[i].nodeid == s->nodeid && !removals_has(&s->removed, by->removed.items[i]))
                         return ORIGIN_REMOVED;
@@ -30,7 +37,7 @@ static enum stranger classify_member(const MemberState *by, const MemberState *s
 
 /*
  * Returns whether the member `by` refuses the member `s`. A member that runs storaged's first release sends no cluster
- * identity, so it is assumed to agree with the members of its last term.
+ * identity. It is assumed to agree with the members with which it last replicated (those of its last term).
  */
 static bool refuses(const MemberState *states, size_t n, const MemberState *by, const MemberState *s)
 {

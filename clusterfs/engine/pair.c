@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The roles of two daemons beside a quorum device; the header explains the model. */
+/*
+ * Decides whether a daemon may write alone in a cluster of two nodes with a quorum device. pair.h explains the rules.
+ */
 #include "clusterfs/engine/pair.h"
 
 PairRole pair_next_role(PairRole role, size_t n_members, bool has_ring_changed)
@@ -8,7 +10,10 @@ PairRole pair_next_role(PairRole role, size_t n_members, bool has_ring_changed)
                 return PAIR_TOGETHER;
         if (role != PAIR_TOGETHER || n_members > 1)
                 return role;
-        /* After a split the partner's daemon still runs, and continues if the device votes for its side. */
+        /*
+         * If Corosync's ring has changed, don't assume that the partner waits. After a network split the partner's
+         * daemon still runs, and continues if the quorum device votes for its side.
+         */
         return has_ring_changed ? PAIR_NONE : PAIR_SURVIVOR;
 }
 

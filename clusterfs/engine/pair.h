@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Decides when one of two daemons beside a quorum device may write alone. Pure functions.
+ * Decides when a daemon may write alone in a cluster of two nodes with a quorum device. The functions do no I/O.
  *
- * The device stores no tree, so it can't tell which node is up to date. Instead, each daemon promises the other: "if I
- * leave the group, I begin no term until we have met again". The daemon that stays then needs no second daemon.
+ * The quorum device stores no file tree, so it can't tell which node is up to date. Instead, each daemon promises the
+ * other: "if I leave the group, I will not resume work (begin a term) until we have met again". The daemon that stays
+ * then knows that its tree is current, and needs no second daemon.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,7 +17,13 @@ typedef enum PairRole {
         PAIR_WAITING,  /* this daemon left the group after promising to wait, so its tree may be outdated */
 } PairRole;
 
-/* Returns the role in a new configuration that includes this daemon. */
+/*
+ * Returns this daemon's next role after the group's membership has changed. The new membership must include this
+ * daemon.
+ */
 PairRole pair_next_role(PairRole role, size_t n_members, bool has_ring_changed);
-/* Returns whether the only daemon in the group may write. `is_quorate` is the result of the ordinary rule. */
+/*
+ * Returns whether the only daemon in the group may write. `is_quorate` says whether it would have quorum without the
+ * special rules for two nodes.
+ */
 bool pair_may_write_alone(PairRole role, bool is_ring_quorate, bool is_quorate);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Examines callers through /proc. None of these reads can cause a request to clusterfs itself. */
+/*
+ * Examines the processes that send FUSE requests, by reading /proc. None of these reads can cause a request to
+ * clusterfs itself.
+ */
 #include "clusterfs/fuse/caller.h"
 
 #include <dirent.h>

@@ -1,20 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Names and attributes that the kernel caches from a directory listing (--cache-listings), and how they are
- * invalidated.
+ * Lets the kernel cache the names and attributes from a directory listing (--cache-listings), and invalidates them when
+ * a file changes.
  *
- * Invalidating a name takes the lock of its directory, which a request that waits for us may hold. Invalidating
- * attributes never blocks, so only that is used. A listing gives each file an alias: a node id of its own
- * that stands for "this file under this name". When the file changes, the attributes of its aliases are
- * invalidated. The kernel asks for them again; if the name has gone, the answer is ESTALE, and it looks the path up.
+ * We invalidate only attributes, because that never blocks. Invalidating a name could deadlock: it takes the
+ * directory's lock, which may be held by a request that waits for us.
  *
- * An alias serves stat() only. Opening or changing it returns ESTALE, too, and the lookup that follows finds the file's
- * own id, whose name is never cached. So writers and flock() never depend on a cached name.
+ * To make that sufficient, a listing gives each file an "alias". An alias is an additional FUSE node id that stands for
+ * "this file under this name". When the file changes, we invalidate the attributes of its aliases, and the kernel asks
+ * for them again. If the name is gone, we answer ESTALE, which makes the kernel look the path up again.
  *
- * An invalidation can overtake a listing that the kernel has not taken in yet, and would be lost. So the last alias of
- * each answer, its marker, is a new one: once the kernel knows that or has forgotten it, the whole answer has arrived.
- * Until then the invalidation is postponed, and no path may lead through the directory: each path walk needs the
- * directory's attributes to check permissions, and those requests are held back.
+ * An alias serves only stat(). An attempt to open or change it also returns ESTALE. The lookup that follows finds the
+ * file's own id, whose name is never cached. So writers and flock() never depend on a cached name.
+ *
+ * An invalidation would be lost if it reached the kernel before the kernel has processed the listing. To detect this,
+ * each reply to a listing ends with a newly created alias, the "marker". Once the kernel knows the marker, or has
+ * forgotten it again, the kernel has processed the whole reply.
+ *
+ * Until then we postpone the invalidation, and must keep the kernel from resolving paths through the directory. We do
+ * so by delaying requests for the directory's attributes, which each path walk needs to check permissions.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -30,7 +34,10 @@
 #define REPEAT_USEC (USEC_PER_MSEC / 2)
 /* The longest wait for the kernel to process a listing. The kernel needs only CPU time, so this is a safety limit. */
 #define IN_FLIGHT_MAX_USEC (10 * USEC_PER_SEC)
-/* How long a file gets no alias after it was opened through one, because an alias makes open() slower. */
+/*
+ * After a file was opened through an alias (the node id that a listing gave it), listings give it no alias for this
+ * long, because an alias makes open() slower.
+ */
 #define OPENED_USEC (30 * USEC_PER_SEC)
 
 typedef struct Alias Alias;
@@ -41,10 +48,14 @@ struct Alias {
         uint64_t ino;
         uint32_t generation;
         uint64_t listed_usec, postponed_usec; /* postponed_usec is 0 if no invalidation is outstanding */
-        uint64_t opened_as;                   /* the file's own id, if it was opened without a name */
+        uint64_t opened_as;                   /* the file's own node id, if the kernel opened this alias without a name to look up */
         uint64_t n_lookups;                   /* the kernel's references */
-        uint64_t marker;                      /* the last alias of the latest answer that contained this alias */
-        bool is_known;                        /* for a marker: the kernel has received this alias */
+        /*
+         * The id of the last alias in the latest listing reply that contained this alias. Once the kernel knows that
+         * id, it has processed the whole reply.
+         */
+        uint64_t marker;
+        bool is_known;                        /* for the last alias of a listing reply: the kernel has received this alias */
         bool is_gone;                         /* the file has lost this name; stays set even if the name returns */
         char name[];
 };
@@ -85,7 +96,7 @@ static const Node *file_of(FuseFs *fs, Alias *a)
         return a->is_gone ? NULL : n;
 }
 
-/* Returns whether the kernel has processed every answer that contains `a`. */
+/* Returns whether the kernel has processed every directory listing that contains the alias `a`. */
 static bool has_arrived(FuseFs *fs, const Alias *a)
 {
         Alias *marker = find(fs->listed, a->marker);
@@ -123,7 +134,10 @@ static Alias *alias_new(FuseFs *fs, const Node *n)
         return a;
 }
 
-/* Returns the alias to put into a listing, or NULL if the kernel should not cache the file or has it already. */
+/*
+ * Returns the alias (an additional node id that the kernel may cache) under which to list the file. Returns NULL if the
+ * kernel should not cache the file, or has cached it already.
+ */
 static Alias *alias_to_list(FuseFs *fs, const Node *n, uint64_t now, bool is_marker)
 {
         Alias *a;
@@ -133,9 +147,13 @@ static Alias *alias_to_list(FuseFs *fs, const Node *n, uint64_t now, bool is_mar
         a = newest_alias(fs, n);
         if (a && now - a->listed_usec < RENEW_USEC)
                 return NULL;
-        if (fusefs_is_open(fs, fusefs_id(fs, n))) /* the kernel would show the open file as deleted */
+        /* Give an open file no alias, because the new node id would make the kernel show the open file as deleted. */
+        if (fusefs_is_open(fs, fusefs_id(fs, n)))
                 return NULL;
-        /* Private files get no alias, because an alias would detach the mounts with which sandboxes hide keys. */
+        /*
+         * Give private files no alias. Sandboxes hide keys by mounting over them, and a new node id for the name would
+         * detach those mounts.
+         */
         if (node_is_private(n))
                 return NULL;
         /* Reuse the alias if possible. A new id makes the kernel replace its inode, which costs as much as a lookup. */
@@ -300,7 +318,10 @@ uint64_t listed_use(fuse_req_t req, uint64_t id, bool to_open)
                 return a->opened_as;
         if (!w || w->pid == 0 || w->refused != id)
                 return 0;
-        /* The kernel has retried without a lookup, so it has no name to look up, as with O_PATH or a bind mount. */
+        /*
+         * Accept the alias in place of the file. The kernel has retried after our ESTALE without a lookup, so it has no
+         * name to look up, as with O_PATH or a bind mount.
+         */
         walk_end(w);
         a->opened_as = listed_resolve(fs, id);
         return a->opened_as;

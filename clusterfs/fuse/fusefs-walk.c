@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The last file that each thread has looked up. A system call reaches us as several requests, a lookup by name and then
- * others by id, and the file can be replaced between them. ESTALE makes the kernel start over, but only once. So we
- * remember the name, the last version of the file if it was removed, and whether the kernel has used up its retry.
+ * Remembers the last file that each calling thread has looked up.
+ *
+ * A system call reaches us as several FUSE requests: a lookup by name, and then others by node id. The file can be
+ * replaced between these requests. Answering ESTALE makes the kernel start over, but only once.
+ *
+ * To complete the call anyway, we remember the file's name, its last version if it was removed, and whether the kernel
+ * has used up its retry.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -102,7 +106,11 @@ void walk_not_found(FuseFs *fs, pid_t pid)
                 return;
         if (w->is_ordered)
                 w->missed_usec = now_usec();
-        w->is_ordered = false; /* if no open() follows, the flag must not apply to a later open() */
+        /*
+         * Forget that this node has caught up with the others. If no open() follows now, a later open() must not rely
+         * on that.
+         */
+        w->is_ordered = false;
 }
 
 void walk_reply_error(fuse_req_t req, uint64_t id, int error)
@@ -140,7 +148,10 @@ Content *walk_recall(FuseFs *fs, const Walk *w, struct stat *ret)
                 *ret = w->attr;
                 return w->removed;
         }
-        /* The id has vanished with a draft or with the whole tree, so a retry finds the file by its name. */
+        /*
+         * The node id no longer exists, because its draft of the file or the whole tree was discarded. If the kernel
+         * has used up its one retry, find the file by its name instead.
+         */
         n = w->is_retry ? fusefs_named(fs, w->dir, w->name) : NULL;
         if (!n || n->type != NODE_FILE)
                 return NULL;

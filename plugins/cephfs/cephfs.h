@@ -21,7 +21,10 @@ typedef struct CephFs {
 
 /* Reads the configuration (cluster, fs-name, subdir); doesn't connect. */
 int cephfs_init(CephFs *f, const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR);
-/* Frees the members of `f` and ends the session, so that other clients needn't wait for its capabilities. */
+/*
+ * Frees the members of `f` and ends the session, so that other clients needn't wait for the session's CephFS
+ * capabilities (its rights to cache files).
+ */
 void cephfs_deinit(CephFs *f);
 
 /*

@@ -169,7 +169,10 @@ int share_open_credentials(const Share *s, int *ret_fd, STORAGED_ERR)
                 return error_set_param(err, -EIO, "password", "can't read the password's file: %s", strerror(-r));
         if (!text)
                 return 0;
-        /* Without a password line, mount.cifs would prompt. A hand-written file may also name the user. */
+        /*
+         * Require a password line, because mount.cifs would otherwise prompt for the password. The user's name may come
+         * from the storage's property, or from a hand-written file.
+         */
         if (!str_skip(text, "pass") && !strstr(text, "\npass"))
                 return error_set_param(err, -EINVAL, "password",
                                        "the password's file has no line 'password=': set the password again");
@@ -229,7 +232,10 @@ char *share_mount_options(const Share *s, bool has_disks, int credentials)
                 strbuf_adds(&b, ",soft");
         /* Without nosharesock, the kernel reuses another mount's login, and the server doesn't check our access. */
         strbuf_adds(&b, ",nosharesock");
-        /* SMB's byte-range locks are mandatory, so QEMU's locks would fail its own writes to the first sector. */
+        /*
+         * Don't send byte-range locks to the server. SMB's locks are mandatory, so QEMU's locks would make its own
+         * writes to the first sector fail.
+         */
         strbuf_adds(&b, ",nobrl");
         /*
          * Close files at once. The kernel would otherwise keep a closed file open, and reuse it under its old name

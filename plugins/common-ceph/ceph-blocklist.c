@@ -49,9 +49,11 @@ enum blocklist_owner blocklist_find_owner(const BlocklistRecord *record, int64_t
         if (names_entry(record, end_s))
                 return record->is_fence ? BLOCKLIST_FENCE : BLOCKLIST_TAKEOVER;
         /*
-         * Up to 0.4.0, `pvesm fence` recorded only the address, in the list of fenced nodes. Such an entry is
-         * recognized by its duration, and only `unfence` lifts it, for the addresses in that list. Later releases write
-         * a blocklist record for each fence, so this guess never applies to their entries.
+         * Recognize the fences of releases up to 0.4.0 by their long duration. Those releases wrote no record for a
+         * blocklist entry, and stored only its address in the list of fenced nodes. Only `unfence` lifts such an entry,
+         * and only for the addresses in that list.
+         *
+         * Later releases write a blocklist record for each fence, so this guess never applies to their entries.
          */
         if (record->made_s == 0 && end_s > now_s + BLOCKLIST_FENCE_S / 2 &&
             end_s <= now_s + BLOCKLIST_FENCE_S + BLOCKLIST_TOLERANCE_S)
@@ -170,8 +172,8 @@ int blocklist_command(CephCluster *c, const char *operation, const char *address
 }
 
 /*
- * Stores an entry's record, and only logs a failure. A missing record just keeps the entry from being lifted, so
- * fencing continues.
+ * Records that storaged has added a blocklist entry. A failure is only logged and fencing continues, because the only
+ * effect of a missing record is that storaged won't remove the entry.
  */
 static void note_entry(CephCluster *c, const char *address, const BlocklistRecord *record)
 {
@@ -197,8 +199,8 @@ static int rely_on_foreign_entry(CephCluster *c, const char *address, const Bloc
 }
 
 /*
- * An existing entry keeps its expiry time, as Ceph ignores a new one. Removing the entry first would let the node write
- * meanwhile.
+ * Adds the address to the blocklist. An existing entry keeps its expiry time, because Ceph ignores a new one. We don't
+ * remove and re-add the entry, because the node could write in between.
  */
 int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const char *boot, STORAGED_ERR)
 {
@@ -209,7 +211,8 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const ch
         TRY(blocklist_find(c, address, &entry, err));
         if (entry.owner != BLOCKLIST_ABSENT && entry.record.end_s == 0) {
                 r = rely_on_foreign_entry(c, address, &entry, err);
-                if (r >= 0 && is_fence) /* record the fence without claiming the foreign entry */
+                /* Record the fence, but don't mark the blocklist entry as ours, because somebody else has added it. */
+                if (r >= 0 && is_fence)
                         note_entry(c, address, &(BlocklistRecord) { .made_s = time(NULL) });
                 return r;
         }
@@ -231,7 +234,8 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const ch
                 if (r < 0)
                         return error_set(err, r, "can't write %s: %s", RECORD_DIRECTORY, strerror(-r));
         }
-        if (entry.owner == BLOCKLIST_TAKEOVER && is_fence) { /* from now on, no reboot lifts the entry */
+        /* Turn the entry into a fence, so that the blocklisted node no longer removes it after a reboot. */
+        if (entry.owner == BLOCKLIST_TAKEOVER && is_fence) {
                 entry.record.is_fence = true;
                 note_entry(c, address, &entry.record);
         }

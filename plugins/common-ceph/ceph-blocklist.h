@@ -19,8 +19,8 @@
 
 enum blocklist_owner {
         BLOCKLIST_ABSENT,   /* the address is not on the list */
-        BLOCKLIST_FOREIGN,  /* no record names the entry, so storaged never lifts it */
-        BLOCKLIST_TAKEOVER, /* the node lifts the entry after a reboot */
+        BLOCKLIST_FOREIGN,  /* storaged has no record of adding the entry, so it never removes it */
+        BLOCKLIST_TAKEOVER, /* storaged added the entry, and the blocklisted node removes it after a reboot */
         BLOCKLIST_FENCE,    /* `pvesm unfence` lifts the entry */
 };
 
@@ -28,7 +28,10 @@ enum blocklist_owner {
 typedef struct BlocklistRecord {
         int64_t made_s, end_s;
         bool is_fence;
-        /* The ID of the boot whose clients had to be stopped, or "" for all clients up to `made_s`. */
+        /*
+         * The boot ID of the blocklisted node at the time when its Ceph clients had to be stopped. "" means all clients
+         * that it started up to the time `made_s`.
+         */
         char boot[BLOCKLIST_BOOT_SIZE];
 } BlocklistRecord;
 

@@ -34,9 +34,9 @@ CephLogin ceph_login_get(const CephCluster *c, enum ceph_consumer consumer);
 /* Reads the key that librados would use for the login, as text that the caller wipes. `rados` need not be connected. */
 int ceph_login_read_key(const CephLogin *login, rados_t rados, char ret[static CEPH_KEY_MAX]);
 /*
- * Checks whether the key's type explains why a Ceph client has rejected the login's key. `reader` names that client in
- * the message, such as "Linux" or "librados". Returns -EKEYREJECTED with a remedy if the type is newer than
- * CEPH_KEY_AES, and otherwise 0.
+ * Checks whether a Ceph client has rejected the login's key because the client is too old for the key's cipher type.
+ * `reader` names that client in the message, such as "Linux" or "librados". Returns -EKEYREJECTED with a remedy if Ceph
+ * introduced the key's type after CEPH_KEY_AES, and otherwise 0.
  */
 int ceph_login_check_key_type(const CephLogin *login, rados_t rados, const char *reader, STORAGED_ERR);
 

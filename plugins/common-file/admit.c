@@ -16,7 +16,11 @@
 #include "common-file/store.h"
 #include "wire/image/image.h"
 
-#define HEAD_BYTES (8u << 20) /* ova_read() may stop at half this size; a qcow2 header lies within 2 MiB */
+/*
+ * How much of an archive member's beginning is read for the check. ova_read() may deliver only half of this size, which
+ * still covers the 2 MiB within which a qcow2 header lies.
+ */
+#define HEAD_BYTES (8u << 20)
 #define APPLE_DOUBLE "\0\5\26\7"
 
 typedef struct Appliance {

@@ -155,7 +155,7 @@ int chain_reconcile_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *e
                 if (!from[0] || strcmp(c->images[i].on, from) != 0)
                         continue;
                 if (c->images[i].holder != HOLDER_NONE)
-                        return 0; /* QEMU may still rewrite the header */
+                        return 0; /* Leave the header of an open image alone, because QEMU may still rewrite it. */
                 TRY(set_backing(fs, vol, c->images[i].name, to, err));
         }
         chain_forget_rename(fs, vol);
@@ -200,7 +200,7 @@ static int take_step(FileStore *fs, STORAGED_VOL, const LiveChain *c, const stru
         if (spec->step == STORAGED_CHAIN_RENAME)
                 return rename_image(fs, vol, spec->image, spec->target, err);
         if (spec->step == STORAGED_CHAIN_RESIZE)
-                return 0; /* a file grows by itself */
+                return 0; /* nothing to resize, because a file grows as it is written */
         if (chain_is_top(spec->image))
                 return rename_image(fs, vol, chain_find_image(c, spec->image)->on, spec->image, err);
         return chain_remove_orphan(fs, vol, spec->image, err);

@@ -31,7 +31,10 @@ static int add_words(StrList *argv, const char *const *words)
 static int add_scope(StrList *argv, const FuseClient *c)
 {
         char unit[256];
-        /* With these dependencies, the client ends after storaged at shutdown, and thus after the guests. */
+        /*
+         * The scope's systemd dependencies make the FUSE client stop after storaged at shutdown, and thus after the
+         * guests.
+         */
         const char *const words[] = { "systemd-run",
                                       "--quiet",
                                       "--collect",

@@ -36,8 +36,8 @@ const struct passwd *filestore_find_guest_user(const char *root)
 }
 
 /*
- * Returns true if `user` may not write to `path`. A trial mount has no path, so its directory `dir` is passed as
- * standard input.
+ * Returns true if `user` may not write to `path`. A temporary test mount is detached and has no path, so its open
+ * directory `dir` is passed to the checking process as standard input.
  */
 static bool is_denied(const FileStore *fs, const struct passwd *user, int dir, const char *path)
 {
@@ -73,7 +73,9 @@ static bool locks_out(FileStore *fs, const struct passwd *user)
         dir = tree_local_openat(fs->data, filestore_get_disk_dir(fs), O_PATH | O_DIRECTORY, 0);
         if (dir < 0 || tree_local_is_local_fs(dir))
                 return false;
-        /* The test file is not named like a temporary file, because the other nodes would report it. */
+        /*
+         * Don't name the test file like storaged's temporary files, because the other nodes would report such a file.
+         */
         (void) snprintf(tmp.rel, sizeof(tmp.rel), "%s/.trial-of-%s", filestore_get_disk_dir(fs), fs->host->node);
         (void) fs->data->ops->unlink(fs->data, tmp.rel); /* a crash may have left the file */
         fd = tree_local_openat(fs->data, tmp.rel, O_WRONLY | O_CREAT | O_EXCL, STORE_FILE_MODE);
@@ -105,8 +107,8 @@ int store_check_guest_user(FileStore *fs, storaged_finding_fn fn, void *userdata
 }
 
 /*
- * Warns if QEMU's user can't write to the file `rel`. A disk that moves to the storage keeps its owner and mode if
- * possible, and that mode may let the group write.
+ * Warns if QEMU's user can't write to the file `rel`. The file's own permissions matter, because a disk that moves to
+ * the storage keeps its owner and mode if possible, and that mode may let the group write.
  */
 void store_try_guest_user(FileStore *fs, const char *rel, struct storaged_trial *ret)
 {

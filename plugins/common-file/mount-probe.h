@@ -22,9 +22,10 @@ int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, MountAns
 /* Returns true if the probe began more than MOUNT_SILENCE_S ago, and false for NULL. */
 bool mount_probe_is_overdue(const MountProbe *probe);
 /*
- * Checks a mount, and waits only briefly. A mount that is busy or reconnecting counts as good, until the result becomes
- * -ETIMEDOUT after MOUNT_SILENCE_S. Returns -ESTALE for a stale mount. An answer sets *is_nested to whether the
- * optional subdirectory `dir` is another file system.
+ * Checks that a mount answers, and waits only briefly. A mount that is busy or reconnecting counts as good at first.
+ * After MOUNT_SILENCE_S without an answer, the result is -ETIMEDOUT. Returns -ESTALE for a stale mount.
+ *
+ * If the mount answers, *is_nested is set to whether the optional subdirectory `dir` is another file system.
  */
 int mount_check(MountProbe **probe, const char *path, const char *dir, bool *is_nested);
 /* Releases the probe. Also call this function when the mount changes. */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Accesses a storage only through its mount, for both control operations and data. Each operation first probes the
- * mount in a thread, so a dead server costs a few seconds and doesn't hang the worker. The server is contacted directly
- * only before mounting, and to explain a failure.
+ * Implements network storages that are accessed only through their mount, for both control operations and data. Each
+ * operation first probes the mount in a thread, so a dead server costs a few seconds and doesn't hang the worker. The
+ * server is contacted directly only before mounting, and to explain a failure.
  *
- * Invariants: a mount that works is used as it is, whoever made it; nothing is unmounted lazily or by force, because a
- * guest that still runs on it would go unnoticed; a failed activation leaves no new mount.
+ * A mount that works is used as it is, whoever made it. Nothing is unmounted lazily or by force, because a guest that
+ * still runs on the mount would go unnoticed. A failed activation leaves no new mount.
  */
 #include "common-file/netstore.h"
 
@@ -17,7 +17,11 @@
 #include "base/try.h"
 #include "common-file/store.h"
 
-#define EXPLAIN_MS 500u /* this plus WAIT_SILENCE_MS is less than the daemon waits for a status */
+/*
+ * The time allowed for finding out why a mount has failed. Together with WAIT_SILENCE_MS, it must stay below the
+ * daemon's timeout for a status request.
+ */
+#define EXPLAIN_MS 500u
 #define BUSY_MS 8000u   /* operations other than status can wait longer for a mount that guests keep busy */
 #define SLOW_MS 1000u
 #define MEASURE_MS 100u
@@ -319,7 +323,10 @@ int netstore_identify(void *self, const struct storaged_identify_spec *spec, str
         TRY(uses_mount ? netstore_reach(&n->files, FILESTORE_CONTROL, err) : mount_for_trial(n, err));
         r = filestore_mark(&n->files, spec, &mark, &why);
         filestore_release_mount(&n->files);
-        if (r < 0 && r != -EROFS) /* a read-only library of ISO images can't take a probe file */
+        /*
+         * Ignore -EROFS, because no test file can be written to a read-only storage, such as a library of ISO images.
+         */
+        if (r < 0 && r != -EROFS)
                 return error_set(err, r, "%s", why.text);
         describe(n, mark, ret);
         return 0;
@@ -331,7 +338,10 @@ int netstore_try(void *self, const struct storaged_identify_spec *spec, struct s
         uint32_t mark = STORAGED_MARK_NONE;
         NetStore *n = self;
         int r = find_mount(n, false, err);
-        /* A server that has revoked the access may go on serving the mounts that it has admitted before. */
+        /*
+         * Look for another node's probe file through the existing mount, if there is one. A server that has revoked our
+         * access refuses new mounts, but may keep serving the existing ones.
+         */
         bool uses_old = r > 0 && spec->mark == STORAGED_MARK_LOOK;
 
         if (r >= 0)

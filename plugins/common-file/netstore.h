@@ -21,8 +21,8 @@ typedef struct NetStoreKind {
         bool (*is_stale)(NetStore *n, int code);
         const char *if_failing; /* advice for a mount that fails without being stale */
         /*
-         * Mounts the storage, after `ping` has succeeded. Returns -EACCES or -ENOENT if the server refuses, which a
-         * node's separation takes as proof that access was revoked.
+         * Mounts the storage, after `ping` has succeeded. Returns -EACCES or -ENOENT if the server refuses. When a node
+         * is separated from the cluster, these two errors count as proof that access was revoked.
          */
         int (*mount)(FileStore *fs, const char *path, STORAGED_ERR);
         /* Returns true if the storage logs in with a password, which only a new mount checks. May be NULL. */

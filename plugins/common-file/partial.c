@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Files that arrive in several steps: resumable uploads and downloads. They are named .partial-KEY, in the directory of
- * the final file. Unlike temporaries they outlive their process; they are removed a day after their last change.
- * A record .upload-KEY beside each says what it will become, whose it is and how large it gets. Release 0.2.0 neither
- * writes nor removes records, so either file may exist alone.
+ * Manages the unfinished files of resumable uploads and downloads. Such a file is named .partial-KEY, and lies in the
+ * directory of the final file. Unlike a temporary file, it outlives the process that wrote it. It is removed a day
+ * after its last change.
+ *
+ * A second file beside it, the "record" .upload-KEY, stores the final name, the owner and the final size. Release 0.2.0
+ * neither writes nor removes records, so either file may exist without the other.
  */
 #include "common-file/partial.h"
 
@@ -78,7 +80,7 @@ static int walk(Walk *w)
         return 0;
 }
 
-/* Reads the record of an unfinished file. Returns NULL if there is none. */
+/* Reads the file .upload-KEY, which describes an unfinished upload. Returns NULL if there is none. */
 static json_object *read_record(const Walk *w, const char *key)
 {
         AUTO(freep) char *text = NULL;
@@ -98,7 +100,8 @@ static int discard(Tree *tree, const char *dir, const char *key)
 
         if (r < 0 && r != -ENOENT)
                 return r;
-        (void) tree->ops->unlink(tree, path_of(dir, RECORD_PREFIX, key, rel)); /* a leftover record expires */
+        /* Ignore a failure, because a leftover .upload-KEY file is removed when it expires. */
+        (void) tree->ops->unlink(tree, path_of(dir, RECORD_PREFIX, key, rel));
         return 0;
 }
 
@@ -131,7 +134,10 @@ static int open_file(FileStore *fs, const char *rel, int flags, int *ret, struct
                 return store_fail(fs, err, fd, "open", rel);
         if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
                 return store_fail(fs, err, -EINVAL, "open", rel);
-        /* Don't write to a file with a second name. It is a volume whose publishing stopped between link and unlink. */
+        /*
+         * Don't write to a file that has a second hard link. It is already a finished volume: it was linked to its
+         * final name, and the process stopped before it removed the old name.
+         */
         if (flags != O_RDONLY && st.st_nlink > 1)
                 return store_fail(fs, err, -EINVAL, "open", rel);
         *ret = TAKE_FD(fd);
@@ -148,7 +154,8 @@ static int publish(FileStore *fs, const struct storaged_partial_spec *spec, STOR
                                                    : fs->data->ops->rename(fs->data, partial, rel, TREE_NO_REPLACE);
         if (r < 0)
                 return store_fail(fs, err, r, "create", rel);
-        (void) discard(fs->data, layout_dir(fs, spec->content), spec->key); /* only the record is left */
+        /* Remove the upload's description (.upload-KEY), which is all that remains after the rename. */
+        (void) discard(fs->data, layout_dir(fs, spec->content), spec->key);
         return 0;
 }
 
@@ -199,7 +206,10 @@ static int add_claim(Walk *w, const char *name, const char *rel)
                 return 0;
         if (str_eq(rel, w->own) || w->tree->ops->stat(w->tree, rel, &attr) < 0 || attr.dev != w->dev)
                 return 0;
-        /* A temporary file has its final length from the start, so it needs no record. */
+        /*
+         * Find the file's final size. An upload has it in its .upload-KEY file, while a temporary file has its final
+         * length from the start.
+         */
         record = key ? read_record(w, key) : NULL;
         total = key ? json_get_uint(record, "size", 0) : attr.bytes;
         taken = key ? attr.bytes : attr.used_bytes;
@@ -273,7 +283,10 @@ static int write_record(FileStore *fs, const char *rel, const struct storaged_pa
         return r < 0 ? store_fail(fs, err, r, "write", rel) : 0;
 }
 
-/* Writes the record before checking the space, so that of two simultaneous uploads at least one sees the other. */
+/*
+ * Reserves space for an upload. It writes the size to the .upload-KEY file before it checks the free space, so that of
+ * two simultaneous uploads at least one sees the other.
+ */
 int filestore_reserve_partial(void *self, const struct storaged_partial_spec *spec, const char *user, uint64_t bytes,
                               uint64_t *ret_free_bytes, struct storaged_error *err)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Finds a volume's file. On a file server, a cached name may refer to a different file than the one that the leases and
- * safety checks assume.
+ * Finds a volume's file, and refreshes this node's cached lookup of it. On a file server, a cached name may refer to a
+ * different file than the one that the volume's lease and the safety checks assume.
  */
 #include "base/try.h"
 #include "common-file/layout.h"

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
+ * Resolves a file server's name and checks that the server answers. Every function here that uses the network ends at
+ * its deadline.
+ *
  * Names are resolved by getent(1) in a child process with a timeout, because the C library's resolver has no timeout
- * for a single call. Before a library or mount(2) connects to a port, which has no timeout either, we check with a
- * non-blocking connect that it answers. Invariant: every function here that uses the network ends at its deadline.
+ * for a single call. Libraries and mount(2) have no timeout for connecting either, so we first check with a
+ * non-blocking connect that the port answers.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -54,7 +57,7 @@ int remote_init(Remote *s, const struct storaged_host *host, const char *kind, c
                 if (inet_pton(AF_INET6, s->name, &a6) != 1)
                         return error_set_param(err, -EINVAL, "server",
                                                "invalid server '%s': use a host name or an IP address", name);
-                /* libnfs doesn't support the interface name that a link-local address needs. */
+                /* Refuse a link-local address, because it needs an interface name, which libnfs doesn't support. */
                 if (IN6_IS_ADDR_LINKLOCAL(&a6))
                         return error_set_param(
                                 err, -EINVAL, "server",

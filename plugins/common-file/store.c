@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What every part of the file store uses: fault points, error messages, paths, and the names of temporaries. Includes
- * none of the other parts.
+ * Provides the helpers that every part of the file store uses: fault injection points, error messages, paths, and the
+ * names of temporary files. This file depends on none of the other parts.
  */
 #include "common-file/store.h"
 
@@ -23,7 +23,7 @@ int store_may_commit(FileStore *fs, struct storaged_error *err)
         const struct storaged_host *host = fs->host;
 
         if (host->size < offsetof(struct storaged_host, may_commit) + sizeof(host->may_commit) || !host->may_commit)
-                return 0; /* an older storaged does not offer may_commit() */
+                return 0; /* allow the change, because an older storaged has no may_commit() to ask */
         return host->may_commit(host->handle, err);
 }
 

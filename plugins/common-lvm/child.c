@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * liblvm2cmd can't cancel a command, so a command that we may have to stop needs a process of its own. The child
- * inherits the worker's file descriptors. So the flock of writer.c lasts until the child's last write has ended, even
- * if the worker is killed.
+ * Runs LVM commands in a child process. liblvm2cmd can't cancel a command, so a command that we may have to stop needs
+ * a process of its own.
+ *
+ * The child inherits the worker's file descriptors. So the flock that protects a change of LVM's metadata (writer.c)
+ * lasts until the child's last write has ended, even if the worker is killed.
  */
 #include "common-lvm/child.h"
 

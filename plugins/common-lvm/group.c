@@ -56,7 +56,7 @@ static int list_active(const char *vg, json_object *answer, struct storaged_erro
         return dm_is_present() ? dm_each(vg, "", add_active, rows, err) : 0;
 }
 
-/* Returns the first of `luns` that the volume group's record does not list, or NULL. */
+/* Returns the first of `luns` that is not among the LUNs recorded for the volume group, or NULL. */
 static const char *find_foreign_lun(const VgRecord *record, const StrList *luns)
 {
         for (size_t i = 0; i < luns->n; i++) {
@@ -102,7 +102,8 @@ static int accept_group(const struct storaged_host *host, const struct storaged_
 
         if (!id || !id[0] || strchr(id, '/'))
                 return error_set_param(err, -EINVAL, "id", "invalid storage id '%.100s'", id ?: "");
-        TRY(vg_refresh(&v, &cmd, vg, err)); /* look the group up without using the old record */
+        /* Look the volume group up anew, ignoring the UUID and LUNs that were recorded before. */
+        TRY(vg_refresh(&v, &cmd, vg, err));
         if (v.n_missing > 0)
                 return error_set(err, -ENODEV, "%llu of %zu devices of volume group %s are missing on this node",
                                  (unsigned long long) v.n_missing, v.n_pvs, vg);

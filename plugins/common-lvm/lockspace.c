@@ -34,15 +34,20 @@ bool lockspace_lacks_quorum(const char *vg)
         if (is_started(vg))
                 return false;
         if (quorum_initialize(&handle, NULL, &type) != CS_OK)
-                return false; /* without Corosync there is no dlm_controld either, which LVM reports */
+                /*
+                 * Don't report a lack of quorum if Corosync is not running. dlm_controld can't be running either, and
+                 * LVM reports that.
+                 */
+                return false;
         (void) quorum_getquorate(handle, &is_quorate);
         (void) quorum_finalize(handle);
         return !is_quorate;
 }
 
 /*
- * libdlm gives udev about 10 s to create the lockspace's device. Then it fails but leaves the lockspace in the kernel,
- * and lvmlockd can't start it again. udev is that slow just when the paths to a SAN have come back.
+ * Waits for udev's queue to empty before a lockspace is started. libdlm gives udev only about 10 s to create the
+ * lockspace's device. Then libdlm fails but leaves the lockspace in the kernel, and lvmlockd can't start it again. udev
+ * is that slow just when the paths to a SAN have come back.
  */
 void lockspace_wait_for_udev(const char *vg)
 {

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Names of volumes and of snapshots may both contain underscores. So snap_vm-100-data_old_x can be the snapshot "old_x"
- * of vm-100-data, or the snapshot "x" of vm-100-data_old. A tag or the thin origin tells which. A snapshot made by
- * another tool may have neither: then it belongs to the volume that exists. If both do, we don't guess.
+ * Finds the volume to which a snapshot's LV belongs. The LV's name can be ambiguous, because the names of volumes and
+ * of snapshots may both contain underscores. For example, snap_vm-100-data_old_x can be the snapshot "old_x" of
+ * vm-100-data, or the snapshot "x" of vm-100-data_old.
+ *
+ * A tag on the LV, or its thin origin, tells which is right. A snapshot made by another tool may have neither, and then
+ * belongs to whichever volume exists. If both volumes exist, we don't guess.
  */
 #include "common-lvm/owner.h"
 

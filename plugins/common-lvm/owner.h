@@ -3,7 +3,10 @@
 /* Which volume the LV of a snapshot belongs to. */
 #include "common-lvm/store.h"
 
-/* followed by the volume's name; thick snapshots use LVM_CHAIN_TAG instead */
+/*
+ * The prefix of the tag that names a thin snapshot's volume. The volume's name follows. Thick snapshots use
+ * LVM_CHAIN_TAG instead.
+ */
 #define OWNER_THIN_TAG "storaged-snapshot-of/"
 
 /* Whether the LV is a snapshot of the volume, or may be one. */

@@ -62,7 +62,8 @@ static void read_any(const VgPin *p, const char *folder, const char *vg, const c
 
                 if (!vg_record_exists(ret) && str_ends_with(names[i]->d_name, VG_RECORD_SUFFIX) &&
                     str_printf(&path, "%s%s", dir, names[i]->d_name) >= 0)
-                        (void) read_record(path, vg, ret); /* a damaged record is reported by its own storage */
+                        /* Skip a damaged file, because the storage that it belongs to reports the damage. */
+                        (void) read_record(path, vg, ret);
                 if (uuid && !str_eq(ret->uuid, uuid))
                         vg_record_deinit(ret);
                 free(names[i]);
@@ -98,8 +99,9 @@ void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret)
 }
 
 /*
- * Reads the node's record and the cluster's record, and prefers the cluster's. Returns -ESTALE if the cluster's is
- * older, as after a restore from a backup. Clocks may be wrong, so the administrator has to choose then.
+ * Reads this node's and the cluster's record of which volume group the storage uses, and prefers the cluster's. Returns
+ * -ESTALE if the cluster's record is the older one, as after a restore from a backup. The administrator then has to
+ * choose, because the timestamps may come from wrong clocks.
  */
 static int read_both(const VgPin *p, const char *vg, VgRecord *ret, bool *ret_is_saved)
 {
@@ -217,7 +219,9 @@ int pin_save(VgPin *p, struct storaged_error *err)
         return save(p, p->is_shared, err);
 }
 
-/* Saves a changed record, unless another node has recorded something else since `before` was read. */
+/*
+ * Saves the changed record of the volume group, unless another node has saved a different one since `before` was read.
+ */
 static void save_change(VgPin *p, const VgRecord *before)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Pins the name of a volume group to one UUID on certain LUNs. The pin keeps the group's record (wire/vg-record.h) in
- * memory and in files.
+ * Binds ("pins") the name of a volume group to one UUID on certain LUNs. The UUID and the LUNs form the group's
+ * "record" (wire/vg-record.h), which a VgPin keeps in memory and in files.
  */
 #include <storaged/plugin.h>
 
@@ -10,7 +10,11 @@
 
 typedef struct VgPin {
         const struct storaged_host *host; /* NULL: the record is only in memory */
-        const char *storage;              /* borrowed; NULL means any storage of this node on a group of that name */
+        /*
+         * The storage's id; borrowed. NULL stands for any storage of this node that uses a volume group of the
+         * requested name.
+         */
+        const char *storage;
         /*
          * A comma-separated list of WWIDs or devices. It selects the volume group if several have the same name and
          * there is no record yet. Borrowed.
@@ -23,8 +27,8 @@ typedef struct VgPin {
 } VgPin;
 
 /*
- * Reads the record from its files. Returns 1 if it has replaced a different record in memory, and 0 if it is unchanged
- * or absent.
+ * Loads the volume group's record (its UUID and LUNs) from the files. Returns 1 if that has replaced a different record
+ * in memory, and 0 if the record is unchanged or absent.
  */
 int pin_load(VgPin *p, const char *vg, STORAGED_ERR);
 /*
@@ -32,13 +36,16 @@ int pin_load(VgPin *p, const char *vg, STORAGED_ERR);
  * any change; a failure to save is only logged.
  */
 void pin_follow(VgPin *p, VgRecord *now);
-/* Reads the record that another storage of this node has for that group. *ret stays empty if there is none. */
+/*
+ * Reads the record (UUID and LUNs) that another storage of this node has saved for the volume group `vg`. *ret stays
+ * empty if there is none.
+ */
 void pin_read_sibling(const VgPin *p, const char *vg, const char *uuid, VgRecord *ret);
 /* Reads the record that a removed storage had for the group with that UUID, whatever the group was called then. */
 void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret);
 /*
- * Whether the pin's storage is shared and has no lock manager. A pin without a storage considers every storage on a
- * group of that name.
+ * Returns whether the storage p->storage is shared and has no lock manager. If p->storage is NULL, every storage on a
+ * volume group named `vg` is considered.
  */
 bool pin_is_shared_without_locks(const VgPin *p, const char *vg);
 /* Saves the record that is in memory, and overwrites whatever the files contain. */

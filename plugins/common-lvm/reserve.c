@@ -13,7 +13,8 @@
 #include "base/str.h"
 
 #define RESERVE_PERCENT_MAX 5
-#define METADATA_FOR_GROWTH 8192 /* bytes for the segments with which one disk grows to a terabyte */
+/* the bytes of LVM metadata for the segments that one thin disk adds while it grows to a terabyte */
+#define METADATA_FOR_GROWTH 8192
 #define METADATA_FOR_VOLUME 1024
 /* reserve at most 1/8 of the metadata area; LVM needs half for the previous version */
 #define METADATA_FRACTION_MAX 8
@@ -59,7 +60,11 @@ int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, struct st
 {
         uint64_t reserve = thin_reserve(l), needed = lvm_round_up(l, bytes);
 
-        if (needed > l->state.free || l->state.free - needed >= reserve) /* LVM itself refuses what doesn't fit */
+        /*
+         * Accept a request that leaves the reserved space free. Also pass on a request that doesn't fit at all, because
+         * LVM itself refuses it.
+         */
+        if (needed > l->state.free || l->state.free - needed >= reserve)
                 return 0;
         return error_set(err, -ENOSPC,
                          "storage \"%s\": volume %s needs %" PRIu64 " MiB, but of the %" PRIu64

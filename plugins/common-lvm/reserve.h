@@ -13,11 +13,16 @@ static inline bool thin_is(const VgLv *lv)
 uint64_t thin_limit(const Lvm *l, const VgLv *lv);
 /* Returns the size of the reserve: the free bytes that only running guests and snapshot merges may use. */
 uint64_t thin_reserve(const Lvm *l);
-/* The largest that the reserve can become, whichever volumes the group has. */
+/*
+ * Returns the upper limit of the space that is reserved for the growth of thin disks, whichever volumes the group has.
+ */
 uint64_t thin_reserve_max(const Lvm *l);
 /* Returns the free bytes that guests may use. While thin snapshots exist, half of the reserve is kept for merges. */
 uint64_t thin_free_for_guests(const Lvm *l);
-/* Fails with -ENOSPC if `bytes` more for the LV `name` would fit only by taking from the reserve. */
+/*
+ * Fails with -ENOSPC if `bytes` more for the LV `name` would fit only by using the space that is reserved for the
+ * growth of thin disks.
+ */
 int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 /* Fails with -ENOSPC if a new LV would take metadata space that thin disks need for their next segments. */
 int thin_spare_metadata(const Lvm *l, const char *name, STORAGED_ERR);

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
+ * Detects and clears lockspaces that sanlock has left without lvmlockd noticing.
+ *
  * When sanlock can't renew its lease, it leaves the lockspace, and tells only the processes that hold a lock there. So
- * on a node without active volumes lvmlockd keeps the lockspace, every lock fails, and `vgchange --lock-start` does
- * nothing. That command also succeeds if the start fails.
+ * on a node without active volumes, lvmlockd still considers the lockspace started. Every lock then fails, and
+ * `vgchange --lock-start` does nothing. That command's result is no help either, because it reports success even if the
+ * start fails.
  */
 #include "common-lvm/sanlock.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Chooses a volume group's devices from LVM's list of all physical volumes, including duplicates. LVM itself would pick
- * either of two copies.
+ * Chooses a volume group's devices from LVM's list of all physical volumes, including duplicates. We choose them
+ * ourselves, because LVM would pick either of two copies of a LUN.
  *
- * If the storage has a record, only the recorded group on the recorded LUNs is accepted. Otherwise the group's name
- * must match only one group. The candidates may be narrowed down by the LUNs that the caller asks for, or by the filter
+ * If the storage has recorded its group's UUID and LUNs, only that group on those LUNs is accepted. Otherwise only one
+ * group may have the name. The candidates may be narrowed down by the LUNs that the caller asks for, or by the filter
  * and the devices file of the host's own LVM.
  */
 #include "common-lvm/search.h"
@@ -65,7 +65,11 @@ static int pv_scan_read(const LvmCmd *c, bool is_hosts, PvScan *s, struct storag
                 disk_get_lun(one->device, one->lun);
                 s->n++;
         }
-        PV_SCAN_EACH (duplicate, s) /* LVM names the group's UUID only for the copy that it would use */
+        /*
+         * Copy the volume group's UUID to each duplicate physical volume, because LVM reports it only for the copy that
+         * it would use.
+         */
+        PV_SCAN_EACH (duplicate, s)
                 PV_SCAN_EACH (used, s)
                         if (!duplicate->pv.vg_uuid[0] && str_eq(used->pv.pv_uuid, duplicate->pv.pv_uuid))
                                 duplicate->pv.vg_uuid = used->pv.vg_uuid;
@@ -108,7 +112,8 @@ static void prefer_wanted(PvScan *s, const char *wanted)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
 
-        (void) strlist_split(&words, wanted ?: "", ","); /* after a failure, an ambiguous name is refused */
+        /* Ignoring a failure is safe: no device is then preferred, so an ambiguous group name is refused. */
+        (void) strlist_split(&words, wanted ?: "", ",");
         PV_SCAN_EACH (one, s)
                 for (size_t i = 0; i < words.n; i++)
                         one->is_preferred |= disk_is_called(one->device, one->lun, words.items[i]);
@@ -118,13 +123,17 @@ static void prefer_hosts(const LvmCmd *c, PvScan *s)
 {
         AUTO(pv_scan_deinit) PvScan hosts = { 0 };
 
-        (void) pv_scan_read(c, true, &hosts, NULL); /* after a failure, an ambiguous name is refused */
+        /* Ignoring a failure is safe: no device is then preferred, so an ambiguous group name is refused. */
+        (void) pv_scan_read(c, true, &hosts, NULL);
         PV_SCAN_EACH (one, s)
                 PV_SCAN_EACH (listed, &hosts)
                         one->is_preferred |= str_eq(place_of(one), place_of(listed));
 }
 
-/* Drops the candidates that another storage's record shows to be copies of the group. Returns one of them, or NULL. */
+/*
+ * Drops the candidate devices that are mere copies of the volume group, judging by the LUNs that another storage has
+ * recorded for it. Returns one of the dropped devices, or NULL.
+ */
 static const ScannedPv *drop_known_copies(const LvmCmd *c, PvScan *s, const char *vg)
 {
         const ScannedPv *dropped = NULL;
@@ -151,8 +160,8 @@ static bool has_candidate(const PvScan *s)
 }
 
 /*
- * Refuses a candidate that the record of a removed storage shows to be a copy. Such a record may be outdated, so it is
- * never used to choose a device.
+ * Refuses a candidate device that is a copy of the volume group, judging by the LUNs that a removed storage had
+ * recorded. That information may be outdated, so it is never used to choose a device.
  */
 static int check_former(const LvmCmd *c, const PvScan *s, const char *vg, struct storaged_error *err)
 {

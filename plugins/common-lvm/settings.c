@@ -11,14 +11,17 @@
 #include "common-lvm/lockd.h"
 
 /*
- * LVM sees only the devices of the group, whichever devices the host's LVM may use. The option --devices would crash
- * the library at its next command (2.03.16). If all devices are maps, LVM need not check every name below /dev.
+ * Writes LVM's device settings.
  *
- * Hints are never used, because another node may have added a LUN. For the same reason each node drops the hints of
- * its own LVM when a group gets a LUN (host_lvm_forget_hints).
+ * They let LVM see only the devices of the volume group, whichever devices the host's LVM may use. We can't use the
+ * option --devices for that, because it would crash the library at its next command (2.03.16). If all devices are
+ * device-mapper maps, LVM need not check every name below /dev.
  *
- * A shared group gets no discards from LVM, which would send them while it has the group locked. The property
- * on-volume-remove sends them without that lock.
+ * LVM's hints (its cached list of physical volumes) are never used, because another node may have added a LUN. For the
+ * same reason, each node drops the hints of its own LVM when a group gets a LUN (host_lvm_forget_hints).
+ *
+ * LVM's discards are turned off for a shared group, because LVM would send them while it has the group locked. The
+ * property on-volume-remove sends them without that lock.
  */
 static void write_devices(FILE *f, const LvmCmd *c)
 {
@@ -51,8 +54,8 @@ static void write_backup(FILE *f, const LvmCmd *c, const char *command, enum lvm
 }
 
 /*
- * Writes the activation settings. Under the writer lock LVM does not wait for udev; lvm_create(), lvm_remove() and
- * lvm_rename_lv() wait after they have released the lock.
+ * Writes LVM's activation settings. While we hold the cluster-wide lock for metadata changes, LVM is told not to wait
+ * for udev. Instead, lvm_create(), lvm_remove() and lvm_rename_lv() wait after they have released that lock.
  */
 static void write_activation(FILE *f, enum lvm_access kind)
 {

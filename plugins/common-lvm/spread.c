@@ -7,7 +7,11 @@
 #include "base/str.h"
 #include "wire/json-rows.h"
 
-#define GAP_STEPS_MIN 32 /* smaller gaps stay whole, for the volumes that are not thin */
+/*
+ * The smallest free range that a new thin LV may split, in growth steps of a thin disk. Smaller ranges are kept whole
+ * for the volumes that are not thin.
+ */
+#define GAP_STEPS_MIN 32
 
 static uint64_t get_number(json_object *row, const char *key)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Chooses where to place a new thin layer. LVM packs volumes tightly, so each extension of a thin disk would add a
- * segment, and the cost of every command grows with the square of the number of segments. A thin layer therefore begins
- * in the middle of the largest gap, and grows in place.
+ * Chooses where to place the LV of a new thin disk or overlay. LVM packs volumes tightly, so each extension of a thin
+ * disk would add a segment. The cost of every LVM command grows with the square of the number of segments. We therefore
+ * start the LV in the middle of the largest free range, where it can grow in place.
  */
 #include "common-lvm/store.h"
 

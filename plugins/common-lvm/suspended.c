@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * To change an active volume, LVM loads its new table, suspends the device, commits the metadata, and resumes the
- * device. If LVM is killed in between, all I/O to the volume waits for good.
+ * Resumes the devices that a killed LVM command has left suspended.
  *
- * Resuming only the device would put that new table into effect, although its extents may never have been committed.
- * So we use lvm_refresh(), which takes the table from the metadata. LVM's refresh waits for its lock on this node, so
- * it does not resume a device under a command that is still at work.
+ * To change an active volume, LVM loads its new table, suspends the device, commits the metadata, and resumes the
+ * device. If LVM is killed in between, all I/O to the volume waits forever.
+ *
+ * Simply resuming the device would put the new table into effect, although its extents may never have been committed.
+ * So we use lvm_refresh(), which takes the table from the metadata. The refresh waits for LVM's lock on this node, so
+ * it never resumes a device that a running command has suspended.
  */
 #include "common-lvm/suspended.h"
 

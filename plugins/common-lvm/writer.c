@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * LVM reads the metadata, and then writes all of it back. The storage's lock can't keep that apart from another node's
- * change: it expires while its node is frozen, and it is released when a worker is abandoned whose write still waits
- * for a path. So each such command runs under a writer lock: a file in the cluster directory, which no timer removes.
+ * Implements the writer lock, which lets only one node at a time change the metadata of a shared volume group.
  *
- * A node creates its lock file, and goes on only if it then sees no other. The cluster orders all changes of the
- * directory, so of two nodes at least one sees the other. On the node, a flock() shows that the lock file is in use.
- * The kernel keeps the flock until the process's last write has ended, even if the process was killed.
- * modules/san/vg-writers.c removes lock files that are left over.
+ * LVM reads the metadata, and then writes all of it back, so two nodes must never do that at once. The storage's
+ * ordinary lock can't guarantee this. It expires while its node is frozen. It is also released when the daemon abandons
+ * a worker whose write still waits for a path to the LUN.
  *
- * Both sides of a split may have a writable directory. So after the lock file was created, the daemon must also confirm
- * that the other side can't write (modules/san/vg-majority.c).
+ * The writer lock is therefore a file in the cluster directory, which no timer removes. A node creates its lock file,
+ * and continues only if it then sees no other node's file. The cluster orders all changes of the directory, so of two
+ * nodes at least one sees the other.
+ *
+ * On the node itself, a flock() shows that the lock file is in use. The kernel keeps the flock until the process's last
+ * write has ended, even if the process was killed. modules/san/vg-writers.c removes leftover lock files.
+ *
+ * After a network split, both sides may have a writable cluster directory. So after the lock file was created, the
+ * daemon must also confirm that the other side can't write (modules/san/vg-majority.c).
  */
 #include "common-lvm/writer.h"
 
@@ -88,11 +92,13 @@ static bool is_physical_machine(void)
 }
 
 /*
- * Creates this node's lock file. The file is empty only if the other nodes can count on this node's watchdog: a virtual
- * machine's watchdog is paused with the machine, and softdog hangs with the processor that has its timer.
+ * Creates this node's lock file.
  *
- * The file is always made in two changes. At the start of a split, Corosync may deliver one message before it reports
- * the new members, but not a second one.
+ * An empty file tells the other nodes that they can rely on this node's watchdog. Not every watchdog is reliable: that
+ * of a virtual machine is paused with the machine, and softdog hangs with the processor that has its timer.
+ *
+ * The file is always created with two changes of the cluster directory, so that a network split is noticed. At the
+ * start of a split, Corosync may deliver one message before it reports the new members, but not a second one.
  */
 static int create_lock_file(const char *lock_file)
 {
@@ -138,7 +144,10 @@ void vg_writer_await(const VgRecord *record, const char *vg)
 {
         AUTO(freep) char *lock = NULL;
 
-        /* `lvdisplay | less` keeps LVM's lock on this node, and so does a command that waits at a prompt. */
+        /*
+         * Wait for LVM's local lock on the group. Another command may hold it for long, such as `lvdisplay | less` or a
+         * command that waits at a prompt.
+         */
         if (!record->has_locks && str_printf(&lock, "/run/lock/lvm/V_%s", vg) >= 0)
                 vg_writer_await_lock(lock);
         for (size_t i = 0; i < record->n_pvs; i++) {
@@ -165,13 +174,19 @@ static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1]
         for (;;) {
                 uint64_t begin = now_usec();
 
-                /* Wait for slow LUNs first: under the writer lock, all nodes would have to wait. */
+                /*
+                 * Wait for slow LUNs before taking the cluster-wide writer lock, because all nodes would have to wait
+                 * while we hold it.
+                 */
                 vg_writer_await(&c->pin.record, c->group);
                 end += now_usec() - begin;
                 r = flock(w->fd, LOCK_EX | LOCK_NB) < 0 ? -errno : try_lock(c, lock_file, ret_node);
                 if (r == 0)
                         w->lock_file = TAKE(lock_file);
-                /* The directory is read-only for a moment when the members change. */
+                /*
+                 * Retry after any error until the deadline, because the cluster directory is read-only for a moment
+                 * when the members change.
+                 */
                 if (r == 0 || now_usec() >= end)
                         return r;
                 /* The pause varies, so that two nodes don't collide again. */
@@ -224,7 +239,10 @@ int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct sto
                                  "%s: cannot %s: an earlier change of volume group %s on this node has not ended; "
                                  "check its LUNs with `pvesm lun list`",
                                  c->what, action, c->group);
-        /* Callers would take -ENOENT or -EEXIST for an answer about their volume. */
+        /*
+         * Return -EROFS instead of the lock file's own error, because callers would take -ENOENT or -EEXIST to refer to
+         * their volume.
+         */
         return error_set(err, -EROFS, "%s: cannot %s: can't announce the change in /etc/pve: %s; check the quorum",
                          c->what, action, strerror(-r));
 }

@@ -31,7 +31,10 @@ static int lock(int fd, int command)
         return fcntl(fd, command, &(struct flock) { .l_type = F_WRLCK }) < 0 ? -errno : 0;
 }
 
-/* Records a timeout and exits. Without a new result, the previous result would remain, even if it was a success. */
+/*
+ * Records a timeout as the result of the background attempt, and exits. Otherwise the previous attempt's result would
+ * remain, even if it was a success.
+ */
 static void on_deadline(int number)
 {
         const Attempt result = { .code = -ETIMEDOUT, .end_usec = now_usec(), .cause = "the server does not answer" };

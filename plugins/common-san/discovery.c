@@ -6,7 +6,10 @@
 #include "common-san/routes.h"
 #include "common/work.h"
 
-#define TRIAL_MS 6500 /* the daemon waits 8 s for `identify` */
+/*
+ * The time limit for testing the login. It must stay below the 8 s that the daemon waits for the operation `identify`.
+ */
+#define TRIAL_MS 6500
 
 /*
  * Returns false for an announced address that means something else on this node, such as a loopback address. Some
@@ -136,7 +139,7 @@ static int try_portal(void *arg, int fd)
         return r;
 }
 
-/* Tests the login at each route's portal, and stores the result as the route's state. */
+/* Tests the login at each portal in `routes`, and stores the result as that portal's state. */
 static int try_routes(const Target *t, Routes *routes)
 {
         Trial trials[ROUTES_MAX];

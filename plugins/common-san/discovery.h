@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Queries to a target that need no lasting session. */
+/* Queries a SAN target without creating a lasting session: discovers its portals, and tests the login. */
 #include "common-san/target.h"
 
 /*

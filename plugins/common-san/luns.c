@@ -100,7 +100,8 @@ static int read_volumes(const Target *t, Disks *ret, STORAGED_ERR)
 
 /*
  * Sets the error for a missing LUN, and suggests its likely name. Proxmox VE accepts any of a LUN's names in
- * /dev/disk/by-id. We don't, as each name would have its own lease.
+ * /dev/disk/by-id. We accept only one, because the lease that gives a volume to one node is kept by name, so two names
+ * would give one LUN two leases.
  */
 static void explain_missing(const Target *t, const char *name, const Disks *disks, STORAGED_ERR)
 {
@@ -192,9 +193,11 @@ static int is_foreign(void *userdata, int dir, const char *name, uint64_t inode)
 }
 
 /*
- * Checks that udev's link leads to this target's LUN. udev and multipathd treat two LUNs with one WWID as identical. An
- * array may well offer a LUN through several targets, so a device of another target is a conflict only if its size
- * differs, or if the WWID is one of tgt's defaults.
+ * Checks that udev's link leads to this target's LUN. It might not, because udev and multipathd treat two LUNs with one
+ * WWID as identical.
+ *
+ * An array may legitimately offer one LUN through several targets. So a device of another target is a conflict only if
+ * its size differs, or if the WWID is one of the defaults of the iSCSI server tgt.
  */
 static int check_link(const Target *t, const Disk *d, STORAGED_ERR)
 {
@@ -228,13 +231,13 @@ int luns_make_link(const Target *t, const Disk *d)
         if (readlink(path, old, sizeof(old) - 1) > 0 && str_eq(old, d->link))
                 return 0;
         (void) snprintf(temporary, sizeof(temporary), "%s/.%d", t->link_dir, getpid());
-        TRY(dirs_make(t->link_dir, 0755)); /* QEMU may not be root */
+        TRY(dirs_make(t->link_dir, 0755)); /* everybody may read the links, because QEMU may not run as root */
         return symlink(d->link, temporary) < 0 || rename(temporary, path) < 0 ? -errno : 0;
 }
 
 /*
- * Returns true if the volume's link leads to a multipath map. An activation may have found the map after the disks were
- * read.
+ * Returns true if the volume's symlink leads to a multipath map. The link can be newer than `d`, because an activation
+ * may have found the map after the disks were read.
  */
 static bool is_linked_to_map(const Target *t, const Disk *d)
 {
@@ -287,10 +290,14 @@ static int make_links(const Target *t, const Portal *unused, STORAGED_ERR)
         return 0;
 }
 
-/* Updates the links in a separate process, because reading thousands of paths can exceed the time limit of `status`. */
+/*
+ * Updates the symlinks to the volumes' devices. This runs in a separate process, because reading thousands of paths can
+ * exceed the time limit of `status`.
+ */
 void luns_keep_links(Target *t)
 {
-        static const Portal name = { .text = "@links" }; /* names the attempt; no real portal has this name */
+        /* Background processes are identified by their portal, so use a dummy name that no real portal has. */
+        static const Portal name = { .text = "@links" };
         uint64_t stamp, now = now_usec();
         bool is_up_to_date;
         Attempt last;

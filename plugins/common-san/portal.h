@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A portal as HOST:PORT or [IPv6]:PORT, in one spelling, so that portals can be compared and can name files. */
+/*
+ * Parses the address of a portal, HOST:PORT or [IPv6]:PORT. The address is normalized, so that portals can be compared
+ * and used as file names.
+ */
 #include <stdbool.h>
 
 #include <storaged/error.h>

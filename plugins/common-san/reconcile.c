@@ -77,7 +77,9 @@ static int fail(const Target *t, const Routes *routes, STORAGED_ERR)
         return error_set(err, code ?: -EHOSTUNREACH, "storage '%s': %s", t->storage, text);
 }
 
-/* Starts one attempt on each portal that is down. Returns the number of portals whose result is still missing. */
+/*
+ * Starts one background login at each portal that is down. Returns the number of portals whose login has no result yet.
+ */
 static int try_once(const Target *t, const Routes *routes, uint64_t since_usec, STORAGED_ERR)
 {
         int n = 0;

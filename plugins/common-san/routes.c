@@ -9,7 +9,8 @@
 #include "common/text.h"
 
 #define RETRY_USEC (3 * USEC_PER_SEC)
-#define REFUSED_RETRY_USEC (10 * USEC_PER_SEC) /* retry less often, as arrays log each refusal */
+/* the longer retry interval after a refused login, as arrays log each refusal */
+#define REFUSED_RETRY_USEC (10 * USEC_PER_SEC)
 #define DISCOVERY_USEC (30 * USEC_PER_SEC)
 #define LIST_MAX (ROUTES_MAX * sizeof(Portal))
 
@@ -31,7 +32,8 @@ void routes_remember(const Target *t, const Portal *from, const Offers *offers)
         if (text.len == 0 || text.error || str_eq(old, text.data))
                 return;
         if (dirs_make(t->state_dir, 0700) == 0)
-                (void) text_write(path, text.data); /* the next discovery tries again */
+                /* ignore a failure, because the next discovery writes the file again */
+                (void) text_write(path, text.data);
 }
 
 static int add(const Target *t, Routes *routes, const char *portal)
@@ -118,7 +120,10 @@ static bool fail_alike(const Route *a, const Route *b)
         return a->state == ROUTE_DOWN && b->state == ROUTE_DOWN && str_eq(route_get_cause(a), route_get_cause(b));
 }
 
-/* Appends all portals that fail like `route`, and the cause. Adds nothing unless `route` is the first of that group. */
+/*
+ * Appends all portals that have failed for the same cause as `route`, and that cause. To avoid repetitions, it appends
+ * nothing unless `route` is the first such portal.
+ */
 static void add_group(StrBuf *text, const Routes *routes, const Route *route)
 {
         const char *opening = text->len ? "; portal " : "portal ";

@@ -8,7 +8,7 @@
 enum route_state {
         ROUTE_DOWN,
         ROUTE_UP,
-        ROUTE_REFERRAL, /* a host name or a discovery portal, which only leads to other routes */
+        ROUTE_REFERRAL, /* a host name or a discovery portal, which only serves to find other portals */
 };
 
 typedef struct Route {

@@ -39,8 +39,8 @@ int san_store_act(const struct storaged_host *host, void *self, const char *acti
                 { .name = "bwlimit" }, { .name = "content" }, { .name = "disable" }, { .name = "nodes" }
 
 /*
- * The common members of a SAN plugin. It needs the capabilities to load the transport's kernel module, to access
- * secrets in sysfs, and to see who has a disk open.
+ * Initializes the members that all SAN plugins share. These include the Linux capabilities that a plugin needs to load
+ * the transport's kernel module, to access secrets in sysfs, and to see who has a disk open.
  */
 #define SAN_STORE_MEMBERS SAN_STORE_MEMBERS_CHECKED_BY(san_store_check_config)
 #define SAN_STORE_MEMBERS_CHECKED_BY(check)                                                                           \

@@ -81,8 +81,8 @@ static int add_portals(Target *t, const char *key, STORAGED_ERR)
 }
 
 /*
- * Sets the target's directories. The hash keeps a storage from inheriting the portals of an earlier storage with the
- * same ID.
+ * Sets the paths of the storage's local directories. They include a hash, so that a storage does not inherit the saved
+ * portals of an earlier storage with the same ID.
  */
 static void set_directories(Target *t)
 {
@@ -113,7 +113,8 @@ int target_new(const struct storaged_host *host, const Transport *transport, con
                                        transport->type);
         TRY(add_portals(t, "portal", err));
         TRY(add_portals(t, "portals", err));
-        t->sys = open(sys, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* may be missing below --root */
+        /* A failure is tolerated, because the directory given with --root may have no /sys. */
+        t->sys = open(sys, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         *ret = TAKE(t);
         return 0;
 }

@@ -35,7 +35,7 @@ typedef struct Disk {
         char volname[256];
         char path[32];  /* the block device of this path */
         char block[32]; /* the device to use: the multipath map, if there is one */
-        char link[320]; /* udev's link to `block`, which follows the WWID */
+        char link[320]; /* udev's symlink to `block`; it is named after the WWID */
         uint64_t bytes;
 } Disk;
 
@@ -85,9 +85,9 @@ struct Target {
         StrList config;                     /* the properties, as alternating keys and values */
         const char *name;                   /* the target's name; NULL in a scan */
         StrList portals;                    /* the configured portals */
-        char *run_dir;                      /* holds the result of the last attempt on each portal */
-        char *state_dir;                    /* holds what each portal has announced */
-        char *link_dir;                     /* holds a link for each volume */
+        char *run_dir;                      /* the directory with the result of the last login attempt at each portal */
+        char *state_dir;                    /* the directory with the portals that discovery has found at each portal */
+        char *link_dir;                     /* the directory with a symlink to each volume's device */
         int sys;                            /* a descriptor of /sys */
         uint64_t linked_stamp, linked_usec; /* when the links were last updated */
         void *lun_owner;                    /* a plugin that scans and links single LUNs itself; or NULL */

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Symbolic links that an administrator has put in place of a directory, for example to use a larger disk. All other
- * links are refused, because others may write to the storage: a container, a user, another machine. A link counts as
- * the administrator's if nobody else can have created it: the link and every directory on the way to it belong to root
- * (or to our own user), only the owner can write to them, and they are on local file systems. Where such a link leads
- * is then the administrator's choice, as is the storage's path. The target is kept open, and names below the link are
- * resolved there.
+ * Follows the symbolic links that an administrator has put in place of a storage's directory, for example to use a
+ * larger disk. All other links are refused, because others may write to the storage: a container, a user, or another
+ * machine.
+ *
+ * A link counts as the administrator's if nobody else can have created it. That means that the link and every directory
+ * on the way to it belong to root (or to our own user), are writable only by their owner, and are on local file
+ * systems.
+ *
+ * We trust the target of such a link as we trust the storage's path, because the administrator has chosen both. The
+ * target is kept open, and names below the link are resolved there.
  */
 #include "base/try.h"
 #include "common-tree/tree-local.h"

@@ -113,8 +113,8 @@ int datasets_parse(Datasets *d, const char *pool)
         for (char *rest = d->text; r == 0 && rest && *rest;)
                 r = add_row(d, strsep(&rest, "\n"), pool);
         /*
-         * Move the volume to the front. A received volume may be younger than its snapshots, and a renamed child older
-         * than its parent.
+         * Move the volume to the front of the list. Sorting by creation does not always put it there: a received volume
+         * may be younger than its snapshots, and a renamed child older than its parent.
          */
         for (size_t i = 1; r == 0 && i < d->n; i++) {
                 Dataset row = d->items[i];
@@ -201,7 +201,11 @@ void pool_parse_status(const char *text, PoolHealth *ret)
 {
         char line[512], name[ZFS_NAME_MAX], state[16];
         uint64_t reads, writes, checksums;
-        bool is_cache = false; /* stays set: only spares follow the caches, and spares have no counters */
+        /*
+         * Set once the section of cache devices begins. It need not be cleared, because only spares follow, and spares
+         * have no error counters.
+         */
+        bool is_cache = false;
 
         *ret = (PoolHealth) { 0 };
         while (take_line(&text, line, sizeof(line))) {

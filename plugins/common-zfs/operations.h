@@ -53,7 +53,7 @@ int zfs_take_snapshot(Zfs *z, const Dataset *d, const char *snap, STORAGED_ERR);
 int zfs_export(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots, int fd,
                STORAGED_ERR);
 int zfs_import(void *self, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET, STORAGED_ERR);
-/* Creates the temporary dataset from the stream. */
+/* A callback that creates a dataset under its temporary name, and fills it from the import stream `fd`. */
 typedef int (*zfs_fill_fn)(Zfs *z, STORAGED_VOL, int fd, STORAGED_ERR);
 int zfs_import_with(Zfs *z, zfs_fill_fn fill, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET,
                     STORAGED_ERR);

@@ -109,9 +109,11 @@ int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 }
 
 /*
- * Hashes ZFS's events and the devices' sizes, which is cheaper than `zfs list` opening every dataset. ZFS posts an
- * event for each change that a list shows, except for a disk's new size. If there are no events, they may have been
- * cleared, so the stamp is 0.
+ * Sets *ret to a number that changes whenever the volume list may have changed. It is a hash of ZFS's events and the
+ * devices' sizes, which is cheaper than `zfs list` opening every dataset. ZFS posts an event for each change that a
+ * list shows, except for a disk's new size.
+ *
+ * If there are no events, *ret is 0 (unknown), because the events may have been cleared.
  */
 int zfs_list_stamp(void *self, uint64_t *ret, STORAGED_ERR)
 {

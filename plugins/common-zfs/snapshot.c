@@ -8,7 +8,8 @@
 #include "common/text.h"
 
 #define JOBS_MAX (1u << 20)
-#define SAVED_QUOTA "pve-storage:refquota" /* saves the quota, which a snapshot doesn't keep */
+/* the user property in which we save the quota, which ZFS snapshots don't keep */
+#define SAVED_QUOTA "pve-storage:refquota"
 
 static bool is_internal(const char *snap)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * ZFS makes each change atomically. A dataset that takes several changes is built under a temporary name, which
- * identifies its creator, and is then renamed. We run the commands of ZFS, because its licence does not let us link its
- * libraries.
+ * Reads and changes ZFS datasets. We run the commands of ZFS, because its licence does not let us link its libraries.
+ *
+ * ZFS makes each single change atomically. A dataset that takes several changes is built under a temporary name, which
+ * identifies its creator, and is then renamed.
  */
 #include "common-zfs/store.h"
 
@@ -112,7 +113,11 @@ int zfs_read_children(Zfs *z, Datasets *ret, STORAGED_ERR)
 {
         int r = read_datasets(z, z->dataset, "filesystem,volume", ret, err);
 
-        if (r == -ENOENT) /* callers would take -ENOENT to mean that a volume is gone */
+        /*
+         * Report the storage's missing dataset as -ENODEV, because callers would take -ENOENT to mean that a volume is
+         * gone.
+         */
+        if (r == -ENOENT)
                 return error_set_param(err, -ENODEV, "pool", "ZFS has no dataset '%s': import its pool, or create it",
                                        z->dataset);
         return r;

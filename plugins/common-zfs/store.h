@@ -18,7 +18,10 @@ typedef struct ZfsAccess {
         int (*run)(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR);
         /* Reads one of the kernel's files about the pool. *ret is NULL if it does not exist. */
         int (*read_file)(Zfs *z, const char *path, char **ret, STORAGED_ERR);
-        /* Makes a new or withdrawn volume available. `state` is the result of `withdraw`, or 0. */
+        /*
+         * Makes a volume available for use, after it was created or after the callback `withdraw` has taken it out of
+         * use. `state` is the result of `withdraw`, or 0.
+         */
         int (*publish)(Zfs *z, const char *name, bool is_filesystem, int state, STORAGED_ERR);
         /*
          * Proves that nothing uses the volume, before it is destroyed, renamed or replaced. Returns -EBUSY if it is in

@@ -32,7 +32,8 @@ static int give_row(const Dataset *d, STORAGED_VOL, uint32_t content, bool with_
                                        .ctime = (int64_t) d->ctime,
                                        .vmid = vol->vmid };
 
-        if (!with_used) /* a listing is cached while guests write, so the used size would be outdated */
+        /* Omit the used size, because a listing is cached while guests write, so the size would be outdated. */
+        if (!with_used)
                 row.used_bytes = STORAGED_SIZE_UNKNOWN;
         make_volname(d, d->name, volname);
         return fn(userdata, &row);
@@ -152,7 +153,10 @@ static int publish_new(Zfs *z, const char *name, bool is_filesystem, STORAGED_ER
 
         if (r == 0)
                 r = z->access->publish(z, name, is_filesystem, 0, err);
-        /* Discard the volume only while we hold the cluster lock, which proves that nobody else has used it. */
+        /*
+         * After a failure, remove the new volume, but only if we still hold the cluster lock. Otherwise somebody else
+         * may have begun to use it.
+         */
         if (r < 0 && z->host->may_commit(z->host->handle, NULL) == 0)
                 zfs_discard(z, name);
         return r;
@@ -264,7 +268,10 @@ int zfs_give_name(Zfs *z, const Datasets *family, const char *name, bool is_temp
         r = rename_withdrawn(z, family, name, is_template, err);
         if (r < 0)
                 return zfs_put_back(z, d, state, r, err);
-        /* Only log a failure to publish, as the caller must learn the new name. An activation tries again. */
+        /*
+         * If the renamed volume can't be made available, only log that, because the caller must still learn the new
+         * name. The volume's next activation tries again.
+         */
         if (z->access->publish(z, name, d->is_filesystem, 0, &why) < 0)
                 z->host->log(z->host->handle, STORAGED_LOG_WARNING, "%s", why.text);
         return 0;

@@ -245,7 +245,11 @@ int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const 
                 if (json_find_row(bitmaps, "name", json_get_string(part, "name")))
                         batch_merge(&merges, json_get_string(part, "name"));
         TRY(batch_try(&merges, err));
-        JSON_EACH (part, parts) /* a merge fails if the lower bitmap is broken or predates a resize */
+        /*
+         * Remove each bitmap whose merge has failed, because it is incomplete. A merge fails if the lower image's
+         * bitmap is broken or predates a resize.
+         */
+        JSON_EACH (part, parts)
                 if (json_get(merges.failures, json_get_string(part, "name")))
                         batch_remove(&losses, json_get_string(part, "name"));
         TRY(batch_run(&losses, err));

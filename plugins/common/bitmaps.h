@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The dirty bitmaps of qcow2 images, from which backup tools make their increments. A bitmap must be in the image that
- * is written to, or nowhere: one that stays behind in a snapshot looks valid, and lacks all later writes.
+ * Copies, moves and removes the dirty bitmaps of qcow2 images, from which backup tools make incremental backups. A
+ * bitmap must be in the image that the guest writes to, or be removed. A bitmap left in a snapshot would look valid,
+ * but lack all later writes.
  *
- * An image is given as a `json:` name without a backing file, and must not be in use. `rel` is for error messages.
+ * The functions take each image as a `json:` name without a backing file. The image must not be in use. `rel` names it
+ * in error messages.
  */
 #include "common/qemu-img.h"
 

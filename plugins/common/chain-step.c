@@ -59,7 +59,10 @@ static int refuse_unseen(const LiveChain *c, const char *name, struct storaged_e
                          c->volume, name);
 }
 
-/* Checks that the chain has no gap or loop. With a gap, an image that seems unused may be the missing image. */
+/*
+ * Checks that the chain of backing files has no gap or loop. If a backing file can't be found, an image that seems
+ * unused may really be that file.
+ */
 static int need_whole(const LiveChain *c, struct storaged_error *err)
 {
         const LiveImage *image = chain_find_image(c, STORAGED_CHAIN_TOP);
@@ -105,8 +108,8 @@ static int judge_drop(const LiveChain *c, const LiveImage *top, const char *name
         if (image == top && is_open(top) && !top->on[0])
                 return CHAIN_STEP_E_DONE;
         /*
-         * The guest now writes to the snapshot, so drop the overlay even if it has a reader. Otherwise the guest's next
-         * start would see old data.
+         * If the guest now writes to the snapshot below the overlay, allow dropping the overlay even if a process still
+         * reads it. Otherwise the guest's next start would see the overlay's old data.
          */
         if (image == top && !is_written(top) && is_written(chain_find_image(c, top->on)))
                 return 0;

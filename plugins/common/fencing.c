@@ -56,7 +56,10 @@ int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, S
         return 0;
 }
 
-/* Sends the answer as JSON. `write_error` is the error of a trial write on a storage that can be read, and else 0. */
+/*
+ * Sends the answer of a fencing action as JSON. If the storage can be read but a test write has failed, `write_error`
+ * is that write's error. Otherwise it is 0.
+ */
 static int answer(const FencingCall *f, bool is_refused, int write_error, const char *method, const char *proof)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;

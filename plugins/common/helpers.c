@@ -11,7 +11,10 @@ unsigned helpers_count(size_t n_threads)
         size_t n = n_threads > HELPERS_MAX ? HELPERS_MAX + 1 : n_threads;
         cpu_set_t cpus;
 
-        /* sched_getaffinity() fails if there are more processors than fit into a cpu_set_t. */
+        /*
+         * Use no more threads than processors. Skip this limit if sched_getaffinity() fails, which means that there are
+         * more processors than fit into a cpu_set_t.
+         */
         if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0 && n > (size_t) CPU_COUNT(&cpus))
                 n = (size_t) CPU_COUNT(&cpus);
         return n > 1 ? (unsigned) n - 1 : 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Threads that help with one call, and are joined before it returns. */
+/* Starts helper threads that share the work of one function call, and are joined before that call returns. */
 #include <pthread.h>
 #include <stddef.h>
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Files are compared by inode, as QEMU may have opened them under a name that they no longer have. */
+/*
+ * Finds the files that other processes have open. Files are compared by inode, because QEMU may have opened them under
+ * a name that they no longer have.
+ */
 #include "common/open-files.h"
 
 #include <ctype.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A container's directory as a tar+size stream. */
+/* Exports and imports a container's directory in the stream format tar+size. */
 #include <storaged/plugin.h>
 
 /* Sends the directory as a tar stream, and announces s->bytes as its size. */

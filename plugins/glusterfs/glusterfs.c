@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Storage type glusterfs: a volume that all nodes mount with the FUSE client. The configured servers only hand out the
- * volume's layout. The client then talks to the bricks itself, so a mount can work while both servers are down.
+ * Implements the storage type glusterfs: a Gluster volume that all nodes mount with the FUSE client. The two configured
+ * servers only tell the client where the volume's bricks (its data directories) are. The client then talks to the
+ * bricks itself, so a mount can work while both configured servers are down.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -136,8 +137,9 @@ static int gluster_mount(FileStore *fs, const char *path, STORAGED_ERR)
 }
 
 /*
- * Recognizes the mount by its volume alone. It may name any server of the pool, and `server` can be changed. `health`
- * reports an unknown server.
+ * Returns whether the mount belongs to this storage. Only the Gluster volume's name is compared, because the mount may
+ * name any server of the pool, and the property `server` can be changed. `health` reports a mount from an unknown
+ * server.
  */
 static bool gluster_is_ours(NetStore *n, const MountInfo *m)
 {
@@ -147,8 +149,9 @@ static bool gluster_is_ours(NetStore *n, const MountInfo *m)
 }
 
 /*
- * Returns true if the FUSE client has died. A client that has only lost its bricks gives the same error, but recovers.
- * Such a client still answers for the attribute security.selinux itself.
+ * Returns true if the FUSE client has died. A client that has only lost its connections to the bricks gives the same
+ * error, but recovers. To tell the two apart, we ask for the attribute security.selinux, which a live client answers
+ * without any brick.
  */
 static bool gluster_is_stale(NetStore *n, int code)
 {
@@ -333,7 +336,7 @@ static struct storaged_plugin glusterfs_plugin = {
         .stop = gluster_stop,
         .try_storage = netstore_try,
         NETSTORE_MEMBERS,
-        /* Servers may require a client port below 1024. */
+        /* The client must be able to bind a port below 1024, because servers may require that. */
         .capabilities =
                 "CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_NET_BIND_SERVICE CAP_SYS_ADMIN" FILESTORE_CAPABILITIES,
 };

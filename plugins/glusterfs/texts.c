@@ -17,7 +17,10 @@ bool gluster_parse_source(const char *source, const char *volume, char ret_serve
 
         if (!rest)
                 return false;
-        /* mount.glusterfs appends its option `transport` to the volume's name. */
+        /*
+         * Accept the suffixes .tcp and .rdma, because mount.glusterfs appends its option `transport` to the volume's
+         * name.
+         */
         if (rest[0] && !str_eq(rest, ".tcp") && !str_eq(rest, ".rdma"))
                 return false;
         (void) snprintf(ret_server, GLUSTER_HOST_MAX, "%.*s", (int) (colon - source), source);

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each login has its own open-iscsi interface, so it neither reads nor changes the records of others. We write the node
- * record ourselves, as iscsiadm takes secrets only on its command line. The interface's file names no transport, or
- * somebody else's discovery would bind its targets to the interface. Both files stay, because a logout and a restart of
- * iscsid need them.
+ * Logs in to iSCSI portals with open-iscsi. Each login uses two files in open-iscsi's database: an interface and a node
+ * record.
+ *
+ * Each login has its own interface, so it neither reads nor changes the node records of other software. The interface's
+ * file names no transport, because somebody else's discovery would otherwise bind its targets to the interface.
+ *
+ * We write the node record ourselves, because iscsiadm takes secrets only on its command line. Both files stay after
+ * the login, because a logout and a restart of iscsid need them.
  */
 #include "iscsi/login.h"
 

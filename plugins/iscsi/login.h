@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Makes and ends the kernel's sessions, by open-iscsi. */
+/* Creates and ends the kernel's iSCSI sessions, using open-iscsi. */
 #include "common-san/target.h"
 
 int login_begin(const Target *t, const Offer *o, STORAGED_ERR);

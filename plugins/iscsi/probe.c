@@ -25,8 +25,8 @@ typedef struct Probe {
 } Probe;
 
 /*
- * The reasons for a refused login. libiscsi gives the login status (RFC 7143, 11.13.5) only in its message, where
- * `sign` is searched. The initiator's name is appended to `cause`.
+ * The reasons for a refused login. libiscsi gives the login status (RFC 7143, 11.13.5) only in its error message, so we
+ * search that message for the text `sign`. We then report `cause`, followed by the initiator's name.
  */
 static const struct {
         const char *sign, *param, *cause;
@@ -200,8 +200,9 @@ static int discover_with(const Target *t, const Portal *portal, const Chap *chap
 }
 
 /*
- * Without a discovery account, tries the session's CHAP accounts, and then fewer of them. Most arrays require less
- * authentication for discovery than for a session, and some refuse more than they require.
+ * Asks a portal for its targets. If no CHAP account is configured for discovery, it first tries the accounts for normal
+ * sessions, and then retries with less authentication. The retries are needed because most arrays require less for
+ * discovery than for a session, and some refuse more authentication than they require.
  */
 int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reference: RFC 7143, 11.10, 11.11 and appendix C. */
+/* Sends the iSCSI discovery request SendTargets and parses its answer. See RFC 7143, 11.10, 11.11 and appendix C. */
 #include "iscsi/send-targets.h"
 
 #include <endian.h>

@@ -55,7 +55,10 @@ static int on_session(void *userdata, int dir, const char *name, uint64_t inode)
 
         (void) inode;
         (void) snprintf(s.name, sizeof(s.name), "%.31s", name);
-        /* The persistent address is the one before any redirection. */
+        /*
+         * Identify the portal by the session's persistent_* attributes, which have its address from before any
+         * redirection.
+         */
         if (strcasecmp(get(t, &s, "targetname", value), t->name) != 0 || !read_portal(t, &s, "persistent_"))
                 return 0;
         if (s.portal.is_name)
@@ -113,8 +116,9 @@ static bool read_identity(int device, VpdIdentity *ret)
 }
 
 /*
- * Returns true if volumes are named after their multipath maps, as Proxmox VE does. On nodes without Proxmox VE, the
- * storage's setting must not rename the volumes, because leases identify a volume by its name.
+ * Returns true if volumes are named after their multipath maps, as Proxmox VE names them. On nodes without Proxmox VE,
+ * a storage setting must not change the names, because the lease that records which node uses a volume refers to it by
+ * name.
  */
 static bool is_named_by_map(const Target *t)
 {

@@ -10,5 +10,5 @@ void session_name_iface(const Target *t, const Portal *p, char ret[static IFACE_
 int session_list(const Target *t, Sessions *ret);
 int session_list_disks(const Target *t, const Session *s, Disks *ret);
 bool session_is_outdated(const Target *t, const Session *s);
-/* For how many seconds a lost session holds its I/O back. */
+/* Returns for how many seconds the kernel queues I/O after the session has lost its connection. */
 unsigned long session_get_timeout(const Target *t, const Session *s);

@@ -7,8 +7,8 @@
 #include "iscsi/settings.h"
 
 /*
- * Returns true if Proxmox VE makes the storage's sessions. It supports neither CHAP nor `portals`, and makes no
- * sessions for the type zfs.
+ * Returns true if Proxmox VE creates the storage's sessions. That is never the case with CHAP or `portals`, which
+ * Proxmox VE does not support, nor for the type zfs.
  */
 static bool is_left_to_pve(const Target *t)
 {

@@ -43,8 +43,8 @@ void discard_init(Discard *d, int fd, uint64_t offset, uint64_t bytes)
 }
 
 /*
- * Rounds `end` down to a whole unit. An array ignores a request for a part of a unit, so a unit that two requests share
- * would never be freed.
+ * Rounds `end` down to the array's discard granularity (d->unit). An array ignores a discard of part of a unit, so a
+ * unit that is split between two requests would never be freed.
  */
 static uint64_t round_to_unit(const Discard *d, uint64_t end)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Returns the blocks of a device to the array, from front to back. */
+/* Discards the blocks of a device from front to back, so that the array can reuse their space. */
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -18,8 +18,9 @@
 
 #define SEGMENTS 64 /* an extension adds at least 1/64 of the LV, which bounds the number of segments */
 /*
- * How much free space a backup's fleecing image gets beyond its data, in units of l->thin_step. Half of this space
- * lasts for the 10 s until the next extension, even if more than one unit is written each second.
+ * How much free space a backup's fleecing image (which receives the blocks that the guest overwrites) gets beyond its
+ * data, in units of l->thin_step. The next extension comes within 10 s. Half of this space lasts that long even if more
+ * than one unit is written each second.
  */
 #define FLEECING_STEPS 32
 
@@ -45,7 +46,8 @@ static int make_room(void *self, uint64_t bytes, struct storaged_error *err)
         /* If space is short, retry with less headroom, because the data itself may still fit. */
         while ((r = thin_need(t->l, t->name, needed + ahead, &why)) == -ENOSPC && ahead > 0)
                 ahead = ahead > t->l->state.extent ? ahead / 4 : 0;
-        if (r == -EIO) /* the thin monitor may have extended the LV at the same moment */
+        /* Retry once, because the daemon's monitor of thin disks may have extended the LV at the same moment. */
+        if (r == -EIO)
                 r = thin_need(t->l, t->name, needed + ahead, &why);
         lvm_unlock(t->l);
         t->size = lvm_round_up(t->l, needed + ahead);
@@ -121,13 +123,17 @@ int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, js
         TRY(find_volume(l, args, &vol, &lv, err));
         TRY(thin_end(l, vol.name, &end, err));
         /*
-         * Also consider the end of the traced writes. The thin monitor traces writes to the targets of QEMU's block
-         * jobs.
+         * Also use the highest write offset that the kernel has recorded for the device. The daemon's monitor of thin
+         * disks turns that recording on for the targets of QEMU's block jobs.
          */
         (void) dm_get_write_end(l->vg, vol.name, lv->bytes, &written);
         end = MAX(end, written);
         limit = wanted = thin_limit(l, lv);
-        if (strstr(vol.name, "-fleece-")) /* a fleecing image gets only what its guest overwrites during a backup */
+        /*
+         * Don't extend a backup's fleecing image to its full size, because it only receives what the guest overwrites
+         * during the backup.
+         */
+        if (strstr(vol.name, "-fleece-"))
                 wanted = MIN(limit, lvm_round_up(l, share_ahead(lv->bytes, end, FLEECING_STEPS * l->thin_step)));
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
         size = lvm_round_up(l, share_for_temp_extension(lv->bytes, end, wanted, spare));
@@ -172,7 +178,8 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
         uint64_t size;
         int r;
 
-        if (paused_at) { /* the guest is paused, so there is no time even to read LVM's metadata */
+        /* Only shorten the device, because the guest is paused and there is no time even to read LVM's metadata. */
+        if (paused_at) {
                 TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
                 return thin_shorten(l, vol.name, vol.name, strtoull(paused_at, NULL, 10), err);
         }

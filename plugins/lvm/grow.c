@@ -63,7 +63,7 @@ typedef struct Listing {
         bool has_images;
 } Listing;
 
-/* The thin LV that has this name and this device, as of the last report; or NULL. */
+/* Returns the thin LV that has this name and this device in the LVM metadata that was read last, or NULL. */
 static const VgLv *find_thin(const Lvm *l, const char *name, const DmDevice *d)
 {
         const VgLv *lv = vg_find(&l->state, name);
@@ -114,8 +114,8 @@ int grow_list(Lvm *l, json_object **ret, struct storaged_error *err)
 }
 
 /*
- * Returns the size up to which the LV may grow, or 0 if that is unknown. The header shows no bound for internal
- * snapshots and bitmaps, so an image with those may always double.
+ * Returns the size up to which the LV may grow, or 0 if that is unknown. The qcow2 header does not tell how much space
+ * internal snapshots and bitmaps may need, so an image that has them is always allowed to double in size.
  */
 static uint64_t measure_limit(const Lvm *l, const char *name, uint64_t size)
 {
@@ -129,9 +129,9 @@ static uint64_t measure_limit(const Lvm *l, const char *name, uint64_t size)
 }
 
 /*
- * Flushes a few sample ranges of the page cache beyond the offset `end`, because the kernel's write trace would see
- * cached writes too late. An image grows without gaps, so a few samples are enough; flushing everything would take too
- * long.
+ * Flushes a few sample ranges of the page cache beyond the offset `end`. We learn how far the image has grown from the
+ * kernel's trace of writes to the device, which sees cached writes only when they are flushed. An image grows without
+ * gaps, so a few samples are enough; flushing everything would take too long.
  */
 static void write_samples_back(const Lvm *l, const char *name, uint64_t end, uint64_t size)
 {
@@ -144,12 +144,13 @@ static void write_samples_back(const Lvm *l, const char *name, uint64_t end, uin
                 fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
         for (size_t i = 0; fd >= 0 && i < 2; i++)
                 for (uint64_t at = end; at < size; at += spacing)
-                        (void) sync_file_range(fd, (off_t) at, SAMPLE_BYTES, passes[i]); /* QEMU gets the errors, too */
+                        /* Ignore write errors, because the kernel also reports them to QEMU. */
+                        (void) sync_file_range(fd, (off_t) at, SAMPLE_BYTES, passes[i]);
 }
 
 /*
- * Reads the end of the writes that the kernel has traced. If there is no trace yet, returns false and starts one,
- * unless that would wait for a suspended device.
+ * Reads the highest offset that was written to the device, from the kernel's trace of its writes. If there is no trace
+ * yet, returns false and starts one, unless that would wait for a suspended device.
  */
 static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t end, uint64_t *ret)
 {
@@ -160,7 +161,11 @@ static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t en
                 return false;
         r = is_anew ? -ENODATA : dm_get_write_end(l->vg, name, d.bytes, ret);
         if (r == -ENODATA)
-                (void) dm_trace_writes(l->vg, name, d.bytes); /* without a trace, the daemon uses its estimate */
+                /*
+                 * Ignore a failure, because without a trace of the writes the daemon estimates how far the image has
+                 * grown.
+                 */
+                (void) dm_trace_writes(l->vg, name, d.bytes);
         if (r < 0)
                 return false;
         write_samples_back(l, name, MAX(end, *ret), d.bytes);
@@ -175,7 +180,10 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
         DmDevice device = { 0 };
 
         TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
-        /* Read the image first: while the storage hangs, a new trace would keep the device suspended. */
+        /*
+         * Read the image before starting to trace its writes. Starting a trace suspends the device, which would stay
+         * suspended for as long as the storage hangs.
+         */
         TRY(thin_end(l, vol.name, &end, err));
         TRY(dm_lookup(l->vg, vol.name, &device, err));
         if (storaged_config_get_bool(args, "trace"))
@@ -221,7 +229,10 @@ static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
         return lvm_fault(l, "thin.extended", err);
 }
 
-/* Whether each device of the group is still on its LUN. An array's snapshot may have taken the name of one of them. */
+/*
+ * Returns whether each device name of the volume group still refers to the same LUN. A snapshot of a LUN on the array
+ * may have appeared under one of these names.
+ */
 static bool has_same_luns(const Vg *v)
 {
         for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++) {
@@ -250,7 +261,10 @@ static bool has_plenty(const Lvm *l, uint64_t more, bool is_early)
         return n_free * v->extent / PLENTY >= more + kept / PLENTY;
 }
 
-/* Returns the size to which the LV can be extended without a new report of LVM, or 0 if a report is needed. */
+/*
+ * Returns the size to which the LV can be extended without rereading LVM's metadata, or 0 if the metadata must be
+ * reread.
+ */
 static uint64_t get_size_without_report(const Growth *g)
 {
         Lvm *l = g->l;
@@ -266,8 +280,8 @@ static uint64_t get_size_without_report(const Growth *g)
 }
 
 /*
- * Extends a disk before its guest needs it. Takes at most half of what is free beyond the reserve, because other guests
- * may need space sooner.
+ * Extends a thin disk before its guest needs the space. It leaves the group's reserve for running guests alone, and
+ * takes at most half of the other free space, because other guests may need space sooner.
  */
 static int extend_early(const Growth *g, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
 {
@@ -327,9 +341,11 @@ static int is_commit_target(void *userdata, const VgLv *lv, const char *snap)
 }
 
 /*
- * Extends the snapshot into which QEMU is committing the top layer, because the guest's new data goes there, too.
- * Without space, only the commit fails. The header identifies that snapshot, since a failed merge may have left the
- * same tags on others.
+ * Extends the snapshot into which QEMU is committing the top layer, because the guest's new data goes there, too. If
+ * there is no space, the commit fails but the guest continues.
+ *
+ * The snapshot is identified by the image's header and not by its LV tags alone, because a failed merge may have left
+ * the same tags on other snapshots.
  */
 static void extend_commit_target(Lvm *l, STORAGED_VOL, uint64_t more)
 {
@@ -344,8 +360,8 @@ static void extend_commit_target(Lvm *l, STORAGED_VOL, uint64_t more)
 }
 
 /*
- * Records the new virtual size after the guest's manager has enlarged the disk. If this fails, the next extension tries
- * again.
+ * Records the new virtual size after the program that manages the guest has enlarged the disk. If this fails, the next
+ * extension tries again.
  */
 static void record_new_size(Lvm *l, const char *name)
 {

@@ -12,8 +12,9 @@ extern const struct storaged_property grow_params[], grow_measure_params[];
  */
 int grow_list(Lvm *l, json_object **ret, STORAGED_ERR);
 /*
- * Measures a thin disk. The answer has the "end" and "limit" of the image, and the "size" of its device. "traced" says
- * that the end covers all writes since the trace began, also unflushed ones.
+ * Measures a thin disk. The answer has the offset at which the image ends ("end"), the size to which it may grow
+ * ("limit"), and the "size" of its device. "traced" says that the kernel traces the writes to the device, so that "end"
+ * covers all writes since tracing began, even unflushed ones.
  */
 int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
 /*

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Reads LVs directly from the physical volumes. So they needn't be active, and their guest may run on another node. */
+/*
+ * Reads LVs directly from the physical volumes, so that the LVs needn't be active, and their guest may run on another
+ * node.
+ */
 #include "common-lvm/store.h"
 #include "wire/image/image.h"
 
@@ -18,8 +21,8 @@ void places_deinit(Places *p);
 const char *places_find_start(const Places *p, const char *lv, uint64_t *ret_offset, uint64_t *ret_bytes);
 
 /*
- * Read an image's header, used space or end. They return -ENXIO if the LV is not linear (raid, mirror). If `p` is NULL
- * they read the LV's device, which must be active.
+ * These functions read a qcow2 image's header, its used space, or the offset at which it ends. They return -ENXIO if
+ * the LV is not linear (raid, mirror). If `p` is NULL they read the LV's device, which must be active.
  */
 int places_read_header(const Lvm *l, const Places *p, const char *lv, ImageInfo *ret);
 int places_read_used(const Lvm *l, const Places *p, const VgLv *lv, uint64_t *ret);

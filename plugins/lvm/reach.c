@@ -91,7 +91,10 @@ static bool is_on_san(const char *path, unsigned depth)
                 return true;
         if (slaves.n > 0)
                 return slaves.n_on_san == slaves.n;
-        /* Fibre Channel has remote ports, and iSCSI has sessions. */
+        /*
+         * Recognize the transport by the sysfs path, which has a remote port for Fibre Channel, and a session for
+         * iSCSI.
+         */
         return strstr(place, "/rport-") || strstr(place, "/session") || is_nvme_over_fabrics(dir);
 }
 
@@ -115,8 +118,8 @@ static int is_root_device(void *root, const char *lv, const DmDevice *d)
 }
 
 /*
- * Whether the root file system is in the group. A node that boots from the SAN has that group to itself, and the next
- * node will bring its own group of the same name.
+ * Returns whether this node's root file system is in the volume group. Such a group is not shared even if it is on a
+ * SAN: each node that boots from the SAN has its own group of that name.
  */
 static bool has_root_file_system(const char *name, const Vg *v)
 {

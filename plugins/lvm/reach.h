@@ -5,6 +5,7 @@
 
 /*
  * Adds two members to the answer of the action `sharing`. "luns" has the sorted WWIDs of the group's LUNs, if all are
- * known. "san" is set if all of them are on a SAN, unless the node runs from the group. 0 or -ENOMEM.
+ * known. "san" is set if all LUNs are on a SAN, unless the node's root file system is in the group. Returns 0 or
+ * -ENOMEM.
  */
 int reach_describe(const char *name, const Vg *v, json_object *answer);

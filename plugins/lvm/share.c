@@ -11,9 +11,11 @@ uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least)
 }
 
 /*
- * Extends the LV to `limit` only if that leaves an eighth of the `spare` bytes, because the job's other disks and the
- * guests need space, too. Otherwise the LV gets half of the available space, and again half of the rest when it has
- * used half of its share.
+ * Returns the size to which an LV is extended temporarily. The LV gets its full `limit` only if that leaves an eighth
+ * of the group's `spare` bytes, because the job's other disks and the guests need space, too.
+ *
+ * Otherwise the LV's share is half of the available space, which includes its own unused space. The LV is extended only
+ * when its unused space has fallen below half of that share.
  */
 uint64_t share_for_temp_extension(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare)
 {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* How much of a group's free space one writer gets. Pure; all sizes are in bytes. */
+/*
+ * Computes how much of a volume group's free space one thin disk gets when it is extended. The functions do no I/O, and
+ * all sizes are in bytes.
+ */
 #include <stdint.h>
 
 #define SHARE_TABLE_COVERS (UINT64_C(1) << 30) /* the bytes of the virtual disk that one L2 table maps */
@@ -11,15 +14,18 @@
  * `free_bytes`, or `least` if that is more.
  */
 uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least);
-/* The new size of an LV whose image ends at `end`, for a program that can't wait for an extension. */
+/*
+ * Returns the size to which to extend an LV in advance, for a program that can't wait for an extension while it writes.
+ * The LV's image currently ends at `end`.
+ */
 uint64_t share_for_temp_extension(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare);
 /*
  * The new size of an LV that should have `ahead` free bytes behind its image. The LV grows once half of them are used.
  */
 uint64_t share_ahead(uint64_t size, uint64_t end, uint64_t ahead);
 /*
- * Returns how many bytes of L2 tables to preallocate in a new layer of a disk of size `bytes` (decision 0076). All
- * tables are preallocated, unless they fit in QEMU's default cache or would take more than half of `step`, the amount
- * by which thin LVs grow.
+ * Returns how many bytes of qcow2 L2 tables to preallocate in a new layer of a disk of size `bytes` (decision 0076).
+ * Normally all tables are preallocated. That is not done if they fit in QEMU's default cache, or if they would take
+ * more than half of `step`, the amount by which thin LVs grow.
  */
 uint64_t share_for_tables(uint64_t bytes, uint64_t step);

@@ -48,7 +48,10 @@ static bool is_claimed(const DmDevice *d)
         return fd < 0 && errno == EBUSY;
 }
 
-/* Whether the LV is active, and is claimed or has some link that the fstab names. */
+/*
+ * Returns whether the LV is active and used by this host: its device is held exclusively, as by a mount, or the fstab
+ * names a link to it.
+ */
 static bool is_device_used(const Lvm *l, const VgLv *lv, const StrList *sources)
 {
         struct stat st;
@@ -100,7 +103,10 @@ static int is_content_listed(const Places *places, const VgLv *lv, const StrList
 
         if (!probe)
                 return device ? -EIO : 0;
-        /* Writes to the LV bypass the cache of the device beneath it. */
+        /*
+         * Drop the physical volume's cached pages before reading. They may be stale, because writes to the LV bypass
+         * that cache.
+         */
         (void) posix_fadvise(fd, (off_t) offset, (off_t) bytes, POSIX_FADV_DONTNEED);
         return blkid_do_fullprobe(probe) < 0 ? -EIO : is_probe_listed(probe, sources);
 }

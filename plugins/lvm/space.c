@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Computes the space figures of thin volumes. The promised (maximum) and allocated sizes come from LVM's metadata. Used
- * space is counted in the images, which takes one read per 8 GiB. The same worker also grows disks, so each call
- * measures only briefly, and the next call continues. An image counts as fully used until it has been measured.
+ * Computes the space figures of thin volumes. The promised (maximum) and allocated sizes come from LVM's metadata.
+ *
+ * Used space has to be counted in the images, which takes one read per 8 GiB. That must not keep the worker from its
+ * other duty of extending disks. So each call measures only briefly, and the next call continues. An image counts as
+ * fully used until it has been measured.
  */
 #include "lvm/space.h"
 
@@ -27,10 +29,10 @@ typedef struct Measured {
 } Measured;
 
 typedef struct Usage {
-        uint64_t number; /* the number of the group's state that these figures belong to */
-        Measured *lvs;   /* one for each LV, in the order of the group's state */
+        uint64_t number; /* identifies the version of l->state (LVM's metadata) that these figures belong to */
+        Measured *lvs;   /* one for each LV, in the same order as in l->state */
         size_t n, next;
-        Places places; /* read on first use */
+        Places places; /* where the LVs are on the physical volumes; read on first use */
 } Usage;
 
 void space_deinit(Lvm *l)
@@ -47,7 +49,10 @@ static int by_uuid(const void *a, const void *b)
         return strcmp(((const Measured *) a)->uuid, ((const Measured *) b)->uuid);
 }
 
-/* Carries the measurements over to the group's current state. Returns NULL if memory is short. */
+/*
+ * Updates the cache of used space to the LVs that l->state has now, and keeps the existing measurements. Returns NULL
+ * if memory is short.
+ */
 static Usage *follow_state(Lvm *l)
 {
         Usage *u = l->usage = l->usage ?: calloc(1, sizeof(*u));
@@ -74,7 +79,10 @@ static Usage *follow_state(Lvm *l)
         return u;
 }
 
-/* Measures the thin layers of a volume, or of all (NULL), whose figure is older than `age_usec`. */
+/*
+ * Measures the used space of each thin layer that was last measured more than `age_usec` ago. If `volume` is not NULL,
+ * only its layers are measured.
+ */
 static void measure(Lvm *l, const char *volume, uint64_t age_usec)
 {
         uint64_t now = now_usec(), end = 0;

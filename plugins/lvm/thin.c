@@ -137,7 +137,10 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
 
 /* --- reducing a layer while its guest is running */
 
-/* The lock is on the device's directory in sysfs, because an open device would count as being in use. */
+/*
+ * Takes the lock for changing the volume's size. We lock the device's directory in sysfs and not the device, because an
+ * open device would count as being in use.
+ */
 int thin_lock_size(const Lvm *l, const char *volume, bool waits, struct storaged_error *err)
 {
         AUTO(closep) int fd = -EBADF;

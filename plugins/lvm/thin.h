@@ -28,11 +28,14 @@ int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const cha
  * caches its tables.
  */
 int thin_end(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
-/* Extends a thin LV to `bytes`, or to its limit, without touching the reserve. Does nothing to other LVs. */
+/*
+ * Extends a thin LV to `bytes`, but not beyond its maximum size. It does not use the space that the group reserves for
+ * running guests. Does nothing to LVs that are not thin.
+ */
 int thin_need(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 /*
- * Extends a thin LV to `bytes` for a caller that will give the space back. Unlike thin_need(), it may use the group's
- * reserve. If the group is full, it settles for `least` bytes.
+ * Extends a thin LV to `bytes` for a caller that will give the space back. Unlike thin_need(), it may use the space
+ * that the group reserves for running guests. If the group is full, it settles for `least` bytes.
  */
 int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, STORAGED_ERR);
 /*
@@ -46,9 +49,13 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, STORAGED_ERR);
 int thin_reduce(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 
 /*
- * A layer of `volume` is reduced under a running guest in two steps, so that the guest does not wait for LVM. While it
- * is paused, and has written nothing beyond `written`, thin_shorten() cuts the device down to the room of a new disk.
- * thin_fit() then reduces the LV to its device. It does nothing if the device has been refreshed in between.
+ * These two functions reduce a layer of `volume` while its guest runs. There are two steps, so that the guest does not
+ * have to wait for LVM.
+ *
+ * Call thin_shorten() while the guest is paused and has written nothing beyond the offset `written`. It shortens only
+ * the device, and leaves as much headroom as a new disk has.
+ *
+ * thin_fit() then reduces the LV to the size of its device. It does nothing if LVM has refreshed the device in between.
  */
 int thin_shorten(Lvm *l, const char *volume, const char *name, uint64_t written, STORAGED_ERR);
 int thin_fit(Lvm *l, const char *volume, const char *name, STORAGED_ERR);

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Implements the action `config-hand-over`, which replaces `config-apply` where Proxmox VE manages multipath. It
- * generates nothing from multipath.cfg or the overrides, and does not change the list of WWIDs.
+ * Implements the action `config-hand-over`, which replaces `config-apply` on nodes where Proxmox VE manages multipath.
+ * It generates nothing from multipath.cfg or the overrides, and does not change the list of WWIDs.
  *
- * Upgrading to such a version of Proxmox VE must not change any LUN's settings. So our old drop-ins get names that sort
- * before Proxmox VE's, and a setting is removed from them only once another file provides it. Dropping an alias earlier
- * would rename the map twice.
+ * Upgrading to such a version of Proxmox VE must not change any LUN's settings. So we keep our old drop-in files, under
+ * names that sort before Proxmox VE's and thus have lower priority. A setting is removed from them only once another
+ * file provides it. If we dropped an alias earlier, the map would be renamed twice.
  *
- * A LUN with a section in multipath-storaged.cfg was allowed through storaged. It gets the two protections that Proxmox
- * VE's configuration can't express: skip_kpartx and recheck_wwid.
+ * A LUN that was allowed through storaged has a section in multipath-storaged.cfg. Such a LUN also gets the two
+ * protective settings that Proxmox VE's configuration can't express: skip_kpartx and recheck_wwid.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -82,10 +82,14 @@ static bool is_retry_still_needed(const Handover *h, const char *wwid)
         json_object *lun = json_find_row(json_get(h->inventory, "luns"), "wwid", wwid);
 
         if (settings_find(&h->of_pve, wwid, "no_path_retry"))
-                return true; /* Proxmox VE's value is outdated or from a misread entry, and is about to go */
+                /*
+                 * Keep our value. The value that Proxmox VE has generated is about to disappear, because it is outdated
+                 * or comes from a misread entry.
+                 */
+                return true;
         /*
-         * Our value would overrule one that the site has set for the LUN's array. The array is known only while the LUN
-         * is present.
+         * Drop our value if the administrator has set one for the LUN's array, because ours would overrule it. Keep
+         * ours while the LUN is absent, because its array is unknown then.
          */
         return !*act_text(lun, "vendor") || !apply_has_site_retry(&h->apply, wwid, lun);
 }
@@ -96,7 +100,11 @@ static bool is_still_needed(const Handover *h, const Setting *s)
 
         if (!s->wwid[0])
                 return !apply_has_site_default(&h->apply, s->key);
-        if (!entries) /* Proxmox VE never deletes multipath.cfg, so its absence says nothing about the LUN */
+        /*
+         * Keep the setting if multipath.cfg is missing. Proxmox VE never deletes that file, so its absence does not
+         * mean that the LUN was removed.
+         */
+        if (!entries)
                 return true;
         entry = find_entry(entries, s->wwid);
         if (!entry)
@@ -151,7 +159,10 @@ static int decide_settings(Handover *h)
         if (h->kept.n == 0)
                 return 0;
 
-        /* The file may be an administrator's own. If it can't be read, our settings are only kept for longer. */
+        /*
+         * Ignore a failure to read Proxmox VE's drop-in, which may be a file that an administrator wrote. The only
+         * effect is that our own settings are kept for longer.
+         */
         (void) read_settings(p, PVE_ALIASES, &h->of_pve);
         *p->act->err = (struct storaged_error) STORAGED_ERROR_INIT;
         TRY(act_collect(p->act, NULL, false, &h->inventory));

@@ -34,7 +34,7 @@ typedef struct Apply {
         char *previous, *previous_overrides; /* the new previous-*.conf drop-ins; NULL: no file */
         char *old_conf;                      /* the present drop-in, or NULL */
         char *dump;        /* The output of `multipath -t`, which has the built-in table of arrays; or NULL. */
-        StrBuf notes;      /* comments at the end of the drop-in */
+        StrBuf notes;      /* comments to write at the end of our multipath drop-in file */
         const char *retry; /* no_path_retry of the listed LUNs, or NULL */
         char retry_buf[CFG_NUMBER_SIZE];
         json_object *differences;
@@ -49,8 +49,8 @@ int apply_read_drop_in(const Apply *p, const char *name, char **ret);
 /* Whether the node's administrator or the cluster's overrides have set that default. */
 bool apply_has_site_default(const Apply *p, const char *key);
 /*
- * Whether the site has set no_path_retry for a LUN. If `lun` is NULL the LUN is absent, so any section for an array may
- * be meant for it.
+ * Returns whether the administrator has set no_path_retry for a LUN. `lun` is NULL if the LUN is absent. Its array is
+ * then unknown, so a setting for any array counts.
  */
 bool apply_has_site_retry(const Apply *p, const char *wwid, json_object *lun);
 /* Whether the node's administrator or the cluster's overrides have set skip_kpartx anywhere. */

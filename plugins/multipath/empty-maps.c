@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * multipathd removes a map when its last path is deleted, but tries only once. udev opens a map after every change to
- * its paths, so it is often open at that moment and then stays for good. We try again when it is closed. A map that
- * stays open keeps queueing for as long as configured: its guest can continue if the array maps the LUN again.
+ * Removes multipath maps that have lost all their paths.
+ *
+ * multipathd removes a map when its last path is deleted, but tries only once. That attempt often fails, because udev
+ * opens a map after every change to its paths, and the map would then stay forever. So we try again when the map is
+ * closed.
+ *
+ * A map that stays open keeps queueing I/O for as long as configured, so that its guest can continue if the array
+ * presents the LUN again.
  */
 #include "multipath/empty-maps.h"
 
@@ -38,7 +43,10 @@ static bool try_to_remove(json_object *lun)
         char command[320];
         int r;
 
-        /* If multipathd 0.9.4 reloads a map after its retries have run out, the kernel queues again, and forever. */
+        /*
+         * If multipathd says that queueing is off, turn it off in the kernel, too. When multipathd 0.9.4 reloads a map
+         * after its retries have run out, the kernel queues I/O again, and never stops.
+         */
         if (strcmp(act_text(lun, "queueing"), "off") == 0)
                 kernel_map_stop_queueing(act_text(lun, "name"));
         if (json_count_rows(json_get(lun, "holders")) > 0 || json_count_rows(json_get(lun, "mounts")) > 0)

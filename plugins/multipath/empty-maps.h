@@ -4,7 +4,7 @@
 #include "multipath/actions.h"
 
 /*
- * Removes the empty maps of the LUNs in `wwids`, whose paths the scan has replaced. The maps that stay are named in the
- * reply as "kept". *ret gets the inventory afterwards.
+ * Removes the maps of the LUNs in `wwids` that have no paths left, because a SCSI scan has replaced them. Maps that
+ * could not be removed are listed as "kept" in the reply. *ret gets the node's list of LUNs after the removal.
  */
 int empty_maps_remove(Act *a, json_object *wwids, json_object **ret);

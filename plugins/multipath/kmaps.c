@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Finds device-mapper devices with the UUID "mpath-WWID". A UUID never changes, so it is read only once for each
- * device, as a node may also have a thousand logical volumes. Numbers and names are reused, so they don't identify a
- * map.
+ * Finds the multipath maps, which are the device-mapper devices with a UUID of the form "mpath-WWID".
+ *
+ * A node may also have a thousand logical volumes, so each device's UUID is read only once; it never changes. A known
+ * device is recognized by its sysfs inode, because device numbers and names are reused.
  */
 #include "multipath/kmaps.h"
 
@@ -65,7 +66,10 @@ static int read_map(KernelMap *m, int sys, uint64_t inode)
                 m->inode = 0;
                 (void) snprintf(path, sizeof(path), "block/%.31s/dm/uuid", m->dm);
                 if (sysfs_text(sys, path, uuid, sizeof(uuid)) > 0)
-                        /* A device without a UUID is being created or is gone, so it is read again next time. */
+                        /*
+                         * Remember the device only if it has a UUID. Otherwise it is being created or is gone, and must
+                         * be read again next time.
+                         */
                         m->inode = inode;
                 if (strncmp(uuid, UUID_PREFIX, strlen(UUID_PREFIX)) == 0) {
                         m->wwid = xstrdup(uuid + strlen(UUID_PREFIX));

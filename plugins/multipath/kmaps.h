@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The kernel's multipath maps. They exist independently of multipathd, which may be stopped or too busy to answer, so
- * the kernel decides whether a disk is a path of a map.
+ * Lists the multipath maps in the kernel. We ask the kernel whether a disk is a path of a map, because maps exist
+ * independently of multipathd, which may be stopped or too busy to answer.
  */
 #include <stdbool.h>
 #include <stddef.h>

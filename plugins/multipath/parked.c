@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A path that is down can't read the new size of its LUN, and the kernel refuses a map that is larger than one of its
- * paths. So a resize takes such a path out of multipathd, and notes it as parked: a file that is named after the
- * device. When the path answers again, it is rescanned and given back.
+ * Handles paths that are down while their LUN is resized. Such a path can't read the new size, and the kernel refuses a
+ * map that is larger than one of its paths.
+ *
+ * So a resize "parks" the path: it removes the path from multipathd, and creates a file that is named after the device.
+ * When the path answers again, it is rescanned and added to multipathd again.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -50,9 +52,11 @@ int act_park_path(Act *a, const char *dev)
 }
 
 /*
- * Gives a parked path back to multipathd. Returns 1 if the path needs no more attention, and 0 if it is still down. The
- * path is rescanned first, because multipathd refuses one whose size differs from the map's. multipathd itself adds a
- * device that the kernel has removed and found again.
+ * Adds a path to multipathd again that was removed (parked) because it was down during a resize. Returns 1 if the path
+ * needs no more attention, and 0 if it is still down.
+ *
+ * The path is rescanned first, because multipathd refuses one whose size differs from the map's. If the kernel has
+ * removed the device and found it again, multipathd adds it without our help.
  */
 static int restore_path(Act *a, const LiveDisk *disk, json_object *inventory)
 {
@@ -89,7 +93,8 @@ int act_restore_paths(Act *a)
         int result = 0;
 
         locate_note(a, "", path);
-        (void) sysfs_each(AT_FDCWD, path, add_name, &names); /* the daemon asks again while the directory exists */
+        /* Ignore a failure, because the daemon repeats this action for as long as the directory exists. */
+        (void) sysfs_each(AT_FDCWD, path, add_name, &names);
         disks = xcalloc(names.n + 1, sizeof(*disks));
         for (size_t i = 0; i < names.n; i++)
                 (void) snprintf(disks[i].dev, sizeof(disks[i].dev), "%.31s", names.items[i]);
@@ -106,6 +111,6 @@ int act_restore_paths(Act *a)
                         (void) unlink(path);
         }
         locate_note(a, "", path);
-        (void) rmdir(path); /* succeeds only if no path is parked any more */
+        (void) rmdir(path); /* succeeds only if no path is left to restore */
         return result;
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Decides which multipath LUNs get devices for their partitions. A LUN may be a guest's whole disk, and the node's LVM
- * or md would activate what is in its partitions. So partitions get no devices unless the node may need them. A
- * partition that already has a device counts as needed even if nothing holds it, because an idle volume group has no
- * holders.
+ * or md would activate what is in its partitions. So partitions get no devices unless the node may need them.
+ *
+ * A partition that already has a device counts as needed even if nothing has it open, because it may belong to a volume
+ * group without active volumes.
  */
 #include "multipath/partitions.h"
 
@@ -30,7 +31,10 @@ static void keep(Cfg *c, const char *wwid)
                         c->maps_partitions[i] = wwid_is_same(c->wwids[i], wwid);
 }
 
-/* Keeps the decisions of the present drop-in, because after a boot a LUN may not be there yet. */
+/*
+ * Keeps the partition devices of each LUN that has them according to the present drop-in file. We can't decide anew,
+ * because after a boot the LUN may not be there yet.
+ */
 static int keep_earlier(void *userdata, const char *section, const char *key, const char *value)
 {
         Earlier *e = userdata;
@@ -85,7 +89,7 @@ int partitions_decide(Act *a, const char *drop_in, Cfg *c)
                 return -ENOMEM;
         for (size_t i = 0; i < of_storages.n; i++)
                 keep(c, of_storages.items[i]);
-        if (drop_in) /* a damaged drop-in is about to be replaced */
+        if (drop_in) /* ignore parse errors, because a damaged drop-in is about to be replaced */
                 (void) conf_read(drop_in, strlen(drop_in), keep_earlier, &(Earlier) { c }, &ignored);
         (void) sysfs_each(sys, "block", keep_mapped, c); /* keep_used() reports an unreadable /sys */
         return keep_used(a, c);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Which allowed LUNs get devices for their partitions. */
+/* Decides which of the LUNs that multipath is allowed to use get devices for their partitions. */
 #include "multipath/actions.h"
 #include "multipath/cfg.h"
 

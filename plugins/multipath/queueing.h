@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Finds the LUNs for which the site has chosen no_path_retry itself. A setting of ours for such a LUN would overrule
- * the site's.
+ * Finds the LUNs for which the administrator has set no_path_retry. We must not set it for such a LUN, because our
+ * value would overrule the administrator's.
  */
 #include <stdbool.h>
 

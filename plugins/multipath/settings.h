@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The defaults and the settings of single LUNs in a drop-in for multipathd, as a flat list. Pure; fuzzed. */
+/*
+ * Parses and writes a drop-in configuration file for multipathd. The defaults and the settings of single LUNs are kept
+ * in one flat list. The functions do no I/O, and are fuzzed.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -23,8 +26,9 @@ const Setting *settings_find(const Settings *s, const char *wwid, const char *ke
 /* Adds or replaces a setting. Returns 0 or -ENOMEM. */
 int settings_set(Settings *s, const char *wwid, const char *key, const char *value, bool is_from_cluster);
 /*
- * Adds the settings of a drop-in; `text` may be NULL. Those that settings_render() has marked as from the cluster are
- * left out, so that they go when they are deleted there. -EINVAL: a syntax error, or another kind of section.
+ * Adds the settings of a drop-in file; `text` may be NULL. Settings that settings_render() has marked as coming from
+ * the cluster's multipath-storaged.cfg are skipped, so that they disappear when they are deleted from that file.
+ * Returns -EINVAL for a syntax error or an unsupported kind of section.
  */
 int settings_read(Settings *s, const char *text, struct storaged_error *err);
 /* The text of a drop-in. The caller frees it; NULL: out of memory. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* NFS has no request to exclude a client, so the administrator provides an export hook (docs/fence.md). */
+/*
+ * Fences nodes from an NFS export. NFS has no request to exclude a client, so we run the "export hook", a script that
+ * the administrator provides for the server (docs/fence.md).
+ */
 #include "nfs/nfs-fencing.h"
 
 #include <errno.h>
@@ -98,7 +101,7 @@ static int check_export(const Link *l, const FileStore *fs, const FencingCall *f
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        /* With "./", no name looks like an option. */
+        /* Prefix each directory with "./", so that the script can't mistake it for an option. */
         images = xasprintf("./%s", layout_dir(fs, STORAGED_CONTENT_IMAGES));
         rootdirs = xasprintf("./%s", layout_dir(fs, STORAGED_CONTENT_ROOTDIR));
         if (str_eq(images, "./images") && str_eq(rootdirs, "./private"))
@@ -143,7 +146,8 @@ static int try_with_libnfs(Link *l, Access *ret, STORAGED_ERR)
         const LinkArgs args = { .path = path };
         int r = link_open(l, err);
 
-        if (r < 0) /* NFSv4 hides the exports that a client may not use */
+        /* Treat -ENOENT as refused access, too, because NFSv4 hides the exports that a client may not use. */
+        if (r < 0)
                 return r == -EACCES || r == -EPERM || r == -ENOENT ? 0 : r;
         (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
         r = link_call(l, begin_mkdir, &args, NULL, NULL);

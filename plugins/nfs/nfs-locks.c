@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Looks for the lock service as the kernel does. A trial lock would hang, and could not be cancelled. */
+/*
+ * Checks an NFSv3 server's lock service by looking it up as the kernel does. We don't take a test lock, because without
+ * the service that call would hang, and could not be cancelled.
+ */
 #include "nfs/nfs-locks.h"
 
 #include "base/try.h"

@@ -15,7 +15,7 @@
 
 #define OPERATIONS_MAX 32
 
-/* libnfs 6 reads into the caller's buffer. Earlier versions lend their own to the callback. */
+/* libnfs 6 reads into the caller's buffer. Earlier versions pass a buffer of their own to the callback. */
 #ifdef LIBNFS_API_V2
 #define LENDS_BUFFER false
 #define SEND_READ3(nfs, q, cb) nfs_pread_async(nfs, (q)->file, (q)->buf, (q)->n, (q)->offset, cb, q)

@@ -173,9 +173,9 @@ static int ask_kernel(const Target *t, const Offer *o, const char *more, int *re
 }
 
 /*
- * Tests the secrets through the kernel, which alone implements DH-HMAC-CHAP. When told to expect a discovery
- * controller, the kernel authenticates and then gives up with EINVAL. So the trial creates no disk, and leaves nothing
- * behind if it is killed.
+ * Tests the secrets through the kernel, because our own NVMe client does not implement DH-HMAC-CHAP. We tell the kernel
+ * to expect a discovery controller, so it authenticates and then gives up with EINVAL. The test therefore creates no
+ * disk, and leaves nothing behind if it is killed.
  */
 static int try_secrets(const Target *t, const Offer *o, const char *nqn, STORAGED_ERR)
 {
@@ -270,12 +270,14 @@ static bool has_disks_of(const Target *t, const Session *s, const Session *other
 }
 
 /*
- * Replaces a controller that has old secrets, before it has to reconnect. The kernel deletes a controller that is
- * refused, and a disk with its last controller. (delayed_removal_secs would keep the disk, but also lets its I/O wait
- * without a limit.)
+ * Replaces a controller that has outdated secrets. The new controller is created first, and a later call deletes the
+ * old one.
  *
- * The new controller is created first, and a later call deletes the old controller. The kernel can give a controller
- * new secrets, but deadlocks if the connection fails meanwhile.
+ * This must happen before the old controller has to reconnect. The kernel deletes a controller whose login is refused,
+ * and deletes a disk together with its last controller.
+ *
+ * Two alternatives don't work. delayed_removal_secs would keep the disk, but also lets its I/O wait without a limit.
+ * The kernel can give an existing controller new secrets, but deadlocks if the connection fails meanwhile.
  */
 void controller_update(const Target *t, const Session *any, const Offer *o)
 {

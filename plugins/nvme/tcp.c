@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reference: NVM Express TCP Transport 1.0, 3.6; Base Specification 2.0, 5.16.1.23 and 6. */
+/*
+ * Implements a minimal NVMe over TCP client. See NVM Express TCP Transport 1.0, 3.6, and Base Specification 2.0,
+ * 5.16.1.23 and 6.
+ */
 #include "base/try.h"
 #include "nvme/tcp.h"
 
@@ -159,7 +162,7 @@ static int enable(Queue *q)
                         NULL));
                 if (q->result & CSTS_READY)
                         return 0;
-                (void) poll(NULL, 0, 20); /* no event signals that the controller is ready */
+                (void) poll(NULL, 0, 20); /* poll, because no event signals that the controller is ready */
         }
         return -ETIMEDOUT;
 }

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * An admin queue of NVMe over TCP, for discovery and trials. We don't use the kernel's: it makes one connection at a
- * time, so a silent portal would delay all others, and it only logs why it was refused. This code is fuzzed.
+ * Implements an admin queue of NVMe over TCP, for discovery and test connections. This code is fuzzed.
  *
- * The functions return -EPROTO for an invalid answer, -EREMOTEIO if the command has failed with Queue.status, or the
- * socket's error.
+ * We don't use the kernel's client, because it makes only one connection at a time, so a silent portal would delay all
+ * others. It also reports the reason for a refusal only in its log.
+ *
+ * The functions return -EPROTO for an invalid answer, or the socket's error. If a command fails, they return -EREMOTEIO
+ * and set Queue.status.
  */
 #include "common-san/target.h"
 

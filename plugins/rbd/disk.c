@@ -8,7 +8,7 @@
 #include "base/try.h"
 
 #define PART (UINT64_C(4) << 20) /* the usual size of an object */
-#define WINDOW (64 * PART)       /* how much to map at once if Ceph is asked about each object */
+#define WINDOW (64 * PART)       /* how much of an image to search for holes at once, if each object takes a request */
 #define FSID_SIZE 37
 
 /* --- reading and writing the image; several threads may do so at once */
@@ -81,7 +81,8 @@ static int explain(void *self, int code, bool is_write, uint64_t offset, STORAGE
         RbdDisk *d = self;
 
         (void) offset;
-        ceph_watch_resume(&d->store->cluster.watch); /* image_fail() asks Ceph for the reason */
+        /* Restart the timeout, because image_fail() calls Ceph to find the reason. */
+        ceph_watch_resume(&d->store->cluster.watch);
         return image_fail(d->store, code, is_write ? "write" : "read", d->disk.name, err);
 }
 
@@ -145,8 +146,9 @@ static int on_change(uint64_t offset, size_t n, int exists, void *userdata)
 }
 
 /*
- * Asks for exact differences. Whole-object differences come from the object map, and a rollback restores the snapshot's
- * map without recording what it has changed.
+ * Finds the parts of the image that have changed since the snapshot `since`. We ask for exact differences, because
+ * whole-object differences can miss changes. They come from the object map, and a rollback restores the snapshot's map
+ * without recording what it has changed.
  */
 int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR)
 {
@@ -254,8 +256,8 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
  */
 
 /*
- * Returns true if the image is mostly full and has no metadata. rbd_copy() asks for every object, and also copies
- * metadata such as the image's own limits.
+ * Returns true if the image is suitable for rbd_copy(). It must be mostly full, because rbd_copy() asks for every
+ * object. It must have no metadata, such as its own limits, because rbd_copy() would copy that, too.
  */
 static bool suits_copy(const RbdDisk *d)
 {
@@ -310,7 +312,7 @@ static int on_progress(uint64_t done, uint64_t total, void *userdata)
 
         if (c->is_cancelled)
                 return 0;
-        ceph_watch_pause(&cluster->watch); /* progress() may wait for a bandwidth limit */
+        ceph_watch_pause(&cluster->watch); /* suspend the timeout, as progress() may wait for a bandwidth limit */
         c->is_cancelled = cluster->host->progress(cluster->host->handle, done, total) != 0;
         ceph_watch_resume(&cluster->watch);
         if (c->is_cancelled)

@@ -12,7 +12,7 @@ typedef struct RbdDisk {
         rbd_image_t image; /* borrowed */
         uint8_t *map;      /* a bit for each part of the image that may have data; NULL until read */
         uint64_t data_bytes;
-        uint64_t mapped_end; /* for a target image: how far the map was read since the last flush */
+        uint64_t mapped_end; /* for a target image: the offset up to which `map` was read since the last flush */
         pthread_mutex_t mutex;
         unsigned n_requests; /* requests in flight; the timeout runs while there are any */
 } RbdDisk;
@@ -31,7 +31,7 @@ int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR);
  */
 const char *rbd_disk_get_origin(RbdDisk *d, char buf[static ORIGIN_MAX]);
 /*
- * Lets Ceph fill the new image, if the stream has an origin in this cluster that this storage's user may read.
- * stream->is_copied says whether it did.
+ * Lets Ceph itself copy the data into the new image, if the stream's source (its field `origin`) is an image in the
+ * same Ceph cluster that this storage's user may read. stream->is_copied says whether Ceph has made the copy.
  */
 int rbd_disk_copy_origin(RbdDisk *d, struct storaged_stream *stream, STORAGED_ERR);

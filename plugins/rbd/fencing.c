@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The blocklist covers the whole Ceph cluster. If the node keeps another pool there, the storage's user is limited to
- * the addresses of the other nodes instead: each grant for this storage's pools is repeated with "network ADDRESS/32".
- * A new key would not do, because the guests of the other nodes still run with the old one. Sessions that are open keep
- * their caps, so this only suits a node that has closed its images.
+ * Fences a node from an RBD storage. Normally the node is put on Ceph's blocklist, but that excludes it from the whole
+ * Ceph cluster.
+ *
+ * If the node must keep using another pool, we instead limit the storage's Ceph user to the addresses of the other
+ * nodes. In the user's caps (permissions), each grant for this storage's pools is repeated with "network ADDRESS/32".
+ * Open sessions keep their old caps, so this only works for a node that has closed its images.
+ *
+ * We can't simply change the user's key, because the guests of the other nodes still run with the old one.
  */
 #include "rbd/fencing.h"
 
@@ -18,8 +22,8 @@
 #define NETWORK " network "
 
 /*
- * Returns true if a grant names exactly this storage's pool and namespace. A grant for all pools or namespaces also
- * serves others. Ceph accepts both "pool=NAME" and "pool NAME".
+ * Returns true if a grant in a Ceph user's caps names exactly this storage's pool and namespace. A grant for all pools
+ * or namespaces does not count, because other storages may depend on it. Ceph accepts both "pool=NAME" and "pool NAME".
  */
 static bool is_for_storage(const RbdStore *s, const char *grant)
 {

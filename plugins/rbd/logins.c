@@ -32,14 +32,21 @@ static bool is_cluster_of_pve(const CephCluster *c)
 
 static bool is_in_use(const RbdStore *s, enum ceph_consumer kind)
 {
-        if (kind == CEPH_FOR_KERNEL) /* `status` loads the kernel module, or reports why it can't */
+        /*
+         * Test the kernel's login only if its rbd module is loaded. The operation `status` loads the module, or reports
+         * why it can't.
+         */
+        if (kind == CEPH_FOR_KERNEL)
                 return s->is_krbd && access("/sys/bus/rbd", F_OK) == 0;
         if (kind == CEPH_FOR_PVE_RBD)
                 return is_cluster_of_pve(&s->cluster);
         return !s->is_krbd && (kind == CEPH_FOR_QEMU || is_cluster_of_pve(&s->cluster));
 }
 
-/* Tests one consumer's login. A timeout is not reported, as it says nothing about the login. */
+/*
+ * Tests the Ceph login of one kind of client, such as QEMU or the kernel. A timeout is not reported, as it says nothing
+ * about the login.
+ */
 static int try_consumer(RbdStore *s, const Consumer *consumer, STORAGED_ERR)
 {
         const CephLogin login = ceph_login_get(&s->cluster, consumer->kind);

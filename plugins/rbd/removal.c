@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Frees volumes with rbd_remove(), so that the Ceph cluster's trash policy applies. With rbd_move_to_trash_on_remove,
- * that call only moves the image to the trash, with its name and its snapshots.
+ * Frees volumes. We use rbd_remove(), so that the Ceph cluster's trash policy applies. With
+ * rbd_move_to_trash_on_remove, that call only moves the image to the trash, with its name and its snapshots.
  *
- * Otherwise it deletes the objects one by one, which takes minutes for a large image, and the snapshots have to be
- * removed first. So the image is first renamed to storaged-freed~NODE~ID~NAME. After an interruption the volume is
- * either intact or gone, and the name shows which node has to finish the removal.
+ * Without that policy, the snapshots have to be removed first, and the call deletes the objects one by one. That takes
+ * minutes for a large image, and may be interrupted. So the image is first renamed to storaged-freed~NODE~ID~NAME.
+ * After an interruption the volume is then either intact or gone, and the name shows which node has to finish the
+ * removal.
  *
- * A guest that starts must wait for the storage's main worker, so that worker deletes only small images. The action
- * `purge`, which follows each `free` in another worker, deletes the rest.
+ * The storage's main worker deletes only small images, because a starting guest has to wait for that worker. Larger
+ * images are deleted by the action `purge`, which runs in another worker after each `free`.
  */
 #include "rbd/removal.h"
 
@@ -60,8 +61,8 @@ static int remove_snapshots(RbdStore *s, const char *id, const char *name, STORA
 }
 
 /*
- * Locks the removal of an image on this node, and returns the descriptor to close. Two workers that delete one image
- * would each take the other for a user.
+ * Locks the removal of an image on this node, and returns the descriptor to close. Without the lock, two workers that
+ * delete one image would each find the image in use by the other.
  */
 static int claim(const RbdStore *s, const char *id)
 {
@@ -84,8 +85,9 @@ static int remove_image(RbdStore *s, const Removal *removal, Progress *progress)
 }
 
 /*
- * Deletes an image's data. Snapshots are removed only after librbd has reported them as the obstacle, which it does not
- * do for an image that the trash policy keeps or that is being restored.
+ * Deletes an image's data. Its snapshots are removed only if librbd reports that they prevent the deletion. librbd
+ * never reports that for an image that the trash policy keeps, or that is being restored, so such an image keeps its
+ * snapshots.
  */
 static int delete_data(RbdStore *s, const Removal *removal, STORAGED_ERR)
 {
@@ -104,7 +106,10 @@ static int delete_data(RbdStore *s, const Removal *removal, STORAGED_ERR)
 
 /* --- freeing a volume */
 
-/* Returns 1 if rbd_remove() keeps this pool's images in the trash, else 0. librbd merges all sources of the option. */
+/*
+ * Returns 1 if rbd_remove() keeps this pool's images in the trash, else 0. We ask librbd for the option, because it
+ * combines all the places where the option can be set.
+ */
 static int has_trash_policy(RbdStore *s)
 {
         AUTO(freep) rbd_config_option_t *options = NULL;
@@ -153,8 +158,8 @@ static int drop_name(RbdStore *s, const char *name, const char *id)
 }
 
 /*
- * Renames the image for its removal, after cleaning up an interrupted rename. A rename adds the new name, changes the
- * pool's directory, and drops the old name.
+ * Renames the image for its removal. It first cleans up after an interrupted rename, because librbd's rename is not
+ * atomic: it adds the new name, changes the pool's directory, and then drops the old name.
  */
 static int rename_for_removal(RbdStore *s, Removal *removal, STORAGED_ERR)
 {
@@ -256,7 +261,7 @@ typedef struct Report {
         storaged_finding_fn fn;
         void *userdata;
         struct storaged_error *err;
-        const char *freed; /* for `purge`: the image whose `free` came before it */
+        const char *freed; /* for the action `purge`: the image that the preceding `free` has removed */
 } Report;
 
 typedef int (*RemovalFn)(RbdStore *s, const Removal *removal, const Report *to);
@@ -385,7 +390,10 @@ int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED
         int r;
 
         STORE_WATCH(s, "list the trash of pool '%s'", s->pool);
-        /* Reconnect: a connection keeps its old caps, but a guest that starts gets the current caps. */
+        /*
+         * Reconnect to check the permissions that a starting guest would get. An existing connection keeps the Ceph
+         * caps that it had at its login.
+         */
         s->cluster.is_stale = true;
         TRY(store_open(s, err));
         r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Clients that have an image open for writing watch its header. So does rbd-mirror while it copies the image to another
- * cluster, but it must not count as a user. Ceph's own commands recognise it by its second watch, on the pool's object
- * for mirroring. The C library can only list the watchers of an image's header. But it can send a message to the
- * watchers of any object, and the reply lists who received it. rbd-mirror confirms messages of an unknown type and
- * ignores them.
+ * Finds the users of an RBD image. Each client that has an image open for writing watches the image's header.
+ * rbd-mirror does so too while it copies the image to another cluster, but it must not count as a user.
+ *
+ * Ceph's own commands recognise rbd-mirror because it also watches the pool's object for mirroring. We can't list that
+ * object's watchers, because the C library only lists those of an image's header.
+ *
+ * Instead we send a message to that object's watchers, and the reply lists who received it. The message has an unknown
+ * type, which rbd-mirror confirms and ignores.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -13,7 +16,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#define ANSWER_MS 1000 /* watchers that don't answer in time are listed, too */
+#define ANSWER_MS 1000 /* how long to wait for the watchers' answers; silent watchers are still listed */
 
 /*
  * A message of a type that Ceph doesn't know: version, oldest compatible version, length, type. Ceph's own types count

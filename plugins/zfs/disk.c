@@ -34,7 +34,7 @@ static int deactivate(const Server *s, const char *name, STORAGED_ERR)
 
         if (wwid.text[0])
                 TRY(paths_remove(s->target, wwid.text, err));
-        (void) unlink(LINK_OF(s, name)); /* the link leads nowhere now */
+        (void) unlink(LINK_OF(s, name)); /* remove the volume's symlink, whose device is gone now */
         return 0;
 }
 

@@ -28,9 +28,11 @@ void node_unmark_lun(const char *wwid)
 }
 
 /*
- * Builds the multipath settings for the storage's LUNs. By default, multipath waits a minute for LIO, which is less
- * than a server needs to reboot. A LUN's product is the first 15 characters of its backstore's name, so the settings
- * leave the site's other LUNs alone.
+ * Builds the multipath settings for the storage's LUNs. They are needed because by default multipath waits only a
+ * minute for an LIO target, which is less than a server needs to reboot.
+ *
+ * The settings select the LUNs by their SCSI product name, which LIO takes from the first 15 characters of the
+ * backstore's name. So they don't affect other LUNs.
  */
 static ZfsWord make_settings(const Zfs *z)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What this node's udev and multipathd have to know about the storage's LUNs. */
+/* Configures this node's udev and multipathd for the storage's LUNs. */
 #include "common-zfs/store.h"
 
 /* Records for udev that the LUN holds a guest's data (udev/61-storaged.rules). Call this before scanning the LUN. */

@@ -111,7 +111,8 @@ static int remove_lun(const Target *t, const char *wwid, STORAGED_ERR)
 
         TRY(read_lun(t, wwid, &disks, err));
         best = find_disk(&disks, wwid);
-        if (!best && !realpath(MAP_OF(wwid), map)) /* a map can outlive its paths */
+        /* Look for the multipath map even if no path is left, because a map can outlive its paths. */
+        if (!best && !realpath(MAP_OF(wwid), map))
                 return 0;
         TRY(open_files_read(&files, err));
         VEC_EACH (d, &disks)
@@ -180,7 +181,7 @@ static int refresh(const Target *t, unsigned lun, const char *wwid, STORAGED_ERR
 
         VEC_EACH (d, &disks)
                 if (str_eq(get_wwid(d), wwid))
-                        (void) send_device_command(d, "rescan", NULL); /* the path may be down */
+                        (void) send_device_command(d, "rescan", NULL); /* ignore a failure, as the path may be down */
                 else if (r == 0 && get_lun(d) == lun)
                         r = remove_lun(t, get_wwid(d), err);
         if (known && disk_has_map(known))
@@ -306,7 +307,10 @@ static int check_links(const Server *s, const glob_t *links, const Table *table,
         return 0;
 }
 
-/* Reads the disks before the server's table, so that a new disk is not mistaken for a disk that is gone. */
+/*
+ * Updates this node's paths to match the server's LUNs. It reads the local disks before the server's list of LUNs, so
+ * that a new disk is not mistaken for a disk that is gone.
+ */
 int paths_reconcile(Server *s, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };

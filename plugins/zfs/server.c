@@ -65,8 +65,8 @@ int server_check_provider(const Server *s, STORAGED_ERR)
 }
 
 /*
- * Returns the common path prefix of the server's SSH files. Proxmox VE names the key after the portal as it is written,
- * whereas our name is in lower case.
+ * Returns the common path prefix of the server's SSH files. There are two possible spellings: Proxmox VE names the key
+ * file after the portal exactly as configured, whereas storaged uses lower case.
  */
 static ZfsWord find_stem(const Server *s, const char *root)
 {
@@ -79,7 +79,8 @@ static ZfsWord find_stem(const Server *s, const char *root)
 }
 
 /*
- * All calls share one SSH connection until the pinned host key changes. Without a pinned key, root's known hosts apply.
+ * Runs a program on the server over SSH. All calls share one connection until the host key that is stored for the
+ * server changes. If no key is stored, root's known hosts apply.
  */
 int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
 {
@@ -219,8 +220,8 @@ int server_remove_lun(Server *s, const Backstore *b, const char *full, STORAGED_
 }
 
 /*
- * Checks that nothing else on the server uses the volume. An exclusive open serves as the test only if the volume has
- * no backstore, because a block backstore itself holds the device exclusively.
+ * Checks that nothing else on the server uses the volume. We test that by opening its device exclusively, but only if
+ * LIO has no backstore for the volume, because a block backstore itself holds the device exclusively.
  */
 int server_check_ours(Server *s, const Backstore *b, const char *full, STORAGED_ERR)
 {

@@ -19,7 +19,7 @@ int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR);
 int server_read_file(Zfs *z, const char *path, char **ret, STORAGED_ERR);
 
 int server_read_table(Server *s, Table *ret, STORAGED_ERR);
-/* Gives the volume a LUN, unless it has one. Returns its number. */
+/* Exports the volume as a LUN, unless it is exported already. Returns the LUN's number. */
 int server_add_lun(Server *s, const char *name, char ret_wwid[static LIO_WWID_MAX], STORAGED_ERR);
 int server_remove_lun(Server *s, const Backstore *b, const char *full, STORAGED_ERR);
 /* Returns -EBUSY if the server has mounted the volume, or exports it in another way. `b` is its backstore, or NULL. */

@@ -37,5 +37,8 @@ void table_deinit(Table *t);
 /* Finds the backstore of the volume `full`. Its device may be in the directory `base` or in the usual directories. */
 const Backstore *table_find(const Table *t, const char *base, const char *full);
 bool table_has_wwid(const Table *t, const char *wwid);
-/* Returns a free LUN number, or -ENOSPC. `seed` spreads the numbers, so that an old path rarely leads to a new disk. */
+/*
+ * Returns a free LUN number, or -ENOSPC. `seed` varies the choice, so that numbers are seldom reused and a node's stale
+ * path rarely leads to a new disk.
+ */
 int table_pick_lun(const Table *t, unsigned seed);

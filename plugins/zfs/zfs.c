@@ -30,7 +30,10 @@ static int read_properties(Server *s, STORAGED_ERR)
         const char *group = target_get(t, "lio_tpg") ?: "";
 
         s->base = target_get(t, "zfs-base-path") ?: "/dev/zvol";
-        /* Report an unsupported provider later, because a worker that can't start would count as crashed. */
+        /*
+         * Start even if the server's iSCSI provider is unsupported, and report that later, because a worker that can't
+         * start would count as crashed.
+         */
         if (server_check_provider(s, NULL) < 0)
                 return 0;
         if (sscanf(group, "tpg%5u", &s->group) != 1 || !str_eq(group, ZFS_WORD("tpg%u", s->group)))
@@ -90,8 +93,8 @@ static int record_space(Server *s, struct storaged_status *ret, STORAGED_ERR)
 }
 
 /*
- * Polls the server in the background. Returns -ENODEV if the storage can't be used. Any other error leaves running
- * guests alone.
+ * Polls the server in the background. Returns -ENODEV if the storage can't be used. Any other error means a problem
+ * that does not affect running guests.
  */
 static int poll_server(const Target *t, const Portal *key, STORAGED_ERR)
 {

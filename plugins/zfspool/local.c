@@ -178,7 +178,8 @@ static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)
 {
         int r = d->is_filesystem ? unmount(z, d, err) : local_check_unused(d->full, err);
 
-        if (r == 0 && d->is_filesystem) /* ZFS removes the mount point only when it unmounts by itself */
+        /* Remove the mount point, because ZFS does so only if ZFS itself has unmounted the file system. */
+        if (r == 0 && d->is_filesystem)
                 (void) rmdir(ZFS_WORD("%s/%s", local_get_mountpoint((Local *) z), d->name));
         return r;
 }

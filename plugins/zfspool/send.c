@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Exports and imports ZFS streams. ZFS can send only snapshots, so a volume's current state is sent as a temporary
- * snapshot, which both sides remove afterwards. A received stream must not set its own mount point or shares, and never
- * overwrites changes (no -F).
+ * snapshot, which both sides remove afterwards.
+ *
+ * When receiving, we don't let the stream set its own mount point or shares. We also don't pass -F, so a stream never
+ * overwrites local changes.
  */
 #include "base/try.h"
 #include "zfspool/send.h"

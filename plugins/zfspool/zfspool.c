@@ -7,7 +7,7 @@
 #include "common/work.h"
 #include "zfspool/send.h"
 
-#define STATUS_MS 2000 /* less than the daemon waits for a status */
+#define STATUS_MS 2000 /* the time limit for reading the pool's status; less than the daemon's timeout */
 #define PATIENCE_MS 60000
 
 static int check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
@@ -45,7 +45,8 @@ static int activate_storage(void *self, STORAGED_ERR)
 }
 
 /*
- * Writes the status to `fd` before and after checking the devices. The first copy counts if the check takes too long.
+ * Writes the pool's status to `fd` twice, before and after checking the pool's devices. The reader uses the first copy
+ * if that check takes too long.
  */
 static int write_status(void *self, int fd)
 {
@@ -91,8 +92,8 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
 }
 
 /*
- * Identifies the dataset by its GUID. Every node may have a dataset of this name, and a node's separation has to
- * distinguish them.
+ * Identifies the dataset by its GUID, because every node may have a dataset of this name. The datasets must be told
+ * apart when a node is separated from the cluster.
  */
 static int identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret, STORAGED_ERR)
 {
@@ -132,7 +133,10 @@ static int activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t 
         return r < 0 || snap ? r : local_access.publish(self, vol->name, zfs_is_subvol(vol), 0, err);
 }
 
-/* Only checks that a disk is unused. Devices and mounts stay, as they also exist after a boot. */
+/*
+ * Deactivates a volume, which only means checking that a disk is unused. Its device or mount is left in place, because
+ * ZFS also provides these after a boot without any activation.
+ */
 static int deactivate_volume(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 {
         const Zfs *z = self;

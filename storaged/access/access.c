@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Answers questions about rights from the user.cfg that is in force. root@pam never depends on that file. */
+/* Checks permissions against the currently loaded user.cfg. The permissions of root@pam never depend on that file. */
 #include "access/access.h"
 
 #include <time.h>
@@ -155,7 +155,10 @@ int access_require_content(Core *c, const char *caller, const char *storage, con
 
         if (is_for_all_guests(content))
                 return access_require(c, caller, PRIV_DATASTORE_ALLOCATE_TEMPLATE, "/storage", storage, err);
-        /* Other content needs Datastore.Allocate. It includes snippets, which run as root if they are hook scripts. */
+        /*
+         * Content other than disks and backups needs Datastore.Allocate. That includes snippets, which run as root if
+         * they are hook scripts.
+         */
         if ((!is_disk(content) && !is_backup) || access_may(c, caller, PRIV_DATASTORE_ALLOCATE, "/storage", storage))
                 return access_require(c, caller, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
         TRY(access_require(c, caller, PRIV_DATASTORE_ALLOCATE_SPACE, "/storage", storage, err));

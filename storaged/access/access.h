@@ -31,12 +31,15 @@ bool access_may(Core *c, const char *caller, Privileges any, const char *path, c
 int access_require(Core *c, const char *caller, Privileges any, const char *path, const char *name,
                    struct storaged_error *err);
 
-/* Whether NoAccess takes all of the caller's privileges on that path. The second function asks about any path. */
+/*
+ * Returns whether an ACL with the role NoAccess removes all of the caller's privileges on that path.
+ * access_has_denials() returns whether that is so on any path.
+ */
 bool access_is_denied(Core *c, const char *caller, const char *path, const char *name);
 bool access_has_denials(Core *c, const char *caller);
 /*
- * The name below /vms for the id of a guest. Returns NULL if the id can't be part of a path; then the ACLs on /vms
- * itself decide.
+ * Returns the NAME in the ACL path /vms/NAME for a guest's id. Returns NULL if the id can't be part of a path; then the
+ * ACLs on /vms itself decide.
  */
 const char *access_name_guest(const char *id);
 /*
@@ -44,7 +47,7 @@ const char *access_name_guest(const char *id);
  * a name may have been granted for a different guest of that name (bindings.h). `uuid` may be NULL.
  */
 const char *access_identify_guest(Core *c, const char *caller, const char *id, const char *uuid);
-/* The UUID by which rights identify the guest, or NULL if they identify it by its VMID. */
+/* Returns the UUID by which permission checks identify the guest, or NULL if they identify it by its VMID. */
 const char *access_get_uuid(const Guest *g);
 
 /* Fails with -EACCES unless the caller may put such content on the storage. `vmid` is the content's owner, or 0. */

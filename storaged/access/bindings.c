@@ -24,7 +24,10 @@ static bool differ(Rights a, Rights b)
         return a.all != b.all || a.is_denied != b.is_denied;
 }
 
-/* The name that is bound to the UUID, or NULL. After a rename that is the old name, until bindings_update() has run. */
+/*
+ * Returns the guest name that user.cfg associates with the UUID, or NULL. After the guest was renamed, that is the old
+ * name until bindings_update() has run.
+ */
 static const char *find_bound_name(const UserConfig *u, const char *uuid)
 {
         for (size_t i = 0; uuid[0] && i < u->bindings.n; i++) {
@@ -39,7 +42,8 @@ static const char *find_bound_name(const UserConfig *u, const char *uuid)
 const char *bindings_choose_id(const UserConfig *u, const char *caller, const char *name, const char *uuid)
 {
         const Binding *binding = records_find(&u->bindings, name);
-        const Rights inherited = get_rights(u, caller, "?"); /* no ACL can be on that id */
+        /* No ACL can be set on the id "?", so this yields only the rights that are inherited from /vms. */
+        const Rights inherited = get_rights(u, caller, "?");
         const Rights on_name = name ? get_rights(u, caller, name) : inherited;
         const char *bound_name;
 
@@ -121,8 +125,8 @@ static bool is_number(const char *id)
 }
 
 /*
- * Finds the bound guest if it was renamed: it has another name on this node, and its old name on no node. Otherwise
- * returns NULL.
+ * Returns the guest with the binding's UUID if it was renamed, and otherwise NULL. A guest counts as renamed if it has
+ * another name on this node, and its old name on no node.
  */
 static const Guest *find_renamed(const Binding *binding, const KnownGuests *guests)
 {
@@ -139,7 +143,10 @@ static const Guest *find_renamed(const Binding *binding, const KnownGuests *gues
         return is_number(binding->record.id) ? NULL : renamed;
 }
 
-/* Finds a binding whose name has no rights any more, or whose guest was renamed; or returns NULL. */
+/*
+ * Finds an outdated binding of a guest name to a UUID: no rights refer to the name any more, or the guest was renamed.
+ * Returns NULL if there is none.
+ */
 static const Binding *find_outdated(const UserConfig *u, const KnownGuests *guests)
 {
         for (size_t i = 0; i < u->bindings.n; i++) {
@@ -168,7 +175,10 @@ static const char *choose_binding(const UserConfig *u, const Guest *guest, const
         return guest->uuid;
 }
 
-/* Moves a renamed guest's rights to its new name, or to its UUID if the new name can't take them. */
+/*
+ * Moves a renamed guest's ACLs and pool membership to its new name. If the new name can't be used for them, they move
+ * to the guest's UUID.
+ */
 static int follow_rename(UserConfig *u, const char *old_name, const Guest *g)
 {
         const bool is_free = guest_id_is_valid(g->id) && !is_number(g->id) && !users_name_guest(u, g->id);

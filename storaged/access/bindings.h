@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A libvirt guest's name is unique only on its node, and may change or be reused. So user.cfg binds each name that has
- * rights to the UUID of the guest that they were given for (decision 0101). Pure.
+ * Keeps the rights on /vms/NAME with the libvirt guest for which they were granted (decision 0101). The functions do no
+ * I/O.
+ *
+ * A libvirt guest's name is unique only on its node, and may change or be reused. So for each name on which rights were
+ * granted, user.cfg stores a "binding" with the UUID of the guest that was meant.
  */
 #include "access/users.h"
 #include "wire/guest.h"
@@ -23,10 +26,16 @@ const char *bindings_choose_id(const UserConfig *u, const char *caller, const ch
 
 /* Whether bindings_update() would change nothing. */
 bool bindings_are_current(const UserConfig *u, const KnownGuests *guests);
-/* Binds the names that have rights, moves the rights of renamed guests, and drops unused bindings. 0 or -ENOMEM. */
+/*
+ * Records the guest's UUID for each guest name on which rights were granted, moves the rights of renamed guests, and
+ * drops the name-to-UUID bindings that are no longer used. Returns 0 or -ENOMEM.
+ */
 int bindings_update(UserConfig *u, const KnownGuests *guests);
 
 /* Whether the name has rights that were given for another guest than `uuid`, which may be NULL. */
 bool bindings_is_taken(const UserConfig *u, const char *name, const char *uuid);
-/* Binds the name to `uuid`, or to nothing if that is NULL. A former guest's rights move to its UUID. 0 or -ENOMEM. */
+/*
+ * Records that the rights on the guest name are meant for the guest `uuid`. If `uuid` is NULL, that record is removed.
+ * The rights of a former guest of this name move to that guest's UUID. Returns 0 or -ENOMEM.
+ */
 int bindings_assign(UserConfig *u, const char *name, const char *uuid);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Authenticates callers by passwords, second factors, tickets and API tokens. The code is in access/login/. */
+/* Authenticates callers by passwords, second factors, login tickets and API tokens. The code is in access/login/. */
 #include "core/config/cluster-file.h"
 #include "access/users.h"
 #include "core/job/background-task.h"
@@ -16,7 +16,10 @@ int login_open(Core *c, const char *worker_path);
 /* Frees the state of logins. Call it after all jobs have ended. */
 void login_close(Core *c);
 
-/* Has storaged-login follow the symbolic links of an absolute path. *ret is a string. */
+/*
+ * Resolves the symbolic links of an absolute path in the helper process storaged-login. *ret gets the result as a JSON
+ * string.
+ */
 int job_login_resolve_path(Job *j, const char *path, json_object **ret, struct storaged_error *err);
 
 /* --- authenticating each API request */
@@ -48,10 +51,13 @@ void job_login_store_sessions(Job *j);
 typedef struct LoginAttempt {
         const char *username, *password, *address;
         const char *realm, *otp, *challenge; /* each may be NULL */
-        const char *path, *privileges;       /* optional; if set, these are checked and no ticket is issued */
+        const char *path, *privileges;       /* optional: check these privileges on this path, and issue no login ticket */
 } LoginAttempt;
 
-/* The answer of POST /access/ticket. Every refusal is the same -EKEYREJECTED; only the log has the reason. */
+/*
+ * Logs a user in, and returns the answer for POST /access/ticket. Every refusal is the same -EKEYREJECTED; only the log
+ * has the reason.
+ */
 int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_error *err);
 /* Checks the password of a user who is logged in, and refuses like job_login(). */
 int job_login_confirm(Job *j, const char *userid, const char *password, const char *address,
@@ -77,5 +83,5 @@ const char *login_get_realm_type(Core *c, const char *realm);
 /* Adds "totp-locked" and "tfa-locked-until" if they apply. */
 int login_add_tfa_locks(Core *c, const char *userid, json_object *row);
 
-/* Replaces the key that signs tickets when it is a day old. */
+/* Replaces the key that signs login tickets when the key is a day old. */
 extern const BackgroundTask login_key_background_task;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A user's name may contain '@' and '!', a realm neither. So the last '@' decides where the parts of an id begin. */
+/*
+ * Validates and splits the ids of users and tokens, and ACL paths. An id is split at its last '@', because a user's
+ * name may contain '@' and '!', whereas a realm's name contains neither.
+ */
 #include "access/names.h"
 
 #include <fnmatch.h>
@@ -39,7 +42,8 @@ bool guest_id_is_valid(const char *id)
 {
         uint32_t vmid;
 
-        if (!id[strspn(id, "0123456789")] && parse_vmid(id, strlen(id), &vmid) < 0) /* 0100 would match no guest */
+        /* Refuse a number that is not a valid VMID, such as 0100, because it would match no guest. */
+        if (!id[strspn(id, "0123456789")] && parse_vmid(id, strlen(id), &vmid) < 0)
                 return false;
         return group_id_is_valid(id) && strlen("/vms/") + strlen(id) < ACL_PATH_MAX;
 }

@@ -5,7 +5,10 @@
 
 /* Whether the id is NAME@REALM, as Proxmox VE accepts it. */
 bool user_id_is_valid(const char *id);
-/* Whether a new user may have this id: it is valid, and can't be mistaken for other subjects in a list of user.cfg. */
+/*
+ * Returns whether a new user may have this id. It must be valid, and must not look like a group or like several names
+ * in a list of user.cfg.
+ */
 bool user_id_is_safe(const char *id);
 /* Returns the realm within a valid user id. */
 const char *user_id_get_realm(const char *id);

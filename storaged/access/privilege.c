@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The privileges and roles of Proxmox VE 9. Those for guests and networks mean little here, but user.cfg is shared with
- * Proxmox VE, and some clients refuse to start without them.
+ * Defines the privileges and built-in roles of Proxmox VE 9. storaged makes little use of those for guests and
+ * networks. They are defined because user.cfg is shared with Proxmox VE, and because some clients refuse to start
+ * without them.
  */
 #include "access/privilege.h"
 

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The rules of Proxmox VE (docs/access.md). The deepest path with an ACL for the caller decides, so a check starts at
- * the object and goes up. Each subject has its own sorted grants: the ACLs of others cost next to nothing.
+ * Computes a caller's privileges by the rules of Proxmox VE (docs/access.md). The deepest path with an ACL for the
+ * caller decides, so a check starts at the object's path and goes up.
+ *
+ * Each user, token and group has its own sorted list of the ACLs that name it (its "grants"). So the ACLs of other
+ * users hardly slow a check down.
  */
 #include "access/rights.h"
 
@@ -57,7 +60,10 @@ static Grants *find_grants(const UserConfig *u, const char *subject)
         return user ? &user->grants : NULL;
 }
 
-/* Adds an ACL to its subject's grants. ACLs are sorted by path, and so the grants are, too. */
+/*
+ * Adds an ACL to the list of grants of the user, token or group that it names. That list stays sorted by path, because
+ * the ACLs are added in this order.
+ */
 static int index_acl(UserConfig *u, const Acl *acl)
 {
         const Role *role = records_find(&u->roles, acl->role);

@@ -17,7 +17,7 @@ typedef struct Rights {
         bool is_denied;        /* NoAccess has taken all privileges */
 } Rights;
 
-/* What the ACLs on one path give to one subject. */
+/* The privileges that the ACLs on one path give to one user, token or group. */
 typedef struct Grant {
         const Place *place;
         Rights rights;

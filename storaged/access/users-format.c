@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Writes user.cfg as Proxmox VE does, so that a change by either of them touches only the lines concerned. */
+/*
+ * Writes user.cfg in exactly the format of Proxmox VE, so that a change by either program leaves unrelated lines as
+ * they are.
+ */
 #include "access/users.h"
 
 static void add_plain(StrBuf *to, const char *text)
@@ -81,9 +84,9 @@ static void add_role(StrBuf *to, const Role *role)
         end_line(to, &role->record);
 }
 
-/* Subjects with the same roles on a path share a line. */
+/* One `acl` line of user.cfg. Users, tokens and groups with the same roles on a path share a line. */
 typedef struct AclLine {
-        Record record; /* its id sorts the lines: path, propagation, roles */
+        Record record; /* the id is the line's sort key: path, propagation, roles */
         const Acl *first;
         char *roles;
         StrList subjects;

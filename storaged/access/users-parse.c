@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reads user.cfg: one object a line, with fields between colons. A line that is not understood is kept as text and
- * grants nothing. The same goes for unknown names in a list and for additional fields, which a newer Proxmox VE may
- * write. Users are read first, then tokens, then the rest, so the order of the lines does not matter.
+ * Parses user.cfg, which has one object on each line, with fields separated by colons.
+ *
+ * A line that we don't understand is kept as text, and grants nothing. Unknown names in a list and additional fields
+ * are kept in the same way, because a newer Proxmox VE may write them.
+ *
+ * Users are read first, then tokens, and then the rest, so the order of the lines does not matter.
  */
 #include <ctype.h>
 
@@ -124,7 +127,7 @@ static int read_token(UserConfig *u, const Line *line)
         if (!user && strlist_has(&u->mistyped, user_id))
                 return note_mistyped(u, f[0]);
         if (!user)
-                return 0; /* drop the token, or it would work again for a new user of that name */
+                return 0; /* drop a deleted user's token, or it would work again for a new user of that name */
         token = records_ensure(&u->tokens, f[0], sizeof(*token));
         if (!token)
                 return -ENOMEM;
@@ -297,7 +300,11 @@ int users_parse(const char *text, size_t len, UserConfig **ret)
 
         TRY(textfile_read(text, len, TEXTFILE_TRIM, &file));
         if (file.nul_line > 0)
-                return -EBADMSG; /* the file is damaged, and the lost part may have been a NoAccess */
+                /*
+                 * Refuse the whole file. NUL bytes mean that it is damaged, and the lost part may have been an ACL that
+                 * denies access.
+                 */
+                return -EBADMSG;
         is_known = calloc(file.n_lines + 1, sizeof(*is_known));
         r = is_known ? users_new(&u) : -ENOMEM;
         for (unsigned pass = 0; pass < N_PASSES; pass++)

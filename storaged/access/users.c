@@ -429,7 +429,7 @@ void users_remove_entries(UserConfig *u, const StrList *ids, bool are_groups)
 
 void users_remove_user(UserConfig *u, const char *id)
 {
-        char copy[USER_ID_MAX]; /* `id` may be freed with the user */
+        char copy[USER_ID_MAX]; /* a copy of `id`, which may be freed with the user */
         const StrList one = { (char *[]) { copy, NULL }, 1 };
 
         (void) snprintf(copy, sizeof(copy), "%s", id);

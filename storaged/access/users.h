@@ -8,7 +8,7 @@
 
 #define ROOT_USER "root@pam"
 #define USER_ID_MAX 257  /* bytes with the NUL: 64 characters of UTF-8 */
-#define ACLS_MAX 200000  /* each line counts as its number of subjects times its number of roles */
+#define ACLS_MAX 200000  /* the most ACLs in user.cfg; a line counts once for each pair of subject and role */
 #define ACL_PATH_MAX 512 /* bytes with the NUL */
 
 /* The first member of every object of user.cfg. An object's texts are owned, decoded, and NULL if empty. */
@@ -21,7 +21,8 @@ typedef struct Record {
 typedef VEC(void *) Records;
 
 /*
- * The grants of one subject. Like the other members that rights_index() fills, they are not updated by later changes.
+ * The privileges that the ACLs give to one user, token or group, by path. Like the other members that rights_index()
+ * fills, this list is not updated by later changes.
  */
 typedef VEC(struct Grant) Grants;
 
@@ -68,7 +69,7 @@ typedef struct Acl {
         bool propagates;
 } Acl;
 
-/* The libvirt guest that the rights on /vms/NAME were given for (bindings.h). Its id is that name. */
+/* Records for which libvirt guest the rights on /vms/NAME were granted (bindings.h). The record's id is NAME. */
 typedef struct Binding {
         Record record;
         char uuid[37]; /* "": several guests have the name, and it is not known which one is meant */
@@ -83,7 +84,7 @@ typedef struct UserConfig {
          * the line is corrected.
          */
         StrList mistyped;
-        Records places; /* filled by rights_index() */
+        Records places; /* the ACL paths and their ancestors; filled by rights_index() */
 } UserConfig;
 
 /* Finds the object with that id, or returns NULL. */
@@ -108,7 +109,7 @@ int users_format(const UserConfig *u, StrBuf *to);
 /* Returns the user's next token, or NULL after the last. Set *position to 0 before the first call. */
 const Token *users_next_token(const UserConfig *u, const User *user, size_t *position);
 
-/* Whether an ACL or a pool names that guest; with NULL, any guest. */
+/* Returns whether an ACL or a pool names the guest `id`. If `id` is NULL, returns whether any guest is named. */
 bool users_name_guest(const UserConfig *u, const char *id);
 
 /* These find the object or add it; a new user is enabled. The id must be valid. NULL: out of memory. */
@@ -132,8 +133,9 @@ void users_remove_binding(UserConfig *u, const char *name);
 /* Removes the matching ACLs. An argument that is NULL matches everything. */
 void users_remove_acls(UserConfig *u, const char *path, const char *subject, const char *role);
 /*
- * Remove the ACLs, or the entries, of many users or groups at once; `ids` must be sorted. users_remove_entries() leaves
- * their own ACLs, but removes the ACLs of their tokens.
+ * These functions act on many users or groups at once; `ids` must be sorted. users_remove_acls_of() removes their ACLs.
+ * users_remove_entries() removes the users or groups themselves. It keeps their ACLs, but removes the ACLs of their
+ * tokens.
  */
 void users_remove_acls_of(UserConfig *u, const StrList *ids, bool are_groups);
 void users_remove_entries(UserConfig *u, const StrList *ids, bool are_groups);

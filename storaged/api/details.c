@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A listing is filtered first, then cut to its page; only what remains gets its details. */
+/*
+ * Adds optional details to API answers. A listing is first filtered and cut to the requested page, so that details are
+ * collected only for the rows that are sent.
+ */
 #include "api/details.h"
 
 #include <errno.h>

@@ -15,5 +15,5 @@ void request_on_guests(void *userdata, const Reply *reply, const struct storaged
  * them with AFFECTS_PARAM.
  */
 void request_on_problems(void *userdata, const Reply *reply, const struct storaged_error *err);
-/* The handler of a storage's listing: with `details`, `start` and `limit`. */
+/* Handles a request to list a storage's volumes, including its parameters `details`, `start` and `limit`. */
 void details_list_volumes(Request *r);

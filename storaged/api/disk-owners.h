@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A libvirt guest owns the disks in its definition, whichever VMID their names contain. */
+/*
+ * Derives a caller's right to a disk from the caller's rights on libvirt guests. A libvirt guest owns all disks in its
+ * definition, whichever VMID their names contain.
+ */
 #include "api/request.h"
 
 /*

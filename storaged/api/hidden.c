@@ -2,10 +2,12 @@
 /*
  * Removes the storages and guests that the caller may not see from API answers.
  *
- * A JSON object is left out if it refers to something hidden, in its "storage", "volid", "volume", "vmid", "guest",
- * "object" or "id", or in any other name or path. A sentence that only mentions something hidden is replaced. A volume
- * is hidden if its storage is. It is also hidden if its guest is, unless the caller has Datastore.Allocate, which
- * covers all volumes.
+ * A JSON object is left out if it refers to something hidden. The reference may be in its "storage", "volid", "volume",
+ * "vmid", "guest", "object" or "id", or in any other name or path. A sentence that only mentions something hidden is
+ * replaced.
+ *
+ * A volume is hidden if its storage is hidden. It is also hidden if its guest is, unless the caller has
+ * Datastore.Allocate, which covers all volumes.
  */
 #include "api/hidden.h"
 
@@ -28,7 +30,10 @@
 typedef struct View {
         const Request *request;
         bool sees_disks; /* set inside a volume that the caller may see; disk names are then not treated as hidden */
-        /* The text says what a job is waiting for, so any word may be a storage's id, and any number a guest's. */
+        /*
+         * Set if the text describes what a job is waiting for. In such a text, any word may be a storage's id, and any
+         * number a VMID.
+         */
         bool is_step;
 } View;
 
@@ -81,7 +86,11 @@ static bool is_hidden_volume(const Request *r, const char *storage, const char *
         if (is_hidden_storage(r, storage) || right == DISK_RIGHT_DENIED)
                 return true;
         if (right == DISK_RIGHT_GRANTED && access_is_denied(r->core, r->user, "/vms", NULL))
-                return false; /* the VMID in the disk's name only inherits the NoAccess on /vms */
+                /*
+                 * Show the disk, because the caller has rights on the libvirt guest that uses it. The NoAccess that the
+                 * VMID in the disk's name inherits from /vms does not override those rights.
+                 */
+                return false;
         volume_classify(r->core, storage, volname, &content, &vmid);
         (void) snprintf(guest, sizeof(guest), "%u", vmid);
         return vmid > 0 && !sees_all_volumes(r, storage) && is_hidden_guest(r, guest);
@@ -266,12 +275,13 @@ static void drop_message(json_object *o, const char *key)
 
         (void) snprintf(name, sizeof(name), "%s_msg", key);
         if (json_get(o, name))
-                (void) json_object_object_add(o, name, NULL); /* not deleted, because the caller is iterating */
+                /* Set the member to null instead of deleting it, because the caller is iterating over the object. */
+                (void) json_object_object_add(o, name, NULL);
 }
 
 /*
- * Prunes an object's members, and returns true if the whole object must go. With `is_kept` the object stays in any
- * case, and only loses the members that name something hidden.
+ * Removes the hidden parts of an object's members, and returns true if the whole object must be hidden. With `is_kept`
+ * the object stays in any case, and only loses the members that name something hidden.
  */
 static bool prune_members(View v, json_object *o, bool is_kept)
 {
@@ -344,7 +354,10 @@ static bool prune_object(View v, json_object *o)
         if (str_skip(json_get_string(o, "code") ?: "", "GUEST_") && json_get_string(o, "object") &&
             is_hidden_guest(v.request, json_get_string(o, "object")))
                 return true;
-        /* The holders and mounts of a LUN would reveal the volumes of a hidden storage. */
+        /*
+         * If a hidden storage uses the LUN, also remove the LUN's "holders" (the devices on top of it) and "mounts",
+         * because they would reveal that storage's volumes.
+         */
         if (prune_array(v, "storages", json_get(o, "storages"))) {
                 json_object_object_del(o, "holders");
                 json_object_object_del(o, "mounts");
@@ -478,8 +491,8 @@ bool hidden_applies(const Request *r)
         const char *path = r->route ? r->route->path : "";
 
         /*
-         * Exempt routes: ACLs must name what they hide, the API's description has only examples, and a configuration
-         * check only repeats the caller's text.
+         * Some routes are not filtered. The ACLs below /access must name the objects that they hide. The API's
+         * description contains only examples. A configuration check only repeats the caller's own text.
          */
         return r->route && r->user && !r->is_internal && !str_skip(path, "/access") &&
                !IS_ONE_OF(path, "/schema", "/openapi.json", "/messages", "/nodes/{node}/config/check") &&

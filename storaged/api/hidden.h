@@ -25,5 +25,8 @@ bool hidden_prune(const Request *r, json_object *o);
 bool hidden_is_in_text(const Request *r, const char *text);
 /* Whether NoAccess is on the HA resource vm:`name`, or on its libvirt domain. `name` may be NULL. */
 bool hidden_is_resource(const Request *r, const char *name);
-/* access_identify_guest(), but if HA gives the guest two ids, NoAccess on either counts. */
+/*
+ * Like access_identify_guest(), but also handles a guest that HA knows under a second id. NoAccess on either id then
+ * applies.
+ */
 const char *hidden_name_guest(Core *c, const char *user, const char *id, const char *uuid);

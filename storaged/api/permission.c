@@ -81,7 +81,10 @@ static int check_all(const Request *r, struct storaged_error *err)
 {
         const Permission *p = &r->route->permission;
 
-        /* The path is checked again, because a body can take long, and rights may be gone by now. */
+        /*
+         * Check the permission for the URL path again, because the caller's rights may have been revoked while the body
+         * was arriving.
+         */
         TRY(check_path(r, err));
         if (str_eq(r->user, ROOT_USER))
                 return 0;

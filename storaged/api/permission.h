@@ -22,7 +22,10 @@ typedef struct Permission {
         PermissionKind kind;
         const char *path; /* an ACL path; its last part may be a parameter of the route's path: "/storage/{storage}" */
         Privileges any;   /* one of these privileges is enough */
-        /* A further condition on the checked parameters: 0, or an error. Not called for root@pam. */
+        /*
+         * An additional check of the validated parameters. It returns 0 to allow the request, or an error. It is not
+         * called for root@pam.
+         */
         int (*check)(const Request *r, struct storaged_error *err);
         const char *text; /* describes `check` in words */
 } Permission;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Restricts the directories that a storage may use. Workers access them as root, so a storage in /etc would give its
- * users control of the node. Paths are compared as text, because they must be refused for all nodes, and accessing one
- * may hang. A helper process then resolves the symbolic links on this node.
+ * users control of the node.
+ *
+ * Paths are first compared as text, because the result must hold for all nodes, and because accessing a path may hang.
+ * A helper process then resolves the path's symbolic links on this node for a second check.
  */
 #include "api/storage-permission.h"
 
@@ -46,8 +48,8 @@ static bool is_system_directory(const Paths *own, const char *path)
                 if (overlap(path, reserved[i]))
                         return true;
         /*
-         * Services keep their keys and scripts in /var/lib. Only /var/lib/vz and /var/lib/libvirt are allowed; /var/lib
-         * itself overlaps both.
+         * Refuse paths in /var/lib, because services keep their keys and scripts there. The exceptions are /var/lib/vz
+         * and /var/lib/libvirt. A path must overlap exactly one of them, which rules out /var/lib itself.
          */
         if (overlap(path, "/var/lib") && overlap(path, "/var/lib/vz") == overlap(path, "/var/lib/libvirt"))
                 return true;

@@ -11,7 +11,9 @@ int storage_permit_paths(const Request *r, struct storaged_error *err);
 /* Like storage_permit_paths(), but follows this node's symbolic links. Calls `then` with the request. */
 void storage_permit_links(Request *r, reply_fn then);
 
-/* The definition for GET /storage. New reference; NULL: out of memory. */
+/*
+ * Returns a storage's definition as a row for GET /storage. The result is a new reference, or NULL if memory is short.
+ */
 json_object *storage_to_listed_row(const Request *r, const StorageConfig *s);
 /* Like request_on_reply(); first removes the ACLs and pool memberships of the request's storage. */
 void request_on_storage_removed(void *userdata, const Reply *reply, const struct storaged_error *err);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A volume's name tells its kind and its owner, so no storage has to be asked who may see it. */
+/*
+ * Filters lists by what the caller may see. This never queries a storage, because a volume's name tells its content
+ * type and the guest that owns it.
+ */
 #include "api/visible.h"
 
 #include "access/access.h"
@@ -32,7 +35,10 @@ static bool is_visible_on(const Request *r, const char *storage, const char *vol
         volume_classify(r->core, storage, volname, &content, &vmid);
         (void) snprintf(number, sizeof(number), "%u", vmid);
         if (right == DISK_RIGHT_GRANTED && access_may(r->core, r->user, PRIV_DATASTORE_AUDIT, "/storage", storage)) {
-                /* NoAccess on the VMID in the disk's name still counts, unless it is only inherited. */
+                /*
+                 * The caller has rights on the libvirt guest that uses the disk. NoAccess on the VMID in the disk's
+                 * name overrides them, unless that NoAccess is only inherited from /vms.
+                 */
                 if (!access_is_denied(r->core, r->user, "/vms", number) ||
                     access_is_denied(r->core, r->user, "/vms", NULL))
                         return true;

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Lists without the rows that the caller may not see. */
+/* Removes the rows that the caller may not see from lists in API answers. */
 #include "api/request.h"
 
 /* Returns a new array of the rows whose `storage` the caller may see, or NULL if memory is short. */
 json_object *visible_storages(const Request *r, json_object *rows);
 /*
- * Drops the problems of storages that the user may not see. Unless the user is an auditor, guests are not named, and
- * the only other problems are a lost quorum and nodes that are offline or fenced.
+ * Drops the problems of storages that the user may not see. Unless `is_auditor` is set, it also removes the names of
+ * guests. Of the problems that concern no storage, such a user sees only a lost quorum and nodes that are offline or
+ * fenced.
  */
 json_object *visible_problems(const Request *r, json_object *rows, bool is_auditor);
 /* Whether the caller may see that volume of the request's storage. */
@@ -20,7 +21,7 @@ const char *row_get_volid(json_object *row);
 bool storage_is_visible(const Request *r, const char *name);
 /* Whether the caller may see a guest. `id` is its VMID or name. `row` may have its "uuid" and "vmid", or be NULL. */
 bool guest_is_visible(const Request *r, const char *id, json_object *row);
-/* Kind and owner of a volume; both 0 if its name does not tell. */
+/* Derives a volume's content type and its owner's VMID from its name. Both are 0 if the name does not tell. */
 void volume_classify(const Core *c, const char *storage, const char *volname, uint32_t *ret_content,
                      uint32_t *ret_vmid);
 

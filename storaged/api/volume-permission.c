@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Datastore.Allocate covers all volumes of a storage. Other users need a privilege on the guest that owns one. */
+/*
+ * Checks the permissions for a single volume. Datastore.Allocate covers all volumes of a storage. A user without it
+ * needs a privilege on the guest that owns the volume.
+ */
 #include "api/volume-permission.h"
 
 #include <storaged/types.h>

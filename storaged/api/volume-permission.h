@@ -7,7 +7,7 @@ int volume_permit_read(const Request *r, struct storaged_error *err);
 int volume_permit_free(const Request *r, struct storaged_error *err);
 int volume_permit_prune(const Request *r, struct storaged_error *err);
 
-/* Datastore.Allocate, or one of `any_` and the right to see the volume. */
+/* Allows a caller who has Datastore.Allocate, or who has one of the privileges `any_` and may see the volume. */
 #define PERMIT_VOLUME(any_)                                                                    \
         PERMIT_AND("/storage/{storage}", PRIV_DATASTORE_ALLOCATE | (any_), volume_permit_read, \
                    "without Datastore.Allocate, a disk needs VM.Config.Disk and a backup VM.Backup on its guest")

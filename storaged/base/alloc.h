@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Small allocations, which abort the process if they fail. storaged and its workers recover from a crash at any moment,
- * and that path is tested, which thousands of separate error paths could not be.
+ * Allocates small amounts of memory, and aborts the process if that fails. Aborting is safe, because storaged and its
+ * workers recover from a crash at any moment. That recovery is tested, whereas thousands of separate error paths could
+ * not be.
  *
- * Don't use these functions for a size that a client or a file chooses. clusterfs and storaged-guard must outlive a
- * shortage of memory, so they don't use them at all; tests/system/project/test_allocation.py checks that.
+ * Don't use these functions for a size that a client or a file chooses.
+ *
+ * clusterfs and storaged-guard must survive a shortage of memory, so they don't use these functions at all.
+ * tests/system/project/test_allocation.py checks that.
  */
 #include <stdbool.h>
 #include <stdlib.h>

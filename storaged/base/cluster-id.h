@@ -19,8 +19,8 @@ typedef struct ClusterId {
 } ClusterId;
 
 /*
- * Records the removal of a node. A clusterfs tree that contains the removal's random token is known to be newer than
- * the removal, so the node id can be reused.
+ * Records that a node was removed from the cluster. The random token lets the node id be reused. A node whose copy of
+ * the clusterfs tree contains the token got that copy after the removal, so it is not mistaken for the removed node.
  */
 typedef struct Removal {
         uint32_t nodeid, token;

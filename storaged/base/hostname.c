@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Debian keeps the host name short, and has the full one in /etc/hosts. DNS is not asked: it may hang. */
+/*
+ * Finds this machine's fully qualified name. Debian keeps the host name short, and has the full name in /etc/hosts. We
+ * don't ask DNS, because it may hang.
+ */
 #include "base/hostname.h"
 
 #include <limits.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The reports are global, like the log, because some files are read in threads that have no other context. */
+/*
+ * Keeps the list of ignored lines of each configuration file. The lists are global, like the log, because some files
+ * are read in threads that have no other context.
+ */
 #include "base/ignored.h"
 
 #include <pthread.h>

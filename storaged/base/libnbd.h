@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * libnbd is loaded with the first image. It depends on some twenty other libraries (TLS, XML, Unicode), which would
- * slow down the start of every worker, and few workers read images.
+ * Loads libnbd at run time, when the first disk image is opened. Few workers read images, and linking libnbd would slow
+ * down the start of all of them, because it depends on some twenty other libraries (TLS, XML, Unicode).
  */
 #include <libnbd.h>
 

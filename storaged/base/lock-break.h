@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The ioctls by which storaged asks clusterfs to remove a lock before it expires. Only clusterfs knows the holder. */
+/*
+ * The ioctls by which storaged asks clusterfs to remove a cluster lock before it expires. clusterfs has to decide that,
+ * because only it knows which node holds the lock.
+ */
 #include <stdint.h>
 
 #include <sys/ioctl.h>
 
 /*
- * A request to break a lock, made on the open directory priv/lock. Fails with EBUSY if another node holds the lock or
- * the holder is a member of the cluster, with EAGAIN if the lock was just renewed, and with ENOTTY or ENOSYS if the
- * file system lacks the ioctl.
+ * A request to break a cluster lock. The ioctl is made on the open directory priv/lock.
+ *
+ * It fails with EBUSY if a node other than `holder` has the lock, or if the node that has it is a member of the
+ * cluster. It fails with EAGAIN if the lock was just renewed, and with ENOTTY or ENOSYS if the file system lacks the
+ * ioctl.
  */
 typedef struct LockBreak {
         uint32_t holder;     /* the expected holder's node id, or 0 for any node */
@@ -20,9 +25,11 @@ typedef struct LockBreak {
 #define LOCK_BREAK_IOCTL _IOW(0xcf, 3, LockBreak)
 
 /*
- * A request to remove a lock that belongs to this node, and that the caller knows no process holds. Fails with EBUSY
- * for any other lock. The request may be made on any directory; even the result ENOENT proves that this node's copy of
- * the file tree is current.
+ * A request to remove a leftover cluster lock of this node. The caller must know that no process holds it. The ioctl
+ * fails with EBUSY for any other lock.
+ *
+ * It may be made on any directory. As a side effect, it proves that this node's copy of the file tree is current, even
+ * if the result is ENOENT.
  */
 typedef struct LockReclaim {
         uint32_t must_be_inherited; /* the lock must not have been taken or renewed since clusterfs started */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Walks /proc. Freeing a volume walks all descriptors of the node, so each descriptor costs only one system call, with
- * a path of one component.
+ * Walks the processes and their open files in /proc. The walk must be fast, because freeing a volume visits all
+ * descriptors of the node. So it makes only one system call for each descriptor, with a path of one component.
  */
 #include "base/procfs.h"
 
@@ -133,7 +133,7 @@ int procfs_each_file(open_file_fn *fn, void *userdata)
 
 bool open_file_is_written(const OpenFile *f)
 {
-        struct stat st; /* the link has the mode of the descriptor */
+        struct stat st; /* the mode of the link in /proc/PID/fd shows how the file was opened */
 
         return lstat(f->link, &st) == 0 && (st.st_mode & S_IWUSR);
 }

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The processes of this node, and the files that they have open. Nothing here touches those files, whose server may
- * hang. Each walk ends when its callback returns anything but 0, and returns that.
+ * Lists the processes of this node, and the files that they have open. The files themselves are never accessed, because
+ * their server may hang. Each walk stops when its callback returns a value other than 0, and returns that value.
  */
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
 typedef struct OpenFile {
-        const char *path; /* as the kernel shows it: without links, and wrong once its mount was detached */
+        const char *path; /* the file's path without symlinks; wrong once the file's mount was detached */
         const char *link; /* /proc/PID/fd/N */
         pid_t pid;
 } OpenFile;

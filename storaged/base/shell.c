@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Between single quotes, only the quote itself is special. */
+/* Quotes words for a shell. We use single quotes, between which only the quote itself needs escaping. */
 #include "base/shell.h"
 
 bool shell_is_plain(const char *word)

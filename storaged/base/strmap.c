@@ -34,7 +34,7 @@ static void grow(StrMap *m)
 
         larger.buckets = calloc(larger.n_buckets, sizeof(*larger.buckets));
         if (!larger.buckets)
-                return; /* the table still works, with longer chains */
+                return; /* keep the old buckets; the table still works, with longer chains */
         insert_chain(&larger, m->first);
         for (size_t i = 0; i < m->n_buckets; i++)
                 insert_chain(&larger, m->buckets[i]);

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reads text files whatever editor saved them. A UTF-16 file is converted as a whole; it is recognised by its
- * byte-order mark or, without one, by every other byte of most characters being 0. Everything else is read as UTF-8,
- * and each invalid byte is converted by itself: two people may have edited the file with different encodings. The C
- * library's iconv does the conversion.
+ * Converts text files to UTF-8, whichever editor has saved them. The C library's iconv does the conversion.
+ *
+ * A UTF-16 file is converted as a whole. It is recognised by its byte-order mark, or else because most of its
+ * characters have one byte that is 0.
+ *
+ * Any other file is read as UTF-8, and only its invalid bytes are converted from Windows-1252. They are converted one
+ * by one, because two people may have edited the file with different encodings.
  */
 #include "base/textfile.h"
 
@@ -24,7 +27,7 @@ typedef struct Reader {
         unsigned flags;
         iconv_t legacy; /* the converter from Windows-1252, opened when first needed */
         StrBuf text;
-        VEC(TextLine) lines; /* `s` is set at the end, as the text moves while it grows */
+        VEC(TextLine) lines; /* each line's pointer `s` is set last, because the text is reallocated as it grows */
         unsigned nul_line;
 } Reader;
 
@@ -140,9 +143,9 @@ static int add_line(Reader *r, const char *s, size_t len, TextLine line)
 }
 
 /*
- * Splits the bytes into lines. A lone CR ends lines only in a file without LF: in other files it is the trace of a line
- * ending that was converted twice. A byte-order mark is skipped at the beginning of any line, because files are joined
- * with cat(1).
+ * Splits the bytes into lines. A lone CR ends a line only in a file without any LF, because in other files it is left
+ * over from a line ending that was converted twice. A byte-order mark is skipped at the beginning of any line, because
+ * files may have been joined with cat(1).
  */
 static int add_lines(Reader *r, const char *bytes, size_t len)
 {

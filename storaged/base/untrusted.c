@@ -77,7 +77,11 @@ int untrusted_run(const struct storaged_host *host, const char *const *argv, int
         if (fstat(fd, &st) < 0)
                 return error_set(err, -errno, "can't pass a file to %s: %m", argv[0]);
         has_changed_group = opens_file && geteuid() == 0 && fchown(fd, (uid_t) -1, UNTRUSTED_ID) == 0;
-        if (opens_file && !has_changed_group && st.st_gid != 0) /* fchown() fails on an NFS server that squashes root */
+        /*
+         * If the file's group can't be changed, run the program in the file's present group, unless that is root's.
+         * fchown() fails on an NFS server that squashes root.
+         */
+        if (opens_file && !has_changed_group && st.st_gid != 0)
                 l.group = st.st_gid;
         r = launch(&l, can_be_unprivileged(&l, opens_file, argv[0]), argv, out, ret, err);
         if (has_changed_group && fchown(fd, (uid_t) -1, st.st_gid) < 0 && r >= 0)

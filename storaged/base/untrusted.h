@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Programs that parse a file from outside run as a user who owns nothing, and get the file as their standard input. */
+/*
+ * Runs a program that parses an untrusted file. The program runs as a user who owns nothing, and gets the file as its
+ * standard input.
+ */
 #include <storaged/plugin.h>
 
 #define UNTRUSTED_PATH "/proc/self/fd/0" /* the input's path, for a program that opens the file itself */

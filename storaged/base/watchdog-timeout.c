@@ -37,7 +37,10 @@ int watchdog_timeout_stop(int fd)
 {
         int option = WDIOS_DISABLECARD;
 
-        /* Writing 'V' succeeds even with nowayout, so only the ioctl reveals such a driver. */
+        /*
+         * Detect a driver that can't be stopped (nowayout) with the ioctl, because writing the magic character 'V'
+         * succeeds even with such a driver.
+         */
         if (ioctl(fd, WDIOC_SETOPTIONS, &option) < 0 && errno == EBUSY)
                 return -EBUSY;
         return write(fd, "V", 1) < 0 ? -errno : 0;

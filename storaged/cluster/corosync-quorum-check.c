@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Checks that Corosync still works. libquorum reports only changes, and a Corosync that hangs reports nothing. So a
- * thread sends messages to a process group of its own. The thread may block for ever, and shares only a socket with the
- * event loop: it writes its results there, and ends when the other side is closed.
+ * Checks that Corosync still works. libquorum can't show that, because it reports only changes, and a hung Corosync
+ * reports nothing. So a thread sends messages through a Corosync process group of its own, and waits for them to
+ * return.
+ *
+ * The thread may block forever, so it shares only a socket with the event loop. It writes its results to that socket,
+ * and ends when the other side is closed.
  */
 #include "base/try.h"
 #include "cluster/quorum-check.h"
@@ -110,8 +113,9 @@ static bool round_trip(Sender *s)
 }
 
 /*
- * Makes two round trips, and reports the quorum to the event loop. A Corosync that wakes up may deliver one message
- * with the token that it held when it stopped, but not a second.
+ * Sends two messages through the cluster in turn, and then reports the quorum to the event loop. One message would not
+ * prove that the quorum is current: a Corosync that resumes after a pause may deliver one message with the ring's token
+ * that it still holds, but not a second.
  */
 static bool send_heartbeat(Sender *s)
 {
@@ -285,7 +289,10 @@ static int on_heartbeat(sd_event_source *source, int fd, uint32_t events, void *
         return 0;
 }
 
-/* Reports that no result has come. The thread first gets more time, because this process may have been stopped. */
+/*
+ * Reports that the thread has delivered no result in time. Before that, the thread gets some extra time, because the
+ * cause may be that this whole process was stopped.
+ */
 static int on_silence(sd_event_source *source, uint64_t usec, void *userdata)
 {
         QuorumCheck *p = userdata;

@@ -163,8 +163,8 @@ FileScan file_scan_begin_unchecked(void)
 }
 
 /*
- * Begins a scan, and reads one file to check that clusterfs answers. A hung clusterfs sends no notifications, so the
- * cache would wrongly seem current.
+ * Begins a series of cached reads (a scan). It reads one file to check that clusterfs answers, because a hung clusterfs
+ * sends no notifications, and the cache would wrongly seem current.
  */
 FileScan file_scan_begin(void)
 {

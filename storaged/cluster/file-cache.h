@@ -18,10 +18,10 @@ void file_cache_close(void);
 void file_cache_follow(void);
 
 /*
- * A scan makes file_cache_read() and file_cache_list() use the cache in this thread. A scan blocks, so it must not span
- * a job's wait. Usage:
+ * Marks a series of reads (a scan), during which file_cache_read() and file_cache_list() use the cache in this thread.
+ * A scan is blocking work, so a job must not wait while one is open.
  *
- * AUTO(file_scan_end) FileScan scan = file_scan_begin();
+ * Usage: AUTO(file_scan_end) FileScan scan = file_scan_begin();
  */
 typedef struct FileScan {
         bool is_outermost;
@@ -29,11 +29,11 @@ typedef struct FileScan {
 
 FileScan file_scan_begin(void);
 /*
- * Begins a scan without checking whether clusterfs hangs. Use it only after reading a file there, or if no decision
- * depends on the result.
+ * Like file_scan_begin(), but does not check whether clusterfs hangs. Use it only just after reading a file from
+ * clusterfs, or if no decision depends on the result.
  */
 FileScan file_scan_begin_unchecked(void);
-/* Begins a scan that bypasses the cache, as do the scans nested in it. */
+/* Begins a series of reads that bypasses the cache. Any FileScan that begins within it bypasses the cache, too. */
 FileScan file_scan_begin_uncached(void);
 void file_scan_end(FileScan *scan);
 
@@ -41,6 +41,9 @@ void file_scan_end(FileScan *scan);
 int file_cache_read(const char *path, size_t max, char **ret, size_t *ret_len);
 int file_cache_list(const char *path, StrList *ret);
 
-/* Cached versions of fs_glance() for a file, and of fs_glance_dir(). Each call is an unchecked scan of its own. */
+/*
+ * Cached versions of fs_glance() for a file, and of fs_glance_dir(). They need no FileScan, because each call begins
+ * its own with file_scan_begin_unchecked().
+ */
 int file_cache_glance(const char *path, FsSeen *ret);
 int file_cache_glance_dir(const char *path, StrList *ret);

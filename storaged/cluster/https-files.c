@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Manages the HTTPS certificate, which is separate from the certificate by which nodes recognise each other: browsers
- * need addresses in it and a short life, and the port must work without quorum and without the cluster file system. A
- * single node writes nothing to that file system, so it has nothing to lose when it joins a cluster.
+ * Manages the certificate of the HTTPS port.
+ *
+ * It is separate from the certificate by which nodes recognise each other, for two reasons. Browsers need a certificate
+ * that lists the node's addresses and has a short lifetime. The HTTPS port must also work without quorum and without
+ * the cluster file system.
+ *
+ * A node that is in no cluster writes none of these files to the cluster file system, so it loses nothing when it joins
+ * a cluster.
  */
 #include "cluster/https-files.h"
 
@@ -178,8 +183,8 @@ static int add_name(StrList *names, const char *name)
 }
 
 /*
- * Adds the machine's current names and addresses. They come and go, so a change does not cause a new certificate:
- * clients may have pinned its fingerprint.
+ * Adds the machine's current names and addresses to the names for a new certificate. A later change of them does not
+ * cause a new certificate, because they change often, and clients may have pinned the certificate's fingerprint.
  */
 static int add_machine_names(StrList *names)
 {

@@ -30,7 +30,8 @@ int https_file_read(HttpsFile *f, const char *dir, const char *name);
 /* Checks that clients could use the chain and key, and stores them as HTTPS_CUSTOM. */
 int https_files_set_custom(const char *dir, const char *chain, const char *key, struct storaged_error *err);
 /*
- * Makes HTTPS_OWN if it is missing, about to expire, lacks one of `names`, or is not from the authority in `shared`.
- * If that is NULL or has no authority, the node uses one of its own. Returns 1 if the cluster has an authority, else 0.
+ * Creates the node's own HTTPS certificate (HTTPS_OWN) if it is missing, is about to expire, lacks one of `names`, or
+ * was not signed by the certificate authority in the directory `shared`. If `shared` is NULL or has no authority, the
+ * node uses an authority of its own. Returns 1 if the cluster has an authority, else 0.
  */
 int https_files_renew(const char *dir, const char *shared, const StrList *names, struct storaged_error *err);

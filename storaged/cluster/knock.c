@@ -22,9 +22,9 @@
 #define PAUSE_MS 5   /* the polling interval, as a dropped packet causes no event */
 
 /*
- * Makes the socket drop incoming packets. Recent kernels allow a filter for TCP only with CAP_NET_ADMIN, which
- * storaged's systemd unit lacks. Requiring the highest TTL has the same effect, unless the nodes are configured to send
- * that TTL.
+ * Makes the socket drop incoming packets. Recent kernels allow a socket filter for TCP only with CAP_NET_ADMIN, which
+ * storaged's systemd unit lacks. The alternative is to accept only packets with the highest TTL. That also drops all
+ * packets, unless the nodes are configured to send that TTL.
  */
 static bool drop_answers(int fd, bool is_ipv6)
 {

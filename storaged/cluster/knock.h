@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Tests whether a firewall lets TCP reach a port of another node. No server has to listen, or notices the test. */
+/*
+ * Tests whether a firewall lets TCP reach a port of another node. No server has to listen on the port, and a server
+ * that does listen does not notice the test.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The socket's calls time out several times a second, so that the deadline and the end of storaged are noticed. */
+/*
+ * Makes a blocking HTTPS request to a node that is identified by its certificate's fingerprint. Calls on the socket
+ * time out several times a second, so that we notice the deadline or a shutdown of storaged.
+ */
 #include "cluster/pinned-call.h"
 
 #include <errno.h>
@@ -14,7 +17,7 @@
 #define CONNECT_S 10
 #define TICK_USEC 250000
 #define HANDSHAKE_USEC (30 * USEC_PER_SEC)
-#define ANSWER_USEC (200 * USEC_PER_SEC) /* the member may have to wait for a lock */
+#define ANSWER_USEC (200 * USEC_PER_SEC) /* a long timeout, as the answering node may have to wait for a lock */
 #define BODY_MAX (2u << 20)
 
 typedef struct Connection {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Evidence that Corosync's view is current: at each interval, two messages make a round trip through the cluster. */
+/*
+ * Checks that Corosync's view of the quorum is current, by periodically sending two messages on a round trip through
+ * the cluster.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -18,8 +21,9 @@ typedef struct QuorumCheckResult {
 } QuorumCheckResult;
 
 /*
- * Returns whether this partition has a quorum that rests on a majority. The threshold counts, too, because with
- * auto_tie_breaker half of the votes are quorate although the threshold is more than half.
+ * Returns whether this partition has a quorum that rests on a majority. Either its votes or Corosync's quorum threshold
+ * must reach `majority`. The threshold is accepted, too, because with auto_tie_breaker half of the votes are quorate
+ * although the threshold is more than half.
  */
 static inline bool quorum_check_is_majority(const QuorumCheckResult *result, uint64_t majority)
 {
@@ -37,8 +41,8 @@ QuorumCheck *quorum_check_free(QuorumCheck *p);
 #define QUORUM_CHECK_MESSAGE_MAX (128u << 10)
 
 /*
- * Opens a broadcast channel, and returns its socket or -errno. Each packet that is sent arrives at the sockets of all
- * nodes, this node included, unless the cluster is split. QUORUM_CHECK_GAP arrives when a participant has joined, or
- * has ended while its node lives on.
+ * Opens a broadcast channel through Corosync, and returns its socket or -errno. Each packet that is sent arrives at the
+ * sockets of all nodes, this node included, unless the cluster is split. The special packet QUORUM_CHECK_GAP arrives
+ * when a process has joined the channel, or has ended while its node stays up.
  */
 int quorum_check_open_channel(void);

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node is recognised by its public key: the one in nodes/<node>.crt of the cluster file system, where only members
- * can write. So a removed node can't impersonate another one, even though it has a copy of the authority's key: it can
- * sign a certificate in the name of another node, but does not have that node's key.
+ * Verifies the TLS certificates of other nodes.
  *
- * The signature of the authority counts only for nodes of release 0.1.0. Their keys are in the shared directory
+ * A node is recognised by its public key, which must match nodes/<node>.crt in the cluster file system. Only members
+ * can write there. A removed node still has the certificate authority's key, and so can sign a certificate in another
+ * node's name. But it can't impersonate that node, because it lacks that node's private key.
+ *
+ * The authority's signature is accepted instead only for nodes of release 0.1.0. Their keys are in the shared directory
  * (cluster/certs.c), and for up to a day they may present a certificate that is no longer there.
  *
- * The files are checked every time, and read if they have changed. If the file system does not answer, or the file of a
- * member is missing, the last content counts: the cluster file system may be restarting, and a node makes its file
- * again if somebody removed it (core/nodes/links.c).
+ * Each check rereads the files that have changed. If the cluster file system does not answer, we use the last content,
+ * because it may be restarting. We do the same if a member's file is missing, because the member creates the file again
+ * (core/nodes/links.c).
  */
 #include "cluster/trust.h"
 

@@ -20,7 +20,10 @@ DEFINE_CLEANUP(Trust *, trust_free)
 
 /* Gets the name in the peer's certificate, which is not verified yet. Returns -EACCES if there is no name. */
 int trust_get_name(gnutls_session_t session, char *ret, size_t size);
-/* Forgets the nodes that are not in `nodes`, as a node that joins later under an old name may be another machine. */
+/*
+ * Forgets the stored keys of all nodes that are not in `nodes`, because a node that joins later under an old name may
+ * be another machine.
+ */
 void trust_keep(Trust *t, const StrList *nodes);
 /* Returns 0 if the peer is `node`, or else -EACCES. The caller has checked that `node` is a member. */
 int trust_check(Trust *t, gnutls_session_t session, const char *node, enum trust_role role);

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Creates and reads X.509 certificates with GnuTLS. Each request checks that its sender is a member, so a certificate's
- * validity period adds no protection, and with a wrong clock at boot it could cut a node off. Nodes of this release
- * ignore the period (cluster/trust.c), but nodes of the previous release check it. So certificates are valid from long
- * ago until far in the future, even if they are made while the clock is wrong.
+ * Creates and reads X.509 certificates with GnuTLS.
+ *
+ * Nodes of this release ignore the validity period of each other's certificates (cluster/trust.c). The period adds no
+ * protection, because each request checks that its sender is a member. With a wrong clock at boot, it could also cut a
+ * node off.
+ *
+ * Nodes of the previous release do check the period. So we make the nodes' certificates valid from long ago until far
+ * in the future, even if the clock is wrong at that moment.
  */
 #include "base/try.h"
 #include "cluster/x509.h"
@@ -15,7 +19,7 @@
 
 #define DAY_SEC (24 * 60 * 60)
 #define VALID_DAYS (20 * 365)
-#define SERVER_DAYS 730                  /* Apple's systems refuse more than 825 */
+#define SERVER_DAYS 730                  /* the lifetime of an HTTPS certificate; Apple's systems refuse more than 825 days */
 #define VALID_FROM ((time_t) 1577836800) /* 2020-01-01 */
 #define NOT_BEFORE ((time_t) 1767225600) /* 2026-01-01; a clock that shows an earlier time is wrong */
 #define NO_TIMES (GNUTLS_VERIFY_DISABLE_TIME_CHECKS | GNUTLS_VERIFY_DISABLE_TRUSTED_TIME_CHECKS)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The descriptor of the core's own background tasks and records. */
+/* Defines the module descriptor that registers the core's own background tasks and kinds of state files (records). */
 #include "core/config/cluster-file.h"
 #include "core/config/options.h"
 #include "core/module.h"

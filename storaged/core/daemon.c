@@ -126,7 +126,10 @@ static int list_plugins(const char *dir, StrList *ret, struct storaged_error *er
         return 0;
 }
 
-/* One process describes all plugins. If that fails, each is tried alone, and those that can't be used are ignored. */
+/*
+ * Loads the descriptions of all plugins with one worker process. If that fails, each plugin is tried in a process of
+ * its own, and those that can't be used are ignored.
+ */
 static int load_plugins(Core *c, const DaemonOptions *o, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT, texts = STRLIST_INIT;
@@ -202,7 +205,10 @@ static void enable_io_timeout(Core *c)
                 log_error("out of memory: a cluster file system that hangs will block this daemon");
 }
 
-/* Reports changes on a cluster file system, because inotify does not see those of other nodes. */
+/*
+ * Handles a change notification from the cluster file system. These notifications are needed because inotify does not
+ * see the changes that other nodes make.
+ */
 static void on_cluster_change(void *userdata, const char *path)
 {
         Core *c = userdata;
@@ -274,7 +280,8 @@ bool daemon_has_joined(const Core *c)
         path = xasprintf("%s/.members", c->paths.cluster);
         r = fs_glance_file(path, MEMBERS_FILE_MAX, &text, &len);
         if (r < 0)
-                return r == -ENOENT; /* a plain directory has no such file */
+                /* Without .members, this is a plain directory and no cluster file system, so it needs no quorum. */
+                return r == -ENOENT;
         return json_parse(text, len, &members) >= 0 && json_get_int(json_get(members, "cluster"), "quorate", 0) == 1;
 }
 
@@ -338,8 +345,8 @@ static int make_directories(Core *c, struct storaged_error *err)
 }
 
 /*
- * If the cluster file system does not answer, the daemon starts without storages. on_cluster_answers() does the rest
- * later.
+ * Checks whether the cluster file system answers. If it does not, the daemon starts without storages, and
+ * on_cluster_answers() completes the start later.
  */
 static void probe_cluster_directory(Core *c)
 {
@@ -415,7 +422,11 @@ static int check_change(Job *j, const StorageConfig *next, struct storaged_error
 static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
         TRY(MODULES_CHECK(check_definition, j, d, err));
-        if (!d->storage) /* before a removal, record the storage's aliases, so that its leases can still be found */
+        /*
+         * Before a storage is removed, record its aliases (other storage ids for the same data), so that the leases of
+         * its volumes can still be found.
+         */
+        if (!d->storage)
                 TRY(job_storage_aliases_update(j, d->id, err));
         if (d->storage && !d->is_forced) {
                 if (d->is_new)
@@ -427,8 +438,9 @@ static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 }
 
 /*
- * Completes a change of a storage, and takes leases for its active volumes. An unmanaged storage of Proxmox VE gets no
- * leases, because Proxmox VE's own code would never give them back.
+ * Completes a change of a storage's definition, and takes leases for its active volumes, which record that this node
+ * uses them. A storage that Proxmox VE uses without asking storaged gets no leases, because Proxmox VE's own code would
+ * never release them.
  */
 static void on_defined(Job *j, Defining *d, bool is_written)
 {

@@ -22,7 +22,10 @@ typedef struct DaemonOptions {
         unsigned stall_wait_s;   /* how long starts and changes wait for an unresponsive storage */
         unsigned node_grace_s;   /* extra seconds that another node gets to show that it is alive */
         unsigned gone_after_s;   /* after this time out of the cluster a node is presumed dead; 0: default */
-        bool is_passive; /* A passive core only reads, beside a running daemon. It has no storages, tasks or locks. */
+        /*
+         * Only read, alongside a running daemon. Such a "passive" core runs no storages or tasks, and takes no locks.
+         */
+        bool is_passive;
 } DaemonOptions;
 
 int daemon_new(Core **ret, const DaemonOptions *options, sd_event *event, struct storaged_error *err);
@@ -35,7 +38,10 @@ DEFINE_CLEANUP(Core *, daemon_free)
 void daemon_freshen(Core *c);
 /* Like daemon_freshen(), but only for storage.cfg. */
 void daemon_freshen_storages(Core *c);
-/* Counts the facts that the starting daemon is still waiting for: the states of storages, and the cluster's members. */
+/*
+ * Returns how many things the starting daemon has yet to learn. It waits for the state of each storage, and for the
+ * cluster's members.
+ */
 unsigned daemon_count_unknown(const Core *c);
 /* True if Corosync and the cluster file system both have quorum, or if there is no cluster. */
 bool daemon_has_joined(const Core *c);

@@ -25,7 +25,7 @@ typedef struct ModuleHooks {
 
         /* --- adding, changing and removing a storage; the hooks run in this order */
 
-        /* May refuse the new definition or the removal. Changes nothing. */
+        /* Checks a storage's new definition or its removal, and may refuse it. The hook must change nothing. */
         int (*check_definition)(Job *j, const Defining *d, struct storaged_error *err);
         /* May refuse a change of an existing storage, unless the change is forced. */
         int (*check_storage_change)(Job *j, const StorageConfig *next, struct storaged_error *err);
@@ -39,14 +39,20 @@ typedef struct ModuleHooks {
 
         /* --- hooks for operations on storages and volumes */
 
-        /* Reacts to a storage whose status offers to repair the findings with these codes. */
+        /*
+         * Called when a storage's status reports problems that its plugin can repair. `codes` lists the codes of these
+         * problems.
+         */
         void (*repair_offered)(Core *c, const StorageConfig *s, const char *codes);
         /*
          * Checks whether a guest uses a volume that is about to be changed. The hook must then resume or end the change
          * itself.
          */
         void (*check_in_use)(VolumeJob *j);
-        /* May refuse a volume's activation. It runs after this node has become a holder of the volume's lease. */
+        /*
+         * May refuse a volume's activation. It runs after this node has taken the volume's lease, which records that
+         * the node uses the volume.
+         */
         int (*check_activation)(Job *j, const char *storage, struct storaged_error *err);
         /* Returns -EBUSY if a node that has been absent for long may still write to the storage. Blocks. */
         int (*check_node_is_reset)(const Paths *p, const char *node, const char *storage, struct storaged_error *err);
@@ -55,9 +61,15 @@ typedef struct ModuleHooks {
 
         /* Runs a request's operation on a volume in place of volume_call(). */
         void (*call_volume)(struct Request *r, const struct VolumeCall *call, reply_fn fn);
-        /* Handles a snapshot or a resize, which has to pass through the guest if one runs on the volume. */
+        /*
+         * Handles a request for a snapshot or a resize. If a running guest uses the volume, the change has to be made
+         * through that guest's QEMU.
+         */
         void (*handle_live_change)(struct Request *r);
-        /* Adds the details that a client has asked for, a list of words, to the rows of a storage's listing. */
+        /*
+         * Adds extra information to each volume in a storage's listing. `details` is the list of words by which the
+         * client has asked for it.
+         */
         int (*add_volume_details)(Job *j, const char *storage, const char *details, json_object *rows,
                                   struct storaged_error *err);
         /* Adds the affected guests to each problem in `answer`, and replies with the result. */
@@ -79,9 +91,15 @@ typedef struct ModuleHooks {
 
         /* May refuse a new fencing mode. */
         int (*check_fencing_mode)(Job *j, const char *mode, struct storaged_error *err);
-        /* Runs after a storage of Proxmox VE has become managed. `s` is NULL if it was removed meanwhile. */
+        /*
+         * Runs after a storage has become managed, which means that Proxmox VE asks storaged before it uses a volume.
+         * `s` is NULL if the storage was removed meanwhile.
+         */
         void (*after_manage)(Job *j, const StorageConfig *s);
-        /* Prepares a storage for Proxmox VE's own code, and may refuse to hand it back. */
+        /*
+         * Runs before storaged stops managing a storage and hands it back to Proxmox VE's own code. The hook prepares
+         * the storage, and may refuse.
+         */
         int (*before_unmanage)(Job *j, const char *storage, bool is_forced, struct storaged_error *err);
         /* Tells whether this node watches thin disks, and so will extend one that is full. */
         bool (*grows_thin_disks)(const Core *c);

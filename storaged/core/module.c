@@ -126,7 +126,10 @@ const struct BackgroundTask *const *modules_get_background_tasks(void)
 
 const struct RecordKind *const *modules_get_records(void)
 {
-        assert(registry.records.n > 0); /* an empty list would make every record look like a foreign file */
+        /*
+         * The modules must be registered by now. Otherwise none of storaged's state files would be recognized as such.
+         */
+        assert(registry.records.n > 0);
         return registry.records.items;
 }
 
@@ -142,6 +145,6 @@ const DoctorCheck *modules_get_doctor_checks(void)
 
 void *module_get_state(const Core *c, ModuleState *state)
 {
-        place_state(state); /* for unit tests, which need not register the module */
+        place_state(state); /* allocate the offset now, because unit tests need not register the module */
         return (char *) c->module_states + state->end - state->size;
 }

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Fences nodes with persistent reservations. Registered keys alone do not restrict access. A LUN is reserved only while
- * a node is fenced, and only after all remaining nodes have registered their keys. Any host can register at any time,
- * so the fence depends on one rule: on a reserved LUN that lacks its key, a node registers only if the cluster has just
- * admitted it.
+ * Fences nodes with persistent reservations.
+ *
+ * Each node registers a key on each LUN, which by itself does not restrict access. A LUN is reserved only while a node
+ * is fenced, and only after all remaining nodes have registered their keys.
+ *
+ * The LUN lets any host register at any time, so a fenced node could regain access. The fence therefore depends on one
+ * rule: if a reserved LUN lacks a node's key, the node registers only if the cluster has just admitted it.
  */
 #include "lvm/fencing/fencing.h"
 
@@ -198,7 +201,11 @@ static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
 
         for (size_t left = lun->n_keys; r >= 0 && left > 0 && (victim = find_foreign_key(w, lun)); left--) {
                 r = reservation_preempt(lun, w->key, victim);
-                if (r >= 0 || r == -EBADE) /* the key may have been withdrawn meanwhile */
+                /*
+                 * Reread the keys, even after a reservation conflict (-EBADE), which may only mean that the key was
+                 * removed meanwhile.
+                 */
+                if (r >= 0 || r == -EBADE)
                         r = reservation_read(lun);
                 r = fail(w, r, "remove the node's key from", err);
         }
@@ -317,7 +324,11 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
                 return fencing_answer(f, true, "search for the volume group", "no LUN of volume group %s is visible",
                                       l->vg);
         if (r == -ENOENT && (str_eq(f->action, "fence-withdraw") || str_eq(f->action, "fence-register")))
-                return 0; /* if this node needs a key, check_others() reports that it has none */
+                /*
+                 * Succeed, because this node sees no LUN of the group. If it does need a key, check_others() reports
+                 * the missing key.
+                 */
+                return 0;
         if (r < 0)
                 return r;
         if (str_eq(f->action, "fence-try"))

@@ -6,7 +6,11 @@
  */
 #include "lvm/fencing/reservation.h"
 
-#define COMMAND_MS 30000 /* the same as the kernel's timeout, because a timeout starts its error recovery */
+/*
+ * The timeout of a reservation command. It is as long as the kernel's own, because an expired timeout starts the
+ * kernel's error recovery.
+ */
+#define COMMAND_MS 30000
 
 typedef struct Change {
         enum { REGISTER, RESERVE, RELEASE, CLEAR, PREEMPT, PREEMPT_AND_ABORT } action;

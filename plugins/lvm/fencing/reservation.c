@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Commands go to each path directly. The kernel's own ioctls fail as soon as one path is down, and can't read keys.
- * Disks are opened read-only, as udev would scan them after a writer; the worker's capabilities allow the commands all
- * the same.
+ * Reads and changes the persistent reservations of a LUN. Commands go to each path directly, because the kernel's
+ * reservation ioctls fail as soon as one path is down, and can't read keys.
+ *
+ * Disks are opened read-only, because udev rescans a disk that was open for writing. The worker's capabilities allow
+ * the commands even on a read-only descriptor.
  */
 #include "lvm/fencing/reservation.h"
 
@@ -154,8 +156,8 @@ bool reservation_is_lvm_key(uint64_t key)
 /* --- changing the LUN's keys and reservation */
 
 /*
- * Fails with -EBADE if this node has been fenced since it read the keys. Otherwise a reservation conflict only means
- * that a path is new.
+ * Finds the cause of a reservation conflict. Fails with -EBADE if this node has been fenced since it read the keys.
+ * Otherwise the conflict only means that a path is new and not registered yet.
  */
 static int check_not_preempted(const Reservation *r, uint64_t key)
 {
@@ -193,7 +195,10 @@ int reservation_register(const Reservation *r, uint64_t key)
         for (size_t i = 0; i < r->paths.n; i++) {
                 int e = register_path(r, r->paths.items[i], key, is_lasting);
 
-                /* LIO offers persistence even if it has no place to store the state. */
+                /*
+                 * Retry without asking for persistence across a power loss. LIO offers persistence even if it has no
+                 * place to store the state.
+                 */
                 if (e < 0 && e != -EBADE && is_lasting)
                         e = register_path(r, r->paths.items[i], key, false);
                 if (e != -ENOLINK && (result == 0 || result == -ENOLINK))
@@ -204,7 +209,11 @@ int reservation_register(const Reservation *r, uint64_t key)
 
 int reservation_unregister(const Reservation *r, uint64_t key)
 {
-        bool is_lasting = r->can_last; /* the last REGISTER decides on persistence for all hosts */
+        /*
+         * Ask for persistence across a power loss even when unregistering, because the last REGISTER command sets it
+         * for all hosts.
+         */
+        bool is_lasting = r->can_last;
 
         for (size_t i = 0; i < r->paths.n; i++) {
                 int e = change(r, r->paths.items[i], (Change) { REGISTER, key, 0, is_lasting });

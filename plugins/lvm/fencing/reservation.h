@@ -15,7 +15,8 @@ typedef struct Reservation Reservation;
 struct Change;
 
 typedef struct ReservationProtocol {
-        const char *method, *trial; /* how a proof of fencing names the protocol and its test write */
+        /* the names of the protocol and of its test write, for the report that a node is fenced */
+        const char *method, *trial;
         int (*read)(int fd, Reservation *r);
         int (*change)(int fd, const struct Change *c);
         int (*try_write)(int fd, bool is_reserved);

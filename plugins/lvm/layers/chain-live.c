@@ -25,8 +25,9 @@
 #include "lvm/places.h"
 #include "lvm/space.h"
 
-#define MERGED_TAG "storaged-merged/"   /* + the UUID of the overlay */
-#define RENAMED_TAG "storaged-renamed/" /* + the snapshot's old name */
+/* the prefix of the tag on a snapshot that an overlay was merged into; the overlay's UUID follows */
+#define MERGED_TAG "storaged-merged/"
+#define RENAMED_TAG "storaged-renamed/" /* the prefix of the tag on a renamed snapshot; its old name follows */
 
 /* --- finding and changing the LV tags that mark an unfinished step */
 
@@ -78,7 +79,10 @@ static int promote(Lvm *l, STORAGED_VOL, const char *lv, struct storaged_error *
         return layer_rename(l, lv, vol->name, err);
 }
 
-/* Removes the tag of a finished step. While a LUN is missing the tag stays, so that the guest can start. */
+/*
+ * Removes the LV tag that marked a chain change as unfinished. While a LUN of the group is missing, the tag is left in
+ * place without an error, so that the guest can start.
+ */
 static int drop_tag(Lvm *l, const Tagged *t, struct storaged_error *err)
 {
         return l->cmd.lacks_device ? 0 : change_tag(l, "deltag", t, err);
@@ -167,7 +171,10 @@ static int find_holder(Lvm *l, const OpenFiles *open, const char *lv, struct sto
         TRY(lvm_device_path(l, lv, path, sizeof(path), err));
         if (TRY(open_files_query(open, path, err)) == HOLDER_WRITER)
                 return HOLDER_WRITER;
-        /* This waits for udev, which reads each device that QEMU has just closed. */
+        /*
+         * Check whether anything else has the device open. The check waits for udev, which briefly reads each device
+         * that QEMU has just closed.
+         */
         return lvm_refuse_open(l, lv, NULL) < 0 ? HOLDER_READER : HOLDER_NONE;
 }
 
@@ -210,8 +217,8 @@ static int add_header(Lvm *l, STORAGED_VOL, const Links *all, LiveImage *image, 
 }
 
 /*
- * Finds the volume's images, who has them open, and their backing files. The headers are read last, because finding the
- * holders flushes them.
+ * Finds the volume's images, who has them open, and their backing files. The headers are read last, because the search
+ * for processes that have an image open also flushes their writes to the header.
  */
 static int scan_chain(Lvm *l, STORAGED_VOL, LiveChain *c, Links **ret, struct storaged_error *err)
 {
@@ -338,9 +345,11 @@ static int resize_top(Lvm *l, STORAGED_VOL, const Links *all, uint64_t bytes, st
 }
 
 /*
- * After QEMU has committed a snapshot into its parent, points the branches that QEMU does not know at the parent. The
- * commit has happened if the volume's chain now bypasses the snapshot, because lvm_prepare_merge() has left the parent
- * no other child.
+ * After QEMU has committed a snapshot into its parent, makes that parent the backing file of the snapshot's other
+ * children. QEMU does not know those images, because they are on other branches.
+ *
+ * We know that the commit has happened if the volume's chain now bypasses the snapshot, because lvm_prepare_merge() has
+ * left the parent no other child.
  */
 static int follow_commit(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
@@ -364,7 +373,10 @@ static int replace_child(Lvm *l, STORAGED_VOL, const char *replacement, const ch
         char lv[LVM_NAME_MAX];
 
         if (chain_is_top(child)) {
-                /* If the LV can't be reduced, the rename restores the size of its device. */
+                /*
+                 * Reduce the LV to the size of its shortened device. A failure is harmless, because the rename below
+                 * then restores the device's full size.
+                 */
                 (void) thin_fit(l, vol->name, replacement, NULL);
                 TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
                 return replace_swap(l, vol, vol->name, replacement, err);
@@ -389,8 +401,8 @@ static bool keeps_chain(uint32_t step)
 }
 
 /*
- * Runs a step that leaves the chain as it is: activates the top layer, or trims a snapshot. An overlay whose creation
- * was interrupted is not active yet.
+ * Runs a step that leaves the chain as it is: activates the top layer, or trims a snapshot. The activation is needed
+ * because an overlay whose creation was interrupted is not active yet.
  */
 static int run_maintenance_step(Lvm *l, STORAGED_VOL, const struct storaged_chain_spec *spec,
                                 struct storaged_error *err)
@@ -481,7 +493,11 @@ int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, struct s
             find_holder(l, &open, top.backing, err) != HOLDER_WRITER)
                 return error_set(err, -EBUSY, "volume %s:%s: no guest writes to its newest snapshot", l->storage,
                                  vol.name);
-        if (paused_at) /* without the guest's last offset, the snapshot keeps its spare space */
+        /*
+         * Cut off the snapshot's spare space, which is only possible if we know up to which offset the paused guest has
+         * written.
+         */
+        if (paused_at)
                 (void) thin_shorten(l, vol.name, top.backing, strtoull(paused_at, NULL, 10), NULL);
         return layer_empty(l, vol.name, err);
 }
@@ -498,7 +514,11 @@ int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *user
         TRY(lvm_find(l, vol->name, &lv, err));
         TRY(links_read(l, vol, &all, err));
         TRY(links_need_sound(l, vol, all, err));
-        chain_unprotect(l, vol, false); /* a manager that opens each layer itself may open them for writing */
+        /*
+         * Clear the layers' read-only flags, because a guest manager that opens each layer itself may open them for
+         * writing.
+         */
+        chain_unprotect(l, vol, false);
         row.bytes = all->bytes;
         for (const Link *k = links_of(all, all->on);; k = links_of(all, k->on)) {
                 row.parent = k ? k->snap : NULL;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each link leads to udev's link for the LV's UUID. So it follows a rename, and never leads to another LV. */
+/*
+ * Creates symbolic links to the layers of a volume. Each one points to udev's link for the LV's UUID, so it stays valid
+ * after a rename, and never leads to another LV.
+ */
 #include "lvm/layers/layer-links.h"
 
 #include <errno.h>

@@ -15,7 +15,11 @@
 #include "lvm/places.h"
 #include "lvm/share.h"
 
-#define AUTOCLEAR_OFFSET 88 /* of the autoclear bits in a qcow2 header; without them, QEMU distrusts the bitmaps */
+/*
+ * The offset of the autoclear bits in a qcow2 header. If these bits are cleared, QEMU treats the image's bitmaps as
+ * invalid.
+ */
+#define AUTOCLEAR_OFFSET 88
 
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX])
 {
@@ -156,8 +160,8 @@ static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storage
 }
 
 /*
- * Preallocates the L2 tables of a thin image if they fit in its LV. A full-size volume does not need that, and a
- * rollback must not need more space.
+ * Preallocates the L2 tables of a thin image, but only if they fit in its LV, because a rollback must not need more
+ * space. A full-size volume needs no preallocated tables.
  */
 static int add_tables(Lvm *l, const char *name, const char *path, uint64_t bytes, struct storaged_error *err)
 {
@@ -197,7 +201,7 @@ static int write_zeroes(int fd, uint64_t offset, size_t n)
         return pwrite(fd, zeroes, n, (off_t) offset) == (ssize_t) n && fsync(fd) == 0 ? 0 : -EIO;
 }
 
-/* Unlike layer_format(), this leaves a valid image wherever it is interrupted. */
+/* Empties the overlay's image. Unlike layer_format(), this leaves a valid image wherever it is interrupted. */
 int layer_empty(Lvm *l, const char *name, struct storaged_error *err)
 {
         AUTO(closep) int fd = -EBADF;

@@ -15,17 +15,20 @@
 
 /* Whether there is a tag that begins with `prefix`; `ret` gets its rest, or "". `lv` may be NULL. */
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX]);
-/* The virtual size according to its tag, or 0. */
+/* Returns the image's virtual size as recorded in a tag of the LV, or 0. */
 uint64_t layer_get_size(const VgLv *lv);
 bool layer_is_of(const VgLv *lv, const char *volume);
 /* Whether the named LV exists and has the tag. */
 bool layer_has_tag(const Lvm *l, const char *name, const char *tag);
 bool layer_is_thin(const Lvm *l, const char *name);
 
-/* Runs lvchange with these options, in one commit. */
+/* Runs lvchange with the formatted options, so that they take effect in a single update of LVM's metadata. */
 int layer_change(Lvm *l, const char *name, STORAGED_ERR, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 int layer_rename(Lvm *l, const char *from, const char *to, STORAGED_ERR);
-/* Lets the LV's image have that virtual size. A thin LV gets a new limit; any other LV is extended. */
+/*
+ * Makes room for the LV's image to have the virtual size `bytes`. A thin LV gets a new limit for its growth; any other
+ * LV is extended.
+ */
 int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 /* Calls thin_trim() and only logs a failure. Use it after an operation that has already succeeded. */
 void layer_trim(Lvm *l, const char *name, uint64_t spare);

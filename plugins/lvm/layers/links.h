@@ -4,14 +4,16 @@
 #include "lvm/lvm.h"
 
 #define LINKS_MAX 256
-#define SNAPSHOT_TAG "storaged-snapshot/"       /* + creation time in milliseconds since the epoch */
+/* the prefix of a snapshot's tag; its creation time follows, in ms since the epoch */
+#define SNAPSHOT_TAG "storaged-snapshot/"
 #define ROLLBACK_TAG "storaged-rollback"        /* on a volume while its image is recreated */
-#define ROLLBACK_TO_TAG "storaged-rollback-to/" /* + the snapshot's LV; goes with ROLLBACK_TAG on a thin volume */
+/* The prefix of a tag that accompanies ROLLBACK_TAG on a thin volume. The name of the target snapshot's LV follows. */
+#define ROLLBACK_TO_TAG "storaged-rollback-to/"
 
 typedef struct Link {
         char lv[LVM_NAME_MAX], snap[LVM_NAME_MAX];
         char on[LVM_NAME_MAX]; /* the LV of the snapshot's backing file, or "" */
-        bool is_sound;         /* its header is valid and names nothing outside of the volume group */
+        bool is_sound;         /* the image's header is valid and names no file outside of the volume group */
         bool has_inner;        /* the image has internal snapshots */
         bool is_deleting;      /* the LV has DELETING_TAG */
         uint64_t bytes;        /* virtual size */
@@ -22,12 +24,12 @@ typedef struct Links {
         Link links[LINKS_MAX]; /* the snapshots on other branches, then the volume's chain from the oldest */
         size_t n;
         char on[LVM_NAME_MAX];   /* the LV of the volume's own backing file */
-        uint64_t bytes;          /* the virtual size of the volume; 0: its header is not sound */
+        uint64_t bytes;          /* the virtual size of the volume, or 0 if its qcow2 header is invalid */
         bool has_inner;          /* the volume has snapshots inside its image */
         bool has_bitmaps;        /* the volume's own image has bitmaps */
         bool has_old_bitmaps;    /* one of the snapshots has bitmaps */
         char base[LVM_NAME_MAX]; /* the template that the oldest images are based on; or "" */
-        char why[400];           /* why the chain is unknown; or "" */
+        char why[400];           /* why the order of the snapshots could not be determined, or "" */
 } Links;
 
 /* Reads all snapshots of a volume; the caller frees *ret. A damaged chain is no error, but is described in `why`. */

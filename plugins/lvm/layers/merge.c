@@ -16,9 +16,17 @@
 #include "lvm/places.h"
 #include "lvm/space.h"
 
-#define SCAN_SPEEDUP 32 /* without a new backing file, qemu-img rebase also reads the holes, about this much faster */
+/*
+ * Without a new backing file, qemu-img rebase also reads the image's holes. It reads them about this many times faster
+ * than data.
+ */
+#define SCAN_SPEEDUP 32
 
-#define BITMAPS_BYTES (UINT64_C(256) << 20) /* QEMU stores all bitmaps anew before it frees the old ones */
+/*
+ * The extra space for dirty bitmaps. It is needed because QEMU writes new copies of all bitmaps before it frees the old
+ * ones.
+ */
+#define BITMAPS_BYTES (UINT64_C(256) << 20)
 
 typedef struct Merge {
         Lvm *l;
@@ -30,8 +38,8 @@ typedef struct Merge {
 typedef int (*CopyFn)(const Merge *m, const char *child, STORAGED_ERR);
 
 /*
- * Pulls the snapshot's data up into `child`. Each write is flushed, because qemu-img changes the header before it
- * flushes its tables.
+ * Copies the snapshot's data into the image `child` with qemu-img rebase. Each write is flushed, because qemu-img
+ * changes the header before it flushes its tables.
  */
 static int run_rebase(const Merge *m, const char *child, struct storaged_error *err)
 {
@@ -53,7 +61,10 @@ static int run_rebase(const Merge *m, const char *child, struct storaged_error *
                         l->vg, child, layer_get_table_bytes(l, child), layer_get_table_bytes(l, m->snapshot->lv));
         TRY(layer_copy(l, argv, "detach from its snapshot", child, err));
         TRY(lvm_fault(l, "merge.pulled", err));
-        /* Through the throttle filter qemu-img needs the backing file's full path, so restore the bare name. */
+        /*
+         * Write the backing file's bare name into the header again. qemu-img had to be given the full path, which it
+         * needs when it works through the throttle filter.
+         */
         return onto[0] ? layer_set_backing(l, child, m->snapshot->on, err) : 0;
 }
 
@@ -72,9 +83,11 @@ static int run_commit(const Merge *m, const char *child, struct storaged_error *
 }
 
 /*
- * Extends a thin layer for `data` bytes, and if possible for `spare` more. Removing snapshots is a way out of a full
- * group, so a merge that returns its space may use the reserve. A merge into several branches may not, as it needs more
- * space for good.
+ * Extends a thin layer for `data` bytes, and if possible for `spare` more.
+ *
+ * A merge that frees the space again may use the group's reserve for running guests, because removing snapshots must be
+ * possible in a full group. A merge into several branches may not use the reserve, because it needs more space
+ * permanently.
  */
 static int extend_layer(const Merge *m, const char *name, uint64_t data, uint64_t spare, struct storaged_error *err)
 {
@@ -179,7 +192,8 @@ static int commit(const Merge *m, const char *child, struct storaged_error *err)
         TRY(allow_size_of(m, child, err));
         TRY(layer_drop_bitmaps(m->l, m->snapshot->lv, BITMAPS_BROKEN, err));
         TRY(extend_and_copy(m, run_commit, child, m->snapshot->lv, err));
-        if (layer_has_bitmaps(m->l, child)) /* without space the bitmaps are lost, and the merge goes on */
+        /* Make room for the dirty bitmaps. If there is no space, the bitmaps are lost and the merge continues. */
+        if (layer_has_bitmaps(m->l, child))
                 (void) extend_layer(m, m->snapshot->lv, 0, MAX(m->l->thin_step, BITMAPS_BYTES), NULL);
         TRY(layer_copy_bitmaps(m->l, child, m->snapshot->lv, err));
         TRY(replace_layer(m->l, m->vol, child, m->snapshot->lv, err));
@@ -200,7 +214,7 @@ static bool prefers_commit(const Merge *m, const char *child)
         return !has_free_space(m->l, k->lv, child);
 }
 
-/* Pulls the snapshot's data into all snapshots that are based on it, except `spared`, which may be NULL. */
+/* Copies the snapshot's data into all snapshots that are based on it, except `spared`, which may be NULL. */
 static int pull_others(const Merge *m, const char *spared, struct storaged_error *err)
 {
         for (const Link *k = m->all->links; k < m->all->links + m->all->n; k++)
@@ -210,8 +224,8 @@ static int pull_others(const Merge *m, const char *spared, struct storaged_error
 }
 
 /*
- * Refuses the merge if a child has internal snapshots. A commit would drop them, and a pull would leave them without
- * the snapshot's data.
+ * Refuses the merge if a child image has internal qcow2 snapshots. Committing the child would drop them. Rebasing the
+ * child would leave them without the data of the deleted snapshot.
  */
 static int refuse_inner_snapshots(const Merge *m, struct storaged_error *err)
 {

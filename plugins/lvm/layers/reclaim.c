@@ -19,8 +19,8 @@
 #define GAIN_MIN_PERCENT 5 /* a smaller gain is not worth copying the layer */
 
 /*
- * Measures how large a compact copy of the layer would be. The reference counts can't tell: with discard-no-unref,
- * which Proxmox VE sets, freed clusters keep their reference.
+ * Measures how large a compact copy of the layer would be. The qcow2 reference counts don't show that, because with
+ * discard-no-unref, which Proxmox VE sets, freed clusters keep their reference.
  */
 static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_error *err)
 {
@@ -39,7 +39,9 @@ static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_er
         if (!json_get(report, "required"))
                 return error_set(err, -EIO, "cannot measure the image in %s/%s: %s", l->vg, k->lv, result.last_error);
         bytes = json_get_uint(report, "required", 0) + json_get_uint(report, "bitmaps", 0);
-        /* The copy gets all its L2 tables, which the layer may lack. */
+        /*
+         * Add space for all L2 tables, because the copy gets them preallocated even if the original layer lacks them.
+         */
         *ret = space_used_now(l, k->lv) + share_for_tables(k->bytes, l->thin_step);
         *ret = MIN(*ret, bytes);
         return 0;
@@ -87,7 +89,7 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
 
         if (k->is_deleting || !layer_is_thin(l, k->lv))
                 return 0;
-        /* A copy would lose the snapshots inside the image. */
+        /* Skip an image with internal snapshots, because a copy would lose them. */
         if (places_read_header(l, NULL, k->lv, &info) < 0 || info.n_snapshots > 0)
                 return 0;
         TRY(thin_end(l, k->lv, &end, err));
@@ -95,7 +97,7 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
         if (needed + MAX(l->state.extent, end / 100 * GAIN_MIN_PERCENT) > end)
                 return 0;
         if (lvm_round_up(l, needed + spare) >= vg_find(&l->state, k->lv)->bytes)
-                return 0; /* with its spare room, the copy would be no smaller */
+                return 0; /* skip the copy, because with its headroom it would be no smaller than the layer */
         r = replace_by_copy(l, vol, k, needed + MAX(spare, l->state.extent), err);
         if (r < 0 && vg_refresh(&l->state, &l->cmd, l->vg, NULL) == 0 &&
             l->host->may_commit(l->host->handle, &(struct storaged_error) STORAGED_ERROR_INIT) == 0)

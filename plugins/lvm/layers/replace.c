@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The replacement gets a tag with its future name. Then the old layer is renamed to storaged-old-VOLUME, which is the
- * point of no return: after a crash before that, the tag is dropped; after it, the replacement is renamed. So whichever
- * LV has the name has the right data, also for a program that knows nothing of the tag.
+ * Replaces a layer's LV by another LV, in a way that survives a crash.
+ *
+ * First the replacement gets a tag with its future name. Then the old layer is renamed to storaged-old-VOLUME, which is
+ * the point of no return. After a crash before that point, recovery drops the tag. After a later crash, it renames the
+ * replacement.
+ *
+ * So whichever LV has the layer's name has the right data, even for a program that knows nothing of the tag.
  */
 #include "lvm/layers/replace.h"
 
@@ -12,7 +16,8 @@
 #include "base/try.h"
 #include "lvm/layers/links.h"
 
-#define REPLACEMENT_TAG "storaged-becomes/" /* + the name of an LV */
+/* the prefix of a replacement's tag; the name that the LV will get follows */
+#define REPLACEMENT_TAG "storaged-becomes/"
 
 typedef struct Replacement {
         char lv[LVM_NAME_MAX], name[LVM_NAME_MAX];
@@ -66,7 +71,8 @@ static int purge(Lvm *l, STORAGED_VOL, const char *name, struct storaged_error *
         TRY(lvm_refuse_open(l, name, err));
         TRY(lvm_before(l, "replace.purge", err));
         if (!lvm_wipes_removed(l))
-                (void) lvm_clear_from(l, name, 0, NULL); /* fails after a reboot, when the LV is not active */
+                /* Ignore a failure, which is expected after a reboot, when the LV is not active. */
+                (void) lvm_clear_from(l, name, 0, NULL);
         TRY(lvm_discard(l, name, err));
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
@@ -156,7 +162,10 @@ void replace_repair(Lvm *l)
 
                 if (!volume || !find_replacement(l, volume, &h) || vg_find(&l->state, h.name))
                         continue;
-                /* The rename fails while the volume's node is still working on the replacement. */
+                /*
+                 * Ignore a failed rename: it fails while the node that uses the volume is still working on the
+                 * replacement.
+                 */
                 if (layer_rename(l, h.lv, h.name, NULL) == 0)
                         i = 0;
         }

@@ -148,7 +148,7 @@ int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLN
         return 0;
 }
 
-/* Turns a new, unfinished LV into a clone of the template. */
+/* Writes the image of a linked clone of the template `base` to a new LV that is still marked as unfinished. */
 static int format_clone(Lvm *l, const char *base, const char *name, uint64_t bytes, struct storaged_error *err)
 {
         TRY(layer_change(l, name, err, "--addtag " CLONE_TAG "%s", base));
@@ -169,7 +169,7 @@ static int make_clone(Lvm *l, const char *base, const char *name, uint32_t vmid,
                 TRY(unfinished_make(l, name, vmid, bytes, name, err));
         r = format_clone(l, base, name, bytes, err);
         if (r < 0)
-                (void) lvm_remove(l, name, NULL); /* report the first error */
+                (void) lvm_remove(l, name, NULL); /* ignore a failed cleanup, so that the first error is reported */
         return r;
 }
 

@@ -3,7 +3,8 @@
 /* Templates, and the linked clones that are based on them. */
 #include "lvm/lvm.h"
 
-#define CLONE_TAG "storaged-clone-of/" /* + the template's LV; on each layer of a clone */
+/* the prefix of a tag on each layer of a clone; the name of the template's LV follows */
+#define CLONE_TAG "storaged-clone-of/"
 
 int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
 int lvm_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, char ret_volname[static STORAGED_VOLNAME_MAX],

@@ -25,7 +25,10 @@ static char *ask(const struct storaged_host *host, const char *sign_of_life, con
         return result.out;
 }
 
-/* Parses the lines "fence ID REASON ...". The first line of the status is never one of them. */
+/*
+ * Parses the lines "fence ID REASON ..." in the output of `dlm_tool status`. The output's first line is never such a
+ * line.
+ */
 json_object *dlm_parse_awaited(const char *status)
 {
         json_object *ids = json_object_new_array();

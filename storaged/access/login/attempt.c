@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One attempt to log in: by password, by a ticket that is still valid, or by the answer to a challenge. */
+/*
+ * Handles one attempt to log in. The user presents a password, a login ticket that is still valid, or the second factor
+ * that an earlier attempt has asked for.
+ */
 #include <time.h>
 
 #include "access/access.h"
@@ -18,7 +21,7 @@ typedef struct Outcome {
         char user[LOGIN_ID_SIZE];
         json_object *challenge; /* set if the second factor is still missing */
         bool is_renewal;
-        int64_t since; /* the time from which the user's tickets are valid */
+        int64_t since; /* the user's login tickets are valid only if issued at or after this time */
 } Outcome;
 
 static void outcome_deinit(Outcome *o)
@@ -78,8 +81,8 @@ static int check_user(Core *c, char *user, struct storaged_error *err)
 }
 
 /*
- * Accepts a valid ticket in place of a password. Returns -EBADMSG if the text is no ticket. An expired ticket must not
- * reach the realm as a password, because the realm may lock the account.
+ * Accepts a valid login ticket in place of a password. Returns -EBADMSG if the text is not a ticket. An expired ticket
+ * must not be passed to the realm as a password, because the realm may lock the account after wrong passwords.
  */
 static int renew(Core *c, const char *ticket, Outcome *o, struct storaged_error *err)
 {
@@ -173,8 +176,8 @@ static json_object *make_answer(Core *c, const Outcome *o, bool has_ticket)
 }
 
 /*
- * Checks that the user was not replaced while the credentials were verified. Nothing may wait between this check and
- * the signing of the ticket.
+ * Checks that the user was not replaced by another of the same name while the credentials were verified. The job must
+ * not wait between this check and the signing of the login ticket.
  */
 static int check_same_user(Core *c, Outcome *o, struct storaged_error *err)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Checks the ticket or API token of a request. The daemon keeps no sessions, so users who are logged in cost no memory.
+ * Checks the login ticket or API token of a request. The daemon keeps no state for each session, so users who are
+ * logged in cost no memory.
  */
 #include <time.h>
 
@@ -19,14 +20,18 @@ static int check_ticket(Core *c, const LoginHeaders *h, Slice ticket, char *user
         int64_t now = time(NULL);
         int r = signed_check_ticket(&ring, ticket, now, user, LOGIN_ID_SIZE);
 
-        /* Browsers encode the cookie and programs don't; a user's name may contain a percent sign. */
+        /*
+         * If the login ticket is invalid as it is, try it percent-decoded. Browsers encode the cookie and programs
+         * don't. We can't always decode it, because a user's name may contain a percent sign.
+         */
         if (r < 0 && http_decode(ticket.data, ticket.len, false, &decoded) >= 0) {
                 ticket = (Slice) { decoded, strlen(decoded) };
                 r = signed_check_ticket(&ring, ticket, now, user, LOGIN_ID_SIZE);
         }
         /*
-         * The client proxmox-api logs in again only after exactly this message. The failure is not logged, because
-         * fail2ban would ban an old browser tab.
+         * Keep the wording of this error, because the client proxmox-api logs in again only after exactly this message.
+         * The failure is not logged, because fail2ban would ban a user whose old browser tab still sends an expired
+         * login ticket.
          */
         if (r < 0 || access_check_caller(c, user, err) < 0 ||
             login_check_session(c, user, signed_get_time(SIGNED_TICKET, ticket), err) < 0)

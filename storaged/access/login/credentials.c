@@ -30,7 +30,10 @@ static bool find_value(const char *header, const char *name, Slice *ret)
 
 CredentialsKind credentials_find(const char *cookie, const char *authorization, Slice *ret)
 {
-        /* Cookies ignore ports: on a Proxmox VE node, a browser also sends us the PVEAuthCookie of pveproxy. */
+        /*
+         * Prefer our own cookie. Cookies are not specific to a port, so on a Proxmox VE node a browser also sends us
+         * the PVEAuthCookie of pveproxy.
+         */
         if (find_value(cookie, "StoragedAuthCookie", ret) || find_value(cookie, "PVEAuthCookie", ret) ||
             find_value(authorization, "PVEAuthCookie", ret))
                 return CREDENTIALS_TICKET;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Finds the ticket or API token in the headers of a request. Pure; fuzzed. */
+/* Finds the login ticket or API token in the headers of a request. The code does no I/O, and is fuzzed. */
 #include "wire/protocol/http.h"
 
 typedef enum CredentialsKind {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The grammar is that of storage.cfg. Comments are percent-encoded; of two sections for one realm, the last counts. */
+/*
+ * Parses and edits domains.cfg, which has the same grammar as storage.cfg. The values of `comment` are percent-encoded.
+ * If a realm has two sections, the last one counts.
+ */
 #include "access/login/domains.h"
 
 #include <errno.h>

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* domains.cfg, the list of realms. A change touches only the lines that it is about. Pure; fuzzed. */
+/*
+ * Parses and edits domains.cfg, the list of authentication realms. An edit leaves all unrelated lines as they are. The
+ * functions do no I/O, and are fuzzed.
+ */
 #include "base/ignored.h"
 #include "wire/json.h"
 

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A user's factors are arrays of entries {"id", "created", "enable", "description", "entry"} by type, and "recovery":
- * {"secret", "created", "entries": [a key's HMAC, or null once it is used]}. What is not understood never admits
- * anybody.
+ * Parses, checks and changes the second factors in tfa.cfg.
+ *
+ * For each type of factor, a user has an array of entries {"id", "created", "enable", "description", "entry"}. Recovery
+ * keys are stored as "recovery": {"secret", "created", "entries"}. Each of those entries is a key's HMAC, or null once
+ * the key was used.
+ *
+ * Data that we don't understand never lets anybody log in.
  */
 #include "access/login/factors.h"
 

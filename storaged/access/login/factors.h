@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * tfa.cfg, the second factors: {"users": {USERID: FACTORS}}. It stays a JSON tree, so that unknown members survive a
- * change. `factors` below is the object of one user, or NULL if there is none. Pure; fuzzed.
+ * Handles tfa.cfg, which stores the users' second factors as {"users": {USERID: FACTORS}}. The file is kept as a JSON
+ * tree, so that unknown members survive a change.
+ *
+ * The argument `factors` below is the object of one user, or NULL if the user has none. The functions do no I/O, and
+ * are fuzzed.
  */
 #include <storaged/error.h>
 
@@ -23,12 +26,18 @@ bool factors_is_old_format(const char *text);
 
 /* Whether the user has an enabled factor of any type, even an unknown one. */
 bool factors_are_required(json_object *factors);
-/* The factors that we can check: {"totp": true, "recovery": [unused keys' numbers]}. -ENOKEY: there are none. */
+/*
+ * Lists the user's second factors that we can check, as {"totp": true, "recovery": [the numbers of the unused keys]}.
+ * Returns -ENOKEY if there are none.
+ */
 int factors_get_challenge(json_object *factors, json_object **ret);
 
 /*
- * Check a code or recovery key, and record it as used. They return -EKEYREJECTED if it is wrong, and -EALREADY if it
- * was used before. `used` has the last period of each TOTP key as this node knows it, in case tfa.cfg can't be written.
+ * These functions check a TOTP code or a recovery key, and record it as used. They return -EKEYREJECTED if it is wrong,
+ * and -EALREADY if it was used before.
+ *
+ * `used` is this node's memory of the last accepted time step of each TOTP key. It prevents the reuse of a code even if
+ * tfa.cfg can't be written.
  */
 int factors_use_totp(json_object *factors, json_object *used, const char *code, int64_t now);
 int factors_use_recovery(json_object *factors, const char *key);

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies the users and groups of a directory into user.cfg, as NAME@REALM and NAME-REALM. The directory is read before
- * the file is locked. A user who has vanished keeps their second factors: they may return, with their ACLs.
+ * Copies the users and groups of an LDAP or Active Directory server into user.cfg. Users are named NAME@REALM, and
+ * groups NAME-REALM. The server is queried before the file is locked.
+ *
+ * A user who has vanished from the server keeps their second factors, because the user may return and still have their
+ * ACLs.
  */
 #include <ctype.h>
 
@@ -34,7 +37,10 @@ static void sync_free(void *data)
         free(s);
 }
 
-/* NAME if `id` is NAME, the separator and the realm; else NULL. The caller frees it. */
+/*
+ * If `id` consists of a name, `separator` and `realm`, returns a copy of the name, which the caller frees. Otherwise
+ * returns NULL.
+ */
 static char *name_in_realm(const char *id, char separator, const char *realm)
 {
         size_t len = strlen(id), suffix = strlen(realm) + 1;
@@ -74,8 +80,8 @@ static const char *spell(const Sync *s, const char *name)
 }
 
 /*
- * Renames the directory's users to their spelling in user.cfg. A second user whose name differs only in case would lock
- * both out.
+ * Changes the user names from the LDAP server to the case in which user.cfg spells them. Otherwise we would add a
+ * second user whose name differs only in case, and neither could log in.
  */
 static int adopt_spellings(const UserConfig *u, Sync *s)
 {
@@ -125,7 +131,10 @@ static int remove_vanished(const Job *j, UserConfig *u, const Sync *s, bool is_g
         return 0;
 }
 
-/* Whether user.cfg can store the value in a field. A plain field has no encoding for a colon. */
+/*
+ * Returns whether user.cfg can store the value in a field. `is_plain` means that the field is stored without encoding,
+ * so it can't contain a colon.
+ */
 static bool is_storable(const char *value, bool is_plain)
 {
         if (is_plain && strchr(value, ':'))
@@ -157,7 +166,7 @@ static int set_fields(User *user, json_object *fields, const Sync *s)
         }
         if (s->removes_properties)
                 user->expire = 0;
-        /* Invalid values change nothing. */
+        /* If the server's value for "expire" or "enable" is invalid, keep the user's present value. */
         if (!str_skip(json_get_string(fields, "expire") ?: "-", "-"))
                 (void) parse_i64(json_get_string(fields, "expire"), &user->expire);
         if (json_get(fields, "enable"))

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The password of a realm's bind_dn is kept in priv/realm/NAME.pw. Only storaged-login reads it. */
+/*
+ * Looks up and changes authentication realms. The password of a realm's bind_dn is kept in priv/realm/NAME.pw, which
+ * only the helper storaged-login reads.
+ */
 #include "access/login/realm.h"
 
 #include <regex.h>
@@ -169,7 +172,8 @@ static int check_options(json_object *realm, const RealmChange *change, struct s
                 if (value && !is_common && !fits_directory)
                         return error_set_param(err, -EINVAL, key, "a realm of type '%s' has no such option", type);
                 /*
-                 * A no-break space would be read back as a plain space, except in a comment, which is percent-encoded.
+                 * Refuse a no-break space, because it would be read back as a plain space. The option `comment` may
+                 * have one, because it is stored percent-encoded.
                  */
                 if (value && !str_eq(key, "comment") && strstr(json_object_get_string(value), "\u00a0"))
                         return error_set_param(err, -EINVAL, key,
@@ -211,7 +215,8 @@ static int probe(Job *j, json_object *realm, const RealmChange *change, struct s
         const Core *c = job_get_core(j);
         AUTO_JSON *args = realm_make_args(c, change->name, realm);
 
-        if (change->password || change->type) /* a new realm has no stored password */
+        /* Pass the request's password if it has one, and always for a new realm, which has no stored password. */
+        if (change->password || change->type)
                 JSON_SET(args, J_STRING("bind-password", change->password ?: ""));
         return job_verify(j, c->login->verifiers, &(VerifierCall) { "ldap-probe", args, change->name }, NULL, err);
 }
@@ -281,14 +286,20 @@ static int edit_realm(Job *j, const char *bytes, size_t len, void *data, StrBuf 
         AUTO(freep) char *text = NULL;
 
         TRY(check_target(bytes, len, change, &text, err));
-        /* Only the realms pam and pve exist without a section, and their names are their types. */
+        /*
+         * If no type is given, use the realm's name as the type of a new section. That only happens for the realms pam
+         * and pve, which exist without a section and are named after their types.
+         */
         TRY(domains_set(text, change->name, change->type ?: change->name, change->options, to));
         TRY(domains_parse(to->data, &all));
         TRY(check_options(json_get(all, change->name), change, err));
         TRY(check_password_stays(text, json_get(all, change->name), change, err));
         if (change->checks_connection)
                 TRY(probe(j, json_get(all, change->name), change, err));
-        /* A new realm must not inherit the password of a former one. */
+        /*
+         * For a new realm, update the password file even if no password is given, so that the realm does not inherit
+         * the password of a former realm of that name.
+         */
         if (change->password || change->type)
                 return job_in_io_thread(j, store_password, data, err);
         return 0;

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* shadow.cfg ("NAME:HASH:") and token.cfg ("TOKENID SECRET"). Changes keep all other lines. Pure; fuzzed. */
+/*
+ * Reads and edits the lines of shadow.cfg ("NAME:HASH:") and token.cfg ("TOKENID SECRET"). An edit keeps all other
+ * lines. The functions do no I/O, and are fuzzed.
+ */
 #include "base/ignored.h"
 #include "base/str.h"
 #include "base/strmap.h"

@@ -7,8 +7,8 @@
 #include "base/parse.h"
 
 /*
- * Invalidates all tickets up to and including this second. New tickets are dated `since` at the earliest, so they stay
- * valid.
+ * Invalidates the user's login tickets that were issued up to and including this second. A new ticket is never dated
+ * earlier than s->since, so it is valid even if it is issued within the same second.
  */
 static void end_sessions(Sessions *s, int64_t now)
 {
@@ -17,7 +17,10 @@ static void end_sessions(Sessions *s, int64_t now)
 
 bool sessions_see_user(Sessions *s, bool is_open, int64_t now)
 {
-        /* Detect a `since` in the future. It was written with a wrong clock, and would block new tickets until then. */
+        /*
+         * Detect a `since` in the future. It was written with a wrong clock, and would make the user's new login
+         * tickets invalid until then.
+         */
         bool is_ahead = s->since > now + SIGNED_SKEW_S;
 
         if (s->is_open == is_open && !is_ahead)

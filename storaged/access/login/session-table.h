@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Parses and writes the session file, which records for each user the time from which tickets are valid. Pure; fuzzed.
+ * Parses and writes the session file, which records for each user the earliest issue time of a valid login ticket. The
+ * functions do no I/O, and are fuzzed.
  */
 #include "access/users.h"
 
@@ -11,14 +12,17 @@
 /* The sessions of one user. In the file, this is a line "v1 USER SINCE OPEN PASSWORD NEXT". */
 typedef struct Sessions {
         Record record; /* the user's id */
-        int64_t since; /* tickets with an earlier time are refused */
+        int64_t since; /* login tickets that were issued earlier are refused */
         /*
          * The user's state when it was last seen: whether it existed and was enabled, and a digest of its password's
          * hash.
          */
         bool is_open;
         char password[SESSION_DIGEST_SIZE];
-        /* The digest of a new hash that storaged is about to store for the same person. */
+        /*
+         * The digest of a new password hash that storaged is about to store. A change to this hash does not end the
+         * sessions, because the account still belongs to the same person.
+         */
         char next[SESSION_DIGEST_SIZE];
 } Sessions;
 
@@ -37,6 +41,6 @@ bool sessions_are_equal(const Sessions *a, const Sessions *b);
  * failure.
  */
 int session_table_parse(const char *text, Records *ret);
-/* Writes the file. Users who are gone are left out once their last ticket has expired. */
+/* Formats the session file. Users who are gone are left out once their last login ticket has expired. */
 int session_table_format(const Records *table, int64_t now, StrBuf *to);
 void session_table_deinit(Records *table);

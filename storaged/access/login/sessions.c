@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Ends the sessions of a user who was deleted or disabled, so that its tickets are worth nothing to a new user of the
- * same name. Proxmox VE would drop a field of ours from user.cfg, and changes by Proxmox VE or an editor must count,
- * too. So a file of our own says how each user with a ticket was last seen, and each node compares that with user.cfg
- * and shadow.cfg. What a node notices is in force there at once, and is stored as soon as possible.
+ * Ends the sessions of a user who was deleted or disabled, so that the user's login tickets are not valid for a new
+ * user of the same name.
+ *
+ * We can't keep this state in user.cfg, because Proxmox VE would drop a field that it doesn't know. We must also notice
+ * changes that Proxmox VE or an editor makes.
+ *
+ * So a separate session file records the last known state of each user who has a ticket. Each node compares that file
+ * with user.cfg and shadow.cfg. A change that a node notices takes effect on that node at once, and is written to the
+ * session file as soon as possible.
  */
 #include <time.h>
 
@@ -19,8 +24,9 @@
 #define RETRY_USEC (10 * USEC_PER_SEC)
 
 /*
- * A change that this node has noticed but not stored yet. If the stored `since` is neither `base` nor `writing`,
- * another node has stored the same change, and that version counts.
+ * A change of a user's sessions that this node has noticed, but not yet written to the session file. `base` is the
+ * user's `since` that we have read from the file, and `writing` is the value that we are writing. If the file has any
+ * other value, another node has stored the same change, and its version counts.
  */
 typedef struct Unstored {
         Sessions sessions;
@@ -189,8 +195,8 @@ static bool is_open(const UserConfig *users, const char *user)
 }
 
 /*
- * Compares a user with its line in the table, and notes any change. A user without a line gets one. Pass NULL for
- * `users` or `shadow` if that file may be out of date.
+ * Compares a user's current state with the user's line in the session table, and records any change. A user without a
+ * line gets one. Pass NULL for `users` or `shadow` if that file may be out of date.
  */
 static int see(Core *c, const Records *table, const char *user, const UserConfig *users, const SecretIndex *shadow)
 {
@@ -219,7 +225,10 @@ static void see_all(Core *c, const UserConfig *before, const UserConfig *users, 
         for (size_t i = 0; r >= 0 && i < c->login->unstored.n; i++)
                 if (is_current(c->login->unstored.items[i], table))
                         r = see(c, table, ((const Record *) c->login->unstored.items[i])->id, users, shadow);
-        /* A user may have a ticket without a line in the table, if release 0.2.0 has issued it. */
+        /*
+         * Also check the users who were just deleted or disabled. Such a user may have a login ticket but no line in
+         * the session table, if release 0.2.0 has issued the ticket.
+         */
         for (size_t i = 0; r >= 0 && before && i < before->users.n; i++) {
                 const User *user = before->users.items[i];
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A signature is the HMAC-SHA-256 of the kind, the user and the visible text, so a text is valid for no other kind or
- * user. The key file has a line "v1 CREATED SECRET" for each key, the newest first.
+ * Signs and verifies login tickets, second-factor challenges and CSRF tokens. A signature is an HMAC-SHA-256 over the
+ * kind of text, the user and the visible text. So a text can't be used as another kind, or for another user.
+ *
+ * The key file has a line "v1 CREATED SECRET" for each key, the newest first.
  */
 #include "access/login/signed.h"
 

@@ -40,14 +40,17 @@ bool keyring_is_due(const KeyRing *ring, int64_t now);
 /* Writes a new key file: a new key, followed by the current one. */
 int keyring_rotate(const KeyRing *ring, int64_t now, StrBuf *ret);
 
-/* Makes a signed text, which the caller frees; or returns NULL. `factors` is JSON, and only for a challenge. */
+/*
+ * Makes a signed login ticket, second-factor challenge or CSRF token, which the caller frees. Returns NULL on failure.
+ * `factors` is JSON, and is used only for a challenge.
+ */
 char *signed_make(const KeyRing *ring, SignedKind kind, const char *user, const char *factors, int64_t now);
 /*
  * Checks a signed text. Returns -EBADMSG if it has another form, -EKEYREJECTED if it was not signed for this kind and
  * user, and -EKEYEXPIRED if it has expired.
  */
 int signed_check(const KeyRing *ring, SignedKind kind, const char *user, Slice text, int64_t now);
-/* Like signed_check(), for a ticket of any user. Stores the user's name in ret_user. */
+/* Like signed_check(), for a login ticket of any user. Stores the user's name in ret_user. */
 int signed_check_ticket(const KeyRing *ring, Slice text, int64_t now, char *ret_user, size_t size);
 /* Returns when a signed text was issued. The text must have passed its check. */
 int64_t signed_get_time(SignedKind kind, Slice text);

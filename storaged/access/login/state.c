@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The state of logins, and the signing key. The first login creates the key; whichever node first finds it a day old
- * replaces it. Without quorum the old key stays in use, or, if there is none, one that only this process knows.
+ * Manages the state of the login code, and the key that signs login tickets.
+ *
+ * The first login creates the key. The first node that finds the key a day old replaces it. Without quorum the key
+ * can't be written, so the old key stays in use. If there is none, this process uses a key of its own.
  */
 #include "access/login/state.h"
 
@@ -61,7 +63,7 @@ static int rotate(Job *j, struct storaged_error *err)
         if (r >= 0)
                 r = rotate_locked(j, lock, err);
         (void) cluster_lock_release(lock);
-        cluster_files_expire(job_get_core(j)); /* another node may have been faster */
+        cluster_files_expire(job_get_core(j)); /* reread the key file, as another node may have replaced the key */
         if (r < 0 && r != -ECANCELED)
                 log_warning("can't store a new key for tickets: %s", err->text[0] ? err->text : strerror(-r));
         return r;
@@ -134,7 +136,7 @@ void login_close(Core *c)
 int job_login_resolve_path(Job *j, const char *path, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
-        /* "file system" names a separate queue, which no realm uses */
+        /* Calls are queued by realm. Pass "file system", which is no realm's name, to get a separate queue. */
         const VerifierCall call = { "path-resolve", args, "file system" };
 
         JSON_SET(args, J_STRING("path", path));

@@ -81,7 +81,10 @@ static int edit_and_mark(Job *j, const char *userid, tfa_edit_fn edit, const voi
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         int r = job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, edit, data, err);
 
-        /* Ignore a failure in user.cfg: the factor is in force anyway, and new recovery keys must reach their user. */
+        /*
+         * Ignore a failure to update user.cfg, because the second factor is in force anyway, and the user must still
+         * receive new recovery keys.
+         */
         if (r >= 0)
                 (void) job_edit_users(j, mark_user, (void *) userid, &ignored);
         return r;

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Checks a second factor. The answer comes from memory and failures are counted without waiting, so parallel guesses
- * gain nothing. Only a used code and a lock-out are written to tfa.cfg, for the other nodes. If that is impossible, as
- * without quorum, this node alone remembers them; a recovery key is then refused, because it would stay valid forever.
+ * Checks a second factor at login. The check uses only data in memory, and counts a failure before the job waits, so
+ * parallel guesses can't exceed the limit.
+ *
+ * Only used codes and lock-outs are written to tfa.cfg, so that the other nodes learn of them. If the file can't be
+ * written, as without quorum, only this node remembers them. A recovery key is refused in that case, because it could
+ * not be marked as used and would stay valid forever.
  */
 #include "access/login/tfa.h"
 
@@ -73,7 +76,10 @@ static int add_old_keys(Core *c, const char *userid, json_object *realm, json_ob
         return 0;
 }
 
-/* A copy of the factors that the user's realm accepts. Leaves *ret alone if none is needed. */
+/*
+ * Sets *ret to a copy of those second factors of the user that the realm accepts. Leaves *ret unchanged if the user
+ * needs no second factor.
+ */
 static int get_factors(Core *c, const char *userid, json_object **ret, struct storaged_error *err)
 {
         json_object *realm = realm_find(c, user_id_get_realm(userid), err), *users = tfa_get_users(c, err);
@@ -129,7 +135,7 @@ int login_add_tfa_locks(Core *c, const char *userid, json_object *row)
         return r >= 0 && json_get(row, FACTORS_TOTP_LOCKED) ? json_add_bool01(row, FACTORS_TOTP_LOCKED, true) : r;
 }
 
-/* A new reference to what this node remembers about the user; NULL if out of memory. */
+/* Returns a new reference to this node's memory of the user's second-factor attempts, or NULL if memory is short. */
 static json_object *get_attempts(const Core *c, const char *userid)
 {
         if (!json_get(c->login->attempts, userid))
@@ -138,8 +144,8 @@ static json_object *get_attempts(const Core *c, const char *userid)
 }
 
 /*
- * Counts a failure, and returns true at the limit. The counter then starts again, so that an unlock on another node
- * also works here.
+ * Counts a wrong second factor, and returns true when the limit is reached. The counter is then reset, so that it does
+ * not keep the user locked out here after an unlock on another node.
  */
 static bool count_up(json_object *attempts, const char *counter, int limit)
 {

@@ -12,7 +12,7 @@ json_object *tfa_get_users(Core *c, struct storaged_error *err);
 int tfa_get_challenge(Core *c, const char *userid, json_object **ret, struct storaged_error *err);
 /* Checks a second factor. `text` is "totp:CODE", CODE or "recovery:KEY". */
 int job_tfa_verify(Job *j, const char *userid, const char *text, struct storaged_error *err);
-/* Forgets the failures that this node has counted. */
+/* Resets this node's counts of the user's wrong second factors. */
 void tfa_reset_attempts(const Core *c, const char *userid);
 
 typedef struct TfaChange {
@@ -30,7 +30,10 @@ int job_tfa_unlock(Job *j, const char *userid, struct storaged_error *err);
 /* Removes all factors of a user who is being deleted. */
 int job_tfa_forget(Job *j, const char *userid, struct storaged_error *err);
 
-/* Changes one user's object in tfa.cfg, which is empty if there is none, under the file's lock. */
+/*
+ * A callback that changes one user's second factors while tfa.cfg is locked. `factors` is an empty object if the user
+ * has none.
+ */
 typedef int (*tfa_edit_fn)(json_object *factors, const void *data, struct storaged_error *err);
 int job_tfa_edit(Job *j, const char *userid, uint64_t wait_usec, tfa_edit_fn edit, const void *data,
                  struct storaged_error *err);

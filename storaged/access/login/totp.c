@@ -19,7 +19,10 @@ static int parse_secret(const char *text, Totp *totp)
 
         if (text[len] || len < 2 || len * 5 / 8 > sizeof(totp->secret))
                 return -EINVAL;
-        /* Authenticator apps ignore surplus bits, which liboath refuses: decode whole blocks, and cut the result. */
+        /*
+         * Pad the base32 secret to whole blocks, decode it, and cut the result to its length. liboath would otherwise
+         * refuse surplus bits at the end, which authenticator apps ignore.
+         */
         memset(padded, 'A', sizeof(padded));
         memcpy(padded, text, len);
         if (oath_base32_decode(padded, (len + 7) / 8 * 8, &secret, NULL) != OATH_OK)

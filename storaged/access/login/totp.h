@@ -16,7 +16,13 @@ typedef struct Totp {
  * Proxmox VE.
  */
 int totp_parse(const char *uri, Totp *ret);
-/* The URI for a key in user.cfg, where keys were kept before tfa.cfg. -EINVAL: it is not a TOTP key. */
+/*
+ * Converts a second-factor key from user.cfg, where keys were kept before tfa.cfg existed, to an otpauth URI. Returns
+ * -EINVAL if it is not a TOTP key.
+ */
 int totp_convert_key(const char *key, const char *digits, const char *period, char **ret);
-/* The number of the period whose code this is: the current one or a neighbour. Negative if the code is wrong. */
+/*
+ * Checks a TOTP code against the current time step and the steps before and after it. Returns the number of the
+ * matching step, or a negative value if the code is wrong.
+ */
 int64_t totp_check(const Totp *totp, const char *code, int64_t now);

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each realm has its own few processes, so one whose server hangs delays no other. A free process goes to the address
- * with the fewest recent attempts that have not succeeded, and among equals to the user with the fewest: whoever
- * guesses passwords waits behind everybody else, and is the first to be dropped from a full queue.
+ * Queues password checks for the storaged-login helper processes. Each realm has a few processes of its own, so a realm
+ * whose server hangs delays no other realm.
+ *
+ * A free process takes the call from the address with the fewest recent unsuccessful attempts. If addresses are equal
+ * in that, the user with the fewest comes first. So somebody who guesses passwords waits behind everybody else, and is
+ * the first to be dropped from a full queue.
  */
 #include "access/login/verifiers.h"
 
@@ -164,7 +167,11 @@ static int run(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret
                                      .op = call->op,
                                      .args = call->args,
                                      .timeout_usec = (call->timeout_s ?: TIMEOUT_S) * USEC_PER_SEC,
-                                     .needs_new_process = !call->is_hash, /* PAM modules and libldap keep state */
+                                     /*
+                                      * Reuse a process only for hashing, because PAM modules and libldap keep state
+                                      * between calls.
+                                      */
+                                     .needs_new_process = !call->is_hash,
                                      .is_essential = call->is_hash,
                                      .is_stoppable = true };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Lists the users and groups of a directory, for a sync. An incomplete answer is an error, because a sync may remove
- * what is missing.
+ * Lists the users and groups of an LDAP server, in order to sync them into user.cfg. An incomplete answer is an error,
+ * because the sync may delete the users and groups that are missing from it.
  */
 #include <ctype.h>
 #include <inttypes.h>
@@ -218,7 +218,10 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
         return json_add(l->groups, name, TAKE(members));
 }
 
-/* Replaces `cookie` by that of the next page, which is empty after the last one. */
+/*
+ * Fetches one page of an LDAP search. Replaces `cookie` by the cookie for the next page, which is empty after the last
+ * page.
+ */
 static int search_page(Listing *l, const Search *s, const char *filter, struct berval *cookie,
                        struct storaged_error *err)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Connecting and logging in. LDAP looks the user up and binds as that entry; Active Directory binds as USER@DOMAIN. */
+/*
+ * Connects and logs in to a directory server. For an LDAP realm, we look the user up and bind as that entry. For Active
+ * Directory, we bind as USER@DOMAIN.
+ */
 #include "access/verifier/directory.h"
 
 #include <signal.h>
@@ -47,7 +50,8 @@ static int set_up_tls(const Directory *d)
         } options[] = {
                 { LDAP_OPT_X_TLS_REQUIRE_CERT, &require },
                 { LDAP_OPT_X_TLS_PROTOCOL_MIN, &minimum },
-                { LDAP_OPT_X_TLS_CIPHER_SUITE, is_gnutls ? priorities : NULL }, /* GnuTLS ignores PROTOCOL_MIN */
+                /* Set the minimum TLS version through GnuTLS's priority string, because GnuTLS ignores PROTOCOL_MIN. */
+                { LDAP_OPT_X_TLS_CIPHER_SUITE, is_gnutls ? priorities : NULL },
                 { is_folder ? LDAP_OPT_X_TLS_CACERTDIR : LDAP_OPT_X_TLS_CACERTFILE, is_verified ? authorities : NULL },
                 { LDAP_OPT_X_TLS_CERTFILE, json_get_string(d->config, "cert") },
                 { LDAP_OPT_X_TLS_KEYFILE, json_get_string(d->config, "certkey") },
@@ -79,8 +83,9 @@ static void on_alarm(int signo)
 }
 
 /*
- * Runs the TLS handshake under an alarm. With its own timeout, libldap 2.5 spins forever if the server is silent, and
- * its asynchronous mode differs in 2.6.
+ * Runs the TLS handshake, with an alarm signal as its timeout. We can't use libldap's own timeout, with which version
+ * 2.5 spins forever if the server is silent. We don't use its asynchronous mode either, which behaves differently in
+ * 2.6.
  */
 static int shake_hands(const Directory *d, int timeout_s)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The passwords of realm pve: new ones get yescrypt, and every method of crypt(3) is read. */
+/*
+ * Hashes and checks the passwords of the realm pve. New passwords are hashed with yescrypt. Existing hashes may use any
+ * method of crypt(3).
+ */
 #include <crypt.h>
 
 #include "access/login/crypto.h"

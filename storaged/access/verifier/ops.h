@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What storaged-login does for the daemon. Each may block. -EKEYREJECTED: the password or the account was refused. */
+/*
+ * The operations that the helper storaged-login performs for the daemon. Each may block. They return -EKEYREJECTED if
+ * the password or the account was refused.
+ */
 #include <storaged/error.h>
 
 #include "wire/json.h"

@@ -48,7 +48,10 @@ static int check_account(pam_handle_t *pam)
 
 static int authenticate(pam_handle_t *pam)
 {
-        /* Debian's stack has "nullok", which would admit an account without a password whatever was typed. */
+        /*
+         * Refuse accounts without a password. Debian's PAM configuration has "nullok", which would admit such an
+         * account whatever was typed.
+         */
         int status = pam_authenticate(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
 
         return status == PAM_SUCCESS ? check_account(pam) : status;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Follows the symbolic links of a path for a permission check. That hangs if a file system on the way does. */
+/*
+ * Resolves the symbolic links of a path for a permission check. This runs in a helper process, because it hangs if a
+ * file system along the path hangs.
+ */
 #include <sys/stat.h>
 
 #include "access/verifier/ops.h"

@@ -89,9 +89,11 @@ bool caller_is_still_valid(Request *r)
 }
 
 /*
- * Authenticates a request, and throttles invalid API tokens. Many callers may share an address, so only a new guess
- * counts against the address: a client that repeats an outdated token slows down only itself, and a token that has
- * worked is always checked.
+ * Authenticates a request, and throttles an address that sends invalid API tokens.
+ *
+ * Many callers may share an address, so only a new wrong token counts against the address. A client that repeats one
+ * outdated token slows down only itself. A token that has worked before is always checked, even while its address is
+ * throttled.
  */
 static int authenticate_slowly(Request *r, struct storaged_error *err)
 {
@@ -144,7 +146,11 @@ static void admit_https(Request *r)
         int n = authenticate_slowly(r, &err);
 
         if (!r->user && !(r->route && r->route->permission.kind == PERMISSION_PUBLIC)) {
-                r->format = REQUEST_JSON; /* ExtJS clients, too, ask for a login only after a real 401 */
+                /*
+                 * Answer in plain JSON even to ExtJS clients, because they ask for a login only if the HTTP status is
+                 * really 401.
+                 */
+                r->format = REQUEST_JSON;
                 if (n < 0)
                         request_fail(r, n, &err);
                 else

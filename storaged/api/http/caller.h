@@ -9,7 +9,7 @@
  */
 bool caller_admit(Request *r);
 /*
- * Checks the caller again during a long answer. Returns false once the ticket has expired, or the token or user was
- * revoked.
+ * Authenticates the caller again while a long answer is being sent. Returns false once the login ticket has expired, or
+ * the token or user was revoked.
  */
 bool caller_is_still_valid(Request *r);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The certificate changes when a node leaves the cluster. The server keeps running meanwhile: GnuTLS calls back for the
- * certificate at each handshake. It uses it until the handshake ends, so old certificates are never freed; there is
- * about one for each removed node and each renewal. The callback has no userdata, hence the static variables.
+ * Supplies the TLS certificates to the running servers. A certificate changes when it is renewed, or when a node leaves
+ * the cluster. The servers need no restart, because GnuTLS calls back for the certificate at each handshake.
+ *
+ * Old certificates are never freed, because GnuTLS uses a certificate until its handshake ends. That leaks about one
+ * for each removed node and each renewal. The variables are static, because the callback has no userdata.
  */
 #include "api/http/certificates.h"
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A Connection is a connection of libmicrohttpd, its peer, and the exchange that is in progress. It lives as long as
- * the library's connection, and an exchange never lives longer than its Connection.
+ * Tracks HTTP connections, and enforces their limits and deadlines.
  *
- * Anonymous connections must not keep anyone out. So when there are too many, the oldest is closed rather than the
- * newest refused, and none stays for long. The library's timeout can't ensure that, because every byte restarts it.
+ * A Connection combines a connection of libmicrohttpd, its peer, and the request and response in progress (the
+ * "exchange"). It lives as long as the library's connection. An exchange never outlives its Connection.
+ *
+ * Unauthenticated (anonymous) connections must not keep anyone out. So when there are too many, we close the oldest
+ * instead of refusing the newest. We also limit their lifetime. The library's timeout can't do that, because every
+ * received byte restarts it.
  */
 #include "api/http/connection.h"
 
@@ -117,7 +120,7 @@ static ssize_t on_pull(gnutls_transport_ptr_t userdata, void *buf, size_t size)
 static int on_pull_timeout(gnutls_transport_ptr_t userdata, unsigned ms)
 {
         (void) userdata, (void) ms;
-        return 1; /* never wait: on_pull() reports it if there is nothing */
+        return 1; /* always claim that data is ready, so GnuTLS never waits; on_pull() reports if there is none */
 }
 
 /*
@@ -143,7 +146,10 @@ static void connection_take_transport(Connection *l, gnutls_session_t session)
         gnutls_transport_set_pull_timeout_function(session, on_pull_timeout);
 }
 
-/* The library retries an incomplete handshake in a busy loop, so the connection is suspended until there is input. */
+/*
+ * Suspends the connections whose TLS handshake is waiting for input, because libmicrohttpd would retry the handshake in
+ * a busy loop.
+ */
 static void park_starved(ConnectionSet *set)
 {
         Connection *l;
@@ -179,7 +185,10 @@ static void connection_set_address(Connection *l, const struct sockaddr *address
         (void) memset(bytes + 8, 0, 8);
 }
 
-/* Closes the oldest anonymous connections beyond `max`. Counts those of one origin, or all if `origin` is NULL. */
+/*
+ * Closes the oldest unauthenticated connections until at most `max` remain. If `origin` is not NULL, only the
+ * connections from that IPv4 address or IPv6 /64 are counted.
+ */
 static void limit_anonymous(const ConnectionSet *set, const struct in6_addr *origin, unsigned max)
 {
         unsigned n = 0;
@@ -203,8 +212,8 @@ void connection_note_caller(Connection *l)
                         throttle_forgive(connection_get_throttle(l), throttle_key(&l->origin, sizeof(l->origin)));
         }
         /*
-         * Make this the last request once an anonymous connection has used half of its lifetime. The client then learns
-         * of the close in time, and does not send a request during it.
+         * Make this the last request once an unauthenticated connection has used half of its allowed lifetime. The
+         * client then learns of the close in time, and does not send another request just as we close.
          */
         if (!l->is_known && l->set->limits && l->begun_usec - l->opened_usec > l->set->limits->anonymous_usec / 2)
                 x->is_last = true;
@@ -270,8 +279,9 @@ static void connection_dismiss(Connection *l)
 }
 
 /*
- * Whether nobody reads the connection's stream any more; libmicrohttpd does not watch a suspended stream. On the Unix
- * socket only endless streams count, because a client may have closed just its own direction.
+ * Returns whether the client of a streamed answer has gone. We check this ourselves, because libmicrohttpd does not
+ * watch a suspended connection. On the Unix socket only endless streams are checked, because a client may have closed
+ * just its sending direction and still read.
  */
 static bool connection_has_lost_reader(const Connection *l)
 {
@@ -316,7 +326,7 @@ static uint64_t connection_get_deadline(const Connection *l)
         if (x->refused_usec != 0)
                 return x->refused_usec + LINGER_USEC;
         if (!connection_is_reading(l) || (route && (route->flags & ROUTE_SINK)))
-                return UINT64_MAX; /* an export may pause; the library's timeout applies */
+                return UINT64_MAX; /* set no deadline, as an export may pause; libmicrohttpd's timeout applies */
         return x->progress_usec + PIECE_USEC;
 }
 

@@ -13,13 +13,13 @@
 typedef struct ConnectionLimits {
         unsigned anonymous, anonymous_per_address;
         uint64_t anonymous_usec;    /* how long a connection may stay anonymous */
-        const Throttle *handshakes; /* limits the handshakes of anonymous connections by origin; or NULL */
+        const Throttle *handshakes; /* limits the TLS handshakes of unauthenticated clients by address; or NULL */
 } ConnectionLimits;
 
 typedef struct ConnectionSet {
         Core *core;
         const ConnectionLimits *limits; /* NULL for the Unix socket, which has no TLS and no anonymous callers */
-        const StrList *proxies;         /* trusted proxies, to which the limits for one origin don't apply */
+        const StrList *proxies;         /* trusted proxies, which are exempt from the limits for each client address */
         void (*wake)(void *userdata);   /* asks the server to run libmicrohttpd */
         void *userdata;
         LIST_HEAD(, Connection) links; /* the newest first */
@@ -42,14 +42,14 @@ typedef struct Connection {
         bool has_sent, has_asked, is_known, is_proxy;
         bool is_starved, is_parked;
         bool is_late, is_dismissed;
-        char node[LINKS_NODE_MAX]; /* at the node port: the name of the node, "" if unknown */
+        char node[LINKS_NODE_MAX]; /* on the port for calls between nodes: the calling node's name, or "" */
         LIST_ENTRY(Connection) entry;
 } Connection;
 
 /* Starts watching a new connection. If that fails, shuts the connection down and returns NULL. */
 Connection *connection_new(ConnectionSet *set, struct MHD_Connection *connection);
 void connection_free(Connection *l);
-/* Notes whether the caller has been authenticated. Call it after each step of the connection's exchange. */
+/* Records whether the connection's caller has been authenticated. Call it after each step of handling a request. */
 void connection_note_caller(Connection *l);
 /* Resumes the connection, and answers its request with 503. Called when the server ends. */
 void connection_close(Connection *l);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Opens the HTTPS port. The daemon starts even if the default port is taken, because guests depend on it. Proxmox VE is
- * detected by its installed program and not by the port being busy, because at boot storaged may start first.
+ * Opens the HTTPS port. The daemon starts even if the default port is taken, because guests depend on the daemon.
+ *
+ * We detect Proxmox VE by looking for its installed program. Testing whether its port is busy would not work, because
+ * at boot storaged may start first.
  */
 #include "api/http/https-port.h"
 
@@ -58,7 +60,8 @@ static int open_port(Listener *l, const char *address, unsigned port, struct sto
 
         if (!*address && listener_open_tcp(l, "::", port, &ignored) >= 0)
                 return 0;
-        return listener_open_tcp(l, *address ? address : "0.0.0.0", port, err); /* the kernel may have no IPv6 */
+        /* Listen on the given address. Without one, fall back to IPv4, because the kernel may have no IPv6. */
+        return listener_open_tcp(l, *address ? address : "0.0.0.0", port, err);
 }
 
 /*
@@ -98,7 +101,7 @@ int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o
         int r;
 
         path = xasprintf("%s/https", paths->run);
-        (void) unlink(path); /* a daemon that was killed has left this file */
+        (void) unlink(path); /* remove the file that a killed daemon may have left */
         if (o->mode == HTTPS_PORT_DEFAULT && paths->root[0])
                 log_info("with --root there is no web interface, unless you give --https-listen");
         if (o->mode == HTTPS_PORT_OFF || (o->mode == HTTPS_PORT_DEFAULT && paths->root[0]))

@@ -46,7 +46,10 @@ static int complete_body(const Request *r, json_object *body, const char *messag
         return 0;
 }
 
-/* The message may quote the request, so only printable ASCII gets into the status line. */
+/*
+ * Appends the message as the reason phrase of the HTTP status line. Only printable ASCII is kept, because the message
+ * may quote the request.
+ */
 static void add_phrase(StrBuf *b, const char *message)
 {
         for (size_t i = 0; i < PHRASE_MAX && message[i] && message[i] != '\n'; i++)
@@ -77,7 +80,10 @@ int refusal_translate(Request *r, StrBuf *ret)
                 return 0;
         strbuf_addf(ret, "HTTP/1.1 %d ", status_for_clients(r, r->status));
         add_phrase(ret, message);
-        /* Without the 404, Terraform and Ansible recognise a missing object only by one of these texts. */
+        /*
+         * Make sure that the text says "does not exist" or "no such resource". We don't send the status 404, so
+         * Terraform and Ansible can recognise a missing object only by these texts.
+         */
         if (r->status == 404 && r->route && !strstr(message, "does not exist"))
                 strbuf_adds(ret, " (no such resource)");
         strbuf_addf(ret,

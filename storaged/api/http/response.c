@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Headers, compression and streams. libmicrohttpd has no way to set the reason phrase, so errors on the HTTPS port are
- * written to the TLS session directly. The connection is closed afterwards, as Proxmox VE does.
+ * Sends HTTP responses: adds their headers, compresses their bodies, and streams them.
+ *
+ * Errors on the HTTPS port are written directly to the TLS session, because libmicrohttpd has no way to set the reason
+ * phrase. The connection is closed after such an error, as Proxmox VE does.
  */
 #include "api/http/response.h"
 
@@ -16,7 +18,7 @@
 
 #define GZIP_MIN 1024u
 #define GZIP_MAX (8u << 20)   /* compressing a larger body would hold up the event loop */
-#define GZIP_WINDOW (16 + 13) /* the gzip format with a window of 8 KiB, within which rows repeat */
+#define GZIP_WINDOW (16 + 13) /* the gzip format with an 8 KiB window, enough to find what a list's rows repeat */
 #define GZIP_MEMORY_LEVEL 6
 #define BLOCK_SIZE 16384u       /* one TLS record */
 #define CHUNKED_BLOCK_SIZE 256u /* only used for HTTP/1.0: chunks are built in the connection's own memory */
@@ -155,8 +157,8 @@ static bool refuse(Exchange *x, Request *r)
                 return false;
         info = MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
         /*
-         * The refusal is one TLS record, which fits into the socket unless the client does not read its earlier
-         * answers.
+         * Send the error response with a single call. It is one TLS record, which fits into the socket's buffer unless
+         * the client has not read its earlier answers.
          */
         if (info)
                 (void) gnutls_record_send(info->tls_session, text.data, text.len);

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Shuts the daemon down in two phases. The first waits for the work that was running when the shutdown began. Meanwhile
- * all requests are served as usual: guests start, and tasks can be followed and stopped.
+ * Shuts the daemon down in two phases.
  *
- * The second phase waits for the work that began during the first; the last quarter of the timeout is reserved for it.
- * New local callers now have to wait for the next daemon, because a busy node would otherwise never become idle. Other
- * nodes are served until the end, because this node's work may depend on their requests.
+ * The first phase waits for the work that was running when the shutdown began. Meanwhile all requests are served as
+ * usual: guests start, and tasks can be followed and stopped.
+ *
+ * The second phase waits for the work that began during the first. The last quarter of the timeout is reserved for it.
+ * New local callers now have to wait for the next daemon, because a busy node would otherwise never become idle.
+ *
+ * Other nodes are served until the end, because this node's work may depend on their requests.
  */
 #include "api/http/shutdown.h"
 

@@ -20,7 +20,7 @@ typedef struct Throttle {
 } Throttle;
 
 uint64_t throttle_key(const void *data, size_t len);
-/* Whether the key was ever counted, and still has its slot. */
+/* Returns whether an event was ever counted for the key, and no other key has evicted it from the table since. */
 bool throttle_has(const Throttle *t, uint64_t key);
 bool throttle_is_spent(const Throttle *t, uint64_t key, uint64_t now);
 void throttle_count(const Throttle *t, uint64_t key, uint64_t now);

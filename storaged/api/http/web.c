@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Anyone may read these files, since they include the login page. The build puts a hash into the names below /assets,
- * so browsers may keep those for ever. Other paths are views of the application and get index.html.
+ * Serves the files of the web interface. They need no authentication, because they include the login page.
+ *
+ * Browsers may cache the files below /assets forever, because the build puts a hash into their names. Other paths are
+ * views of the single-page application, and are answered with index.html.
  */
 #include "api/http/web.h"
 
@@ -56,7 +58,10 @@ static const char *type_of(const char *path)
         return "application/octet-stream";
 }
 
-/* Opens the smallest variant that the client can read. The path is not decoded, so no other spelling of `..` exists. */
+/*
+ * Opens the file in the smallest compressed or plain variant that the client accepts. The path is never
+ * percent-decoded, so a client can't hide `..` by encoding it.
+ */
 static bool open_file(const Request *r, const char *dir, const char *path, WebFile *ret)
 {
         static const char *const variants[][2] = { { "br", ".br" }, { "gzip", ".gz" }, { NULL, "" } };

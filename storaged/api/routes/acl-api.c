@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* /access/acl: who has which role where. /access/permissions: the privileges that follow from it. */
+/*
+ * Implements /access/acl, which lists and changes the ACLs, and /access/permissions, which reports the privileges that
+ * result from them.
+ */
 #include "access/names.h"
 #include "access/rights.h"
 #include "api/routes/access-api.h"
@@ -16,7 +19,10 @@ static int get_path(const Request *r, char ret[ACL_PATH_MAX], struct storaged_er
                                request_get(r, "path"));
 }
 
-/* The privileges that allow changing the ACLs on a path. Whoever may allocate an object may also share it. */
+/*
+ * Returns the privileges that allow changing the ACLs on a path. A user who may create such an object may also give
+ * others access to it.
+ */
 static Privileges needed_to_share(const char *path)
 {
         if (str_skip(path, "/storage/"))

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Sends a volume to the client. It is an export as raw+size, whose first 8 bytes become the Content-Length: until they
- * arrive a failure is an ordinary error, and afterwards the client notices that the body is short.
+ * Sends a volume to the client as an HTTP download.
  *
- * For a volume of another node, this node offers its socket under a token (core/nodes/stream.h) and repeats the request
- * there with that token, in the caller's name.
+ * The volume is exported in the stream format raw+size. The first 8 bytes of that stream are the size, which becomes
+ * the Content-Length. A failure before they arrive is sent as an ordinary error. After a later failure, the client
+ * notices that the body is too short.
+ *
+ * If the volume is on another node, this node registers a socket for the data under a token (core/nodes/stream.h). It
+ * then repeats the request on the other node in the caller's name, and passes the token as the data's destination.
  */
 #include <endian.h>
 #include <errno.h>
@@ -123,7 +126,10 @@ static void export_here(Request *r, const char *volname, const char *to, int *fd
         volume_call(r->core, &call, fn, userdata);
 }
 
-/* Asks the volume's node to export into *fd. Takes ownership of *fd once it has been offered as a stream. */
+/*
+ * Asks the node that has the volume to export it into *fd. Takes ownership of *fd once it is registered as a stream to
+ * which that node can connect.
+ */
 static int export_there(Download *d, int *fd, struct storaged_error *err)
 {
         const Request *r = d->request;

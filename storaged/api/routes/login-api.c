@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* /access/ticket and /access/password. */
+/* Implements the routes for logging in (/access/ticket) and for changing a password (/access/password). */
 #include "api/routes/login-api.h"
 
 #include "access/access.h"
@@ -20,7 +20,10 @@ static int on_pause_over(sd_event_source *timer, uint64_t usec, void *request)
         return 0;
 }
 
-/* Releases a refused request if the event loop ends during its pause. The connection is gone by then. */
+/*
+ * Releases a refused login request if the event loop ends while its answer is being delayed. The connection is gone by
+ * then.
+ */
 static void drop_request(void *request)
 {
         (void) request_unref(request);
@@ -57,7 +60,8 @@ void login_api_run(Request *r, const char *name,
         if (!id)
                 id = request_get(r, "realm");
 
-        r->begun_usec = now_usec(); /* a client must not use up the pause by sending its body late */
+        /* Start the delay for a refused login now, so that a client can't use it up by sending its body late. */
+        r->begun_usec = now_usec();
         job_begin(r->core, &(JobSpec) { .name = name, .id = id, .run = run, .data = r }, on_done, r);
 }
 

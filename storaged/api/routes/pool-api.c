@@ -198,8 +198,8 @@ static int check_new_storage(const UsersChange *c, const char *id, struct storag
 }
 
 /*
- * Takes a guest out of its present pool, because a guest is in one pool at most. The guest needs no configuration, as
- * guests of libvirt have none in the cluster directory.
+ * Takes a guest out of its present pool, because a guest is in one pool at most. We don't require the guest to have a
+ * configuration file, because libvirt guests have none in the cluster directory.
  */
 static int release_guest(const UsersChange *c, const char *id, struct storaged_error *err)
 {

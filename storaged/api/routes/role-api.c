@@ -71,7 +71,10 @@ static int add(UsersChange *c, const char *id, struct storaged_error *err)
                                        "invalid role name '%s': " NAME_RULE ", and don't begin with 'PVE'", id);
         if (records_find(&c->users->roles, id))
                 return error_set_param(err, -EEXIST, "roleid", "role '%s' already exists", id);
-        users_remove_role(c->users, id); /* drop the ACLs of a deleted role of this name, which Proxmox VE leaves */
+        /*
+         * Drop the ACLs of an earlier role of this name, because Proxmox VE leaves them behind when it deletes a role.
+         */
+        users_remove_role(c->users, id);
         return records_ensure(&c->users->roles, id, sizeof(Role)) ? 0 : -ENOMEM;
 }
 

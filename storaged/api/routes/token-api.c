@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * /access/users/{userid}/token: API tokens. A token works only if both user.cfg and priv/token.cfg have it. The secret
- * is changed first, under both locks, so an interrupted change never leaves an old secret in force.
+ * Implements the routes for API tokens, /access/users/{userid}/token.
+ *
+ * A token works only if it has both an entry in user.cfg and a secret in priv/token.cfg. A change holds the locks of
+ * both files, and writes the secret first. So an interrupted change never leaves an old secret in force.
  */
 #include "access/login.h"
 #include "access/names.h"
@@ -140,7 +142,8 @@ static int add(UsersChange *c, struct storaged_error *err)
                 return error_set_param(err, -EINVAL, "tokenid",
                                        "user '%s' already has %d tokens: delete one, or ask an administrator",
                                        user->record.id, TOKENS_MAX);
-        users_remove_acls(c->users, NULL, id, NULL); /* an invalid line with this name may have left ACLs */
+        /* Drop any ACLs that were kept for an invalid line of user.cfg with this token's name. */
+        users_remove_acls(c->users, NULL, id, NULL);
         token = records_ensure(&c->users->tokens, id, sizeof(*token));
         if (!token)
                 return -ENOMEM;

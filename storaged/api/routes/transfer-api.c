@@ -101,8 +101,8 @@ int transfer_make_rest_args(const Request *r, const char *filename, json_object 
 }
 
 /*
- * Completes the upload. Parameters in the body are refused: the worker got its arguments earlier, and would miss a
- * checksum there.
+ * Completes the upload. Parameters in the request's body are refused, because the worker got its arguments before the
+ * body arrived, and so would not verify a checksum that is given there.
  */
 static void finish_rest(Request *r)
 {
@@ -163,7 +163,10 @@ static void download_url(Request *r)
         job_begin(r->core, &spec, on_prepared, r);
 }
 
-/* Queries a URL. That needs no storage, so it runs in a worker for the type of `local`, which every node has. */
+/*
+ * Queries a URL for information about its file. The query needs a worker but no particular storage. So it uses a worker
+ * for the type of the storage `local`, which every node has.
+ */
 static int run_query(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Request *r = data;

@@ -151,7 +151,9 @@ static int set_properties(const UsersChange *c, User *user, struct storaged_erro
                 return error_set_param(err, -EINVAL, "email", "invalid email address '%s': use NAME@DOMAIN", email);
         if (keys && !is_plain_field(keys))
                 return error_set_param(err, -EINVAL, "keys", "invalid keys: use ASCII without blanks and colons");
-        /* In a realm that requires TOTP, these keys are second factors. */
+        /*
+         * Only root@pam may set its own `keys`, because in a realm that requires TOTP, these keys are second factors.
+         */
         const bool sets_real_keys = keys && keys[0] && !str_eq(keys, "x");
         if (sets_real_keys && str_eq(user->record.id, ROOT_USER) && !str_eq(r->user, ROOT_USER))
                 return error_set_param(err, -EACCES, "keys",
@@ -225,9 +227,11 @@ static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
 }
 
 /*
- * Adds a user. First removes any secrets of an earlier user of that name, which remain if its line was deleted with an
- * editor. They can't be removed under the lock of user.cfg, so the job's own lock serializes requests for the same
- * name.
+ * Adds a user. It first removes any secrets of an earlier user of that name, which remain if that user's line was
+ * deleted with an editor.
+ *
+ * The secrets can't be removed while user.cfg is locked. So the job holds a separate lock, which keeps two requests for
+ * the same name from running at once.
  */
 static int run_add(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {

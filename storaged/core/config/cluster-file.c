@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A file is read again when a change is reported, and when a request that uses it finds another size or time: a right
- * that was revoked must be gone for the very next request. That check waits only for a moment (base/guard.h). If the
- * file can't be read, the last content stays in force, and it is tried again each second.
+ * Keeps parsed copies of files in the cluster directory, such as user.cfg.
+ *
+ * A file is read again when a change is reported. Each request that uses a file also checks its size and time, because
+ * a revoked permission must be gone for the very next request. That check has a short timeout (base/guard.h).
+ *
+ * If a file can't be read, its last content stays in force, and we retry each second.
  */
 #include "core/config/cluster-file.h"
 
@@ -40,7 +43,10 @@ struct ClusterFiles {
         ClusterFile files[16];
 };
 
-/* What a thread reads or writes. It owns its path, because a thread that hangs outlives the files. */
+/*
+ * The data that a thread reads from a file or writes to it. It has its own copy of the path, because a hung thread may
+ * outlive the ClusterFile.
+ */
 typedef struct Content {
         Aside work;
         ClusterFile *file;
@@ -136,7 +142,7 @@ static int content_read(Core *c, void *data, struct storaged_error *err)
 
 static void background_run(Aside *work)
 {
-        (void) content_read(work->core, work->userdata, NULL); /* the result is in the content */
+        (void) content_read(work->core, work->userdata, NULL); /* the result is also stored in the Content */
 }
 
 static void background_done(Aside *work)

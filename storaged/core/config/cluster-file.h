@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Text files in the cluster directory that people may edit too, such as user.cfg. Jobs change them under a lock, the
- * one that Proxmox VE takes if it knows the file. A file with `parse` is also kept in memory in its parsed form, so
- * logins and permission checks go on while that directory hangs.
+ * Reads and changes the text files in the cluster directory that people may also edit, such as user.cfg. Jobs change
+ * such a file under a cluster lock. If Proxmox VE knows the file, we use the same lock as Proxmox VE.
+ *
+ * If the file's type has a `parse` callback, the parsed content is kept in memory. So logins and permission checks
+ * continue while the cluster directory hangs.
  */
 #include "core/job/background-task.h"
 #include "core/job/job.h"
@@ -41,7 +43,7 @@ const void *cluster_file_refresh(Core *c, const ClusterFileType *type);
 int job_lock_file(Job *j, const ClusterFileType *type, ClusterLock **ret, struct storaged_error *err);
 /* Reads the current text, which the caller frees. A missing file gives "". `ret_len` may be NULL. */
 int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_len, struct storaged_error *err);
-/* Replaces the file in one step and puts the text in force. Files below priv/ get mode 0600. */
+/* Replaces the file atomically, and updates the parsed copy in memory. Files below priv/ get mode 0600. */
 int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock, const char *text,
                    struct storaged_error *err);
 

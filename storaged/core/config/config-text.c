@@ -125,7 +125,10 @@ static void write_pairs(const StorageConfig *s, StrBuf *b)
                 for (size_t i = 0; i < s->n_pairs; i++) {
                         const ConfigPair *p = &s->pairs[i];
 
-                        /* storage.cfg does not repeat what is the same for all storages of the type. */
+                        /*
+                         * Don't write `shared` and `content` if they have their defaults, because those follow from the
+                         * storage's type.
+                         */
                         bool is_implied = p->is_default && (str_eq(p->key, "shared") || str_eq(p->key, "content"));
 
                         if (find_rank(s->type, p->key) == rank && !is_implied)

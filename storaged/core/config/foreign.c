@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A storage of an unknown type counts as foreign, too, because Proxmox VE may have a third-party plugin for it. */
+/*
+ * Recognizes "foreign" storages, which only Proxmox VE serves. A storage of an unknown type counts as foreign, too,
+ * because Proxmox VE may have a third-party plugin for it.
+ */
 #include "core/config/foreign.h"
 
 #include <errno.h>
@@ -24,8 +27,8 @@ bool storage_is_foreign(const Schema *schema, const StorageConfig *s)
 bool storage_is_added_type(const StorageConfig *s)
 {
         /*
-         * If storaged's plugin for one of these types is not installed, Proxmox VE 8 or a third-party plugin may
-         * provide the type.
+         * These two types count as added by storaged only if storaged's plugin for them is installed. Otherwise Proxmox
+         * VE 8 or a third-party plugin may provide the type.
          */
         bool may_be_theirs = str_eq(s->type_name, "nvme") || str_eq(s->type_name, "glusterfs");
 

@@ -12,7 +12,10 @@ int job_read_options(Job *j, json_object **ret, struct storaged_error *err);
 int options_read(Core *c, json_object **ret, struct storaged_error *err);
 /* Sets these options, and removes those whose value is NULL. Other lines stay. */
 int job_change_options(Job *j, const struct storaged_pair *pairs, size_t n_pairs, struct storaged_error *err);
-/* Logs what is ignored in datacenter.cfg. Nothing else would read that file before it is needed. */
+/*
+ * Reads datacenter.cfg in order to log its ignored lines. Without this task, mistakes in the file would go unreported
+ * until an option is needed.
+ */
 extern const BackgroundTask options_background_task;
 /* Writes "fencing: MODE" into cluster.cfg. */
 int job_set_fencing_mode(Job *j, const char *mode, struct storaged_error *err);

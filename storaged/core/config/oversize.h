@@ -6,8 +6,8 @@
 #include <storaged/error.h>
 
 /*
- * Notes the result of reading a file that may have `limit` bytes. If that result is -EFBIG, returns it with a message
- * that names the limit. Otherwise returns 0. `err` may be NULL.
+ * Records whether a file has exceeded its maximum size of `limit` bytes. `result` is the result of reading it. If that
+ * is -EFBIG, returns -EFBIG with a message that names the limit. Otherwise returns 0. `err` may be NULL.
  */
 int oversize_note(const char *file, int result, size_t limit, struct storaged_error *err);
 /* Calls `fn` with an error message for each file that was too large when it was last read. */

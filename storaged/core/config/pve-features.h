@@ -4,7 +4,10 @@
 #include "core/core.h"
 
 #define PVE_MULTIPATH_MODULE "/usr/share/perl5/PVE/Multipath/Config.pm"
-/* A node announces this ability in its record if it leaves multipath to Proxmox VE. */
+/*
+ * A node lists this ability in the information that it publishes to the other nodes if Proxmox VE manages multipath on
+ * it.
+ */
 #define PVE_MULTIPATH_ABILITY "pve-multipath"
 
 /* Whether Proxmox VE manages multipath on this node. */

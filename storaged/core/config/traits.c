@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A type that declares no traits, or is unknown, gets default traits that follow from the standard properties. */
+/*
+ * Answers questions about a storage from its "traits", the characteristics that its plugin declares. A type that
+ * declares none, or is unknown, gets default traits that follow from the standard properties.
+ */
 #include "core/config/traits.h"
 
 #include <ctype.h>
@@ -7,7 +10,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define QCOW2_TABLES_PART 7000 /* the ratio of a thin disk's size to the size of its tables */
+#define QCOW2_TABLES_PART 7000 /* the ratio of a thin disk's size to the size of its qcow2 tables */
 #define THIN_STEP_MIB 1024     /* the default of the property `thin-step` */
 
 static const struct storaged_traits no_traits;
@@ -169,7 +172,7 @@ static void add_normalized(StrBuf *b, const char *text, size_t len, bool is_serv
         strbuf_addc(b, '\n');
 }
 
-/* Appends the subdirectory of a content that guests use: images, iso or snippets. */
+/* Appends the subdirectory in which the storage keeps a content type that guests use: images, iso or snippets. */
 static void add_content_dir(StrBuf *b, const StorageConfig *s, const char *content)
 {
         const char *given, *dir;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What the core may ask about a storage, instead of comparing the name of its type. The answers come from the traits
- * that its plugin declares, or from schema-pve.c; none waits for a worker. A storage may be NULL, and has no traits
- * then.
+ * Answers questions about how a storage behaves, so that the core need not compare type names. The answers come from
+ * the characteristics ("traits") that the storage's plugin declares, or from schema-pve.c. No function waits for a
+ * worker. The storage may be NULL, and then has no traits.
  */
 #include "core/config/config.h"
 #include "wire/traits.h"
@@ -14,13 +14,19 @@
 #define VOLUME_GROUP_PROPERTY "vgname"
 #define CONFIG_LOCAL_TYPE "dir" /* the type of the storage `local` */
 
-/* Returns the storage's traits, never NULL. The traits belong to the schema, so they stay valid across a wait. */
+/*
+ * Returns the characteristics that the storage's plugin declares, never NULL. They belong to the schema and not to the
+ * configuration, so they stay valid while a job waits.
+ */
 const struct storaged_traits *storage_get_traits(const StorageConfig *s);
 bool storage_has_trait(const StorageConfig *s, enum storaged_trait trait);
 
 /* Returns the name of the storage's LVM volume group, or NULL. */
 const char *storage_get_volume_group(const StorageConfig *s);
-/* Returns the storage's server, which is the last property that the trait `source` names, or NULL. */
+/*
+ * Returns the storage's server, or NULL. The plugin lists the properties that locate its data in
+ * storaged_traits.source, and the server is the value of the last one.
+ */
 const char *storage_get_server(const StorageConfig *s);
 /* Tells whether the kernel maps the storage's RBD images, which QEMU would otherwise open itself. */
 bool storage_maps_images(const StorageConfig *s);
@@ -41,14 +47,17 @@ const char *storage_get_qemu_driver(const StorageConfig *s, const char *path);
 /* Tells whether the storage logs this node in to a SAN target, whose LUNs other storages may use. */
 bool storage_has_sessions(const StorageConfig *s);
 /*
- * Tells whether the plugin's calls may be repeated after a timeout, and are completed by the actions `purge` and
- * `finish-rollback`. The plugin contract does not define these actions, so other plugins may use the names for
- * anything.
+ * Returns whether the plugin's calls may be repeated after a timeout, and whether the daemon completes them by running
+ * the actions `purge` and `finish-rollback`. It is not enough that a plugin has actions with these names. The plugin
+ * contract does not define them, so other plugins may use the names for anything.
  */
 bool storage_has_follow_ups(const StorageConfig *s);
 /* Tells whether the storage's volumes are whole LUNs, named by their WWIDs. */
 bool storage_has_whole_luns(const StorageConfig *s);
-/* Fills the storage's properties into a template. Returns -ENOENT if the template is NULL or a property is not set. */
+/*
+ * Replaces the placeholders in the string `template` with the storage's properties. Returns -ENOENT if `template` is
+ * NULL or a property is not set.
+ */
 int storage_expand(const StorageConfig *s, const char *template, char **ret);
 /* Whether `other` has the same data as `s`, or one lies within the other, as far as the definitions show. */
 bool storage_overlaps(const StorageConfig *s, const StorageConfig *other);
@@ -59,7 +68,10 @@ bool storage_overlaps(const StorageConfig *s, const StorageConfig *other);
 const char *storage_get_source(const StorageConfig *s);
 /* Tells whether two storages keep a content ("images", "iso" or "snippets") in the same subdirectory. */
 bool storage_has_same_dir(const StorageConfig *a, const StorageConfig *b, const char *content);
-/* Tells whether the next definition puts the content into another pool, namespace or directory. `now` may be NULL. */
+/*
+ * Returns whether changing a storage's definition from `now` to `next` puts the content type into another pool,
+ * namespace or directory. `now` may be NULL.
+ */
 bool storage_changes_place(const StorageConfig *now, const StorageConfig *next, const char *content);
 /* Tells whether some node may use both storages. */
 bool storage_has_common_node(const StorageConfig *a, const StorageConfig *b);

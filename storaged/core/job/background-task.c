@@ -24,12 +24,16 @@ typedef struct BackgroundTaskState {
         LIST_ENTRY(BackgroundTaskState) entry;
         Core *core;
         const BackgroundTask *background_task;
-        char *id; /* the object of background_task_add(); NULL for an ordinary task */
+        char *id; /* the id that was passed to background_task_add(); NULL for an ordinary task */
         void *data;
         sd_event_source *timer;
         uint64_t pause_usec;
         uint64_t begun_usec;
-        uint64_t paid_usec; /* for a rate-limited task: when the idle time that its past runs require has passed */
+        /*
+         * A rate-limited task must stay idle in proportion to how long it has run. This is when the idle time for its
+         * past runs ends.
+         */
+        uint64_t paid_usec;
         char *logged;       /* the reason in the last warning */
         bool is_running;
         bool is_refused;    /* the job has not begun, because the node is at its limit of jobs */

@@ -46,7 +46,7 @@ typedef struct BackgroundEvent {
 #define WATCHED_FILES(...) ((const char *const[]) { __VA_ARGS__, NULL })
 
 /*
- * The result with which a background task asks to run again after the next pause, because work is left. It is not a
+ * A background task returns this value if work is left, in order to run again after its retry delay. It is not a
  * failure. The value differs from the result codes of all other modules.
  */
 enum { BACKGROUND_E_AGAIN = 1000 };
@@ -73,15 +73,20 @@ typedef struct BackgroundTask {
         /* The first and the longest pause after a failure. With 0, the task waits for the next event or period. */
         uint64_t retry_first_usec, retry_max_usec;
         /*
-         * Optional: begins the warning "FAILURE: reason", which is logged once for each reason. "%s" stands for the id.
+         * Optional: the beginning of the warning that is logged when a run fails. The reason follows after a colon, and
+         * each reason is logged only once. "%s" stands for the task's id.
          */
         const char *failure;
         /*
-         * Limits a task that rereads many files to a fifth of the time during a long burst of events, so that the work
-         * which causes the events gets done. A run is delayed by a second at most.
+         * Rate-limits the task, for tasks that reread many files. During a long burst of events, the task runs for at
+         * most a fifth of the time, so that it does not starve the work that causes the events. A run is delayed by a
+         * second at most.
          */
         bool is_paced;
-        /* The task gets each event before the others, because it restores operation locks that they must respect. */
+        /*
+         * The task gets each event before the other tasks. This is for a task that restores operation locks (which keep
+         * a volume from being changed during a copy, for example), because the other tasks must respect those locks.
+         */
         bool is_first;
         bool is_vital; /* the node counts as dead if this task is late; see job_is_vital() */
 } BackgroundTask;
@@ -92,11 +97,14 @@ void background_task_schedule(Core *c, const BackgroundTask *d, uint64_t usec);
 void background_task_begin(Core *c, const BackgroundTask *d);
 /* Cancels the scheduled run. A run that is under way continues. */
 void background_task_cancel(Core *c, const BackgroundTask *d);
-/* Lets the next run of a paced task begin without a pause. Call this at the end of a run. */
+/* Exempts the next run of a rate-limited task (`is_paced`) from its delay. Call this at the end of a run. */
 void background_task_hurry(Core *c, const BackgroundTask *d);
 /* Resets the pause between retries to its first value. */
 void background_task_reset_pause(Core *c, const BackgroundTask *d);
-/* The pause after the last run; 0 if that succeeded, or after background_task_reset_pause(). */
+/*
+ * Returns the retry delay that follows the task's last run. It is 0 if that run succeeded, or after
+ * background_task_reset_pause().
+ */
 uint64_t background_task_get_pause(const Core *c, const BackgroundTask *d);
 /* Whether a run is under way. */
 bool background_task_is_running(const Core *c, const BackgroundTask *d);

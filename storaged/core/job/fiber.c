@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Stacks, and switching between them with swapcontext(3). Waking a fiber enables its deferred event source: the fiber
- * runs from the top of the event loop, never inside another callback. Below each stack lies inaccessible memory, larger
- * than any stack frame, so an overflow crashes the daemon at once instead of overwriting other memory.
+ * Implements fibers: allocates their stacks, and switches between them with swapcontext(3).
+ *
+ * Waking a fiber only enables its deferred event source. So a fiber always runs directly from the event loop, and never
+ * inside another callback.
+ *
+ * Below each stack lies inaccessible memory that is larger than any stack frame. So an overflow crashes the daemon at
+ * once instead of overwriting other memory.
+ *
  * tools/gdb-fibers.py shows where fibers wait.
  */
 #include "core/job/fiber.h"
@@ -95,7 +100,7 @@ static Fiber *fiber_free(Fiber *f)
 }
 DEFINE_CLEANUP(Fiber *, fiber_free)
 
-/* Switches to the event loop's stack; for the last time if the fiber is over. */
+/* Switches from the fiber to the event loop's stack. If the fiber has finished, this call never returns. */
 static void fiber_leave(Fiber *f)
 {
         __sanitizer_start_switch_fiber(f->is_over ? NULL : &f->own.kept, f->loops.bottom, f->loops.size);
@@ -164,7 +169,8 @@ void fiber_wake(Fiber *f)
         if (f == current)
                 return;
         r = sd_event_source_set_enabled(f->turn, SD_EVENT_ONESHOT);
-        if (r < 0 && r != -ESTALE) /* the event loop has ended: fibers_run() follows */
+        /* -ESTALE is harmless: the event loop has ended, and fibers_run() will run the fiber. */
+        if (r < 0 && r != -ESTALE)
                 (void) log_error_errno(r, "can't wake a job: it waits until storaged stops");
 }
 

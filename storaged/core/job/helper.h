@@ -17,16 +17,19 @@ typedef struct Helper {
 
 typedef struct HelperCall {
         const char *label; /* names the process in logs and errors */
-        const char *step;  /* what the job is doing meanwhile */
+        const char *step;  /* the text that shows what the job is doing during the call */
         const char *op;
         json_object *args; /* borrowed */
         uint64_t timeout_usec;
         const char *subject; /* an error of the operation begins with "SUBJECT: "; or NULL */
-        /* Optional: receives the process for the caller's next call, unless the process fails. The caller frees it. */
+        /*
+         * Optional: keeps the helper process for the caller's next call. *hold receives the process unless it has
+         * failed, and the caller frees it.
+         */
         Worker **hold;
         bool needs_new_process; /* the call gets a new process, which ends afterwards */
         bool is_essential;      /* the process starts even if too many others hang in the kernel */
-        bool is_stoppable;      /* a stopped task kills the process; otherwise it waits for the answer */
+        bool is_stoppable;      /* stopping the job's task kills the process; if false, the job waits for the answer */
 } HelperCall;
 
 /* Prepares a Helper without starting a process. An idle process will end after `idle_usec`. */

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A job opens its task, takes its lock, and runs its function on a stack of its own (core/job/fiber.c). Then it
- * releases the lock, frees its data, and ends the task or replies. Cancelling a job only sets a flag and wakes it;
- * everything else happens in its own function.
+ * Runs jobs. A job opens its task and takes its lock, if it has them, and runs its function on a stack of its own
+ * (core/job/fiber.c). Then it releases the lock, frees its data, and ends the task or replies.
  *
- * A JobCall stands between a job that waits and whoever answers. Both hold it, and the last one frees it, because the
- * answer may come long after the job has stopped waiting.
+ * Cancelling a job only sets a flag and wakes the job. The job's own function does all the cleanup.
+ *
+ * A JobCall connects a waiting job with the callback that delivers its answer. Both hold a reference, and whichever
+ * finishes last frees it, because the answer may come long after the job has stopped waiting.
  */
 #include "core/job/job.h"
 
@@ -27,9 +28,9 @@ typedef struct Two Two;
 struct Job {
         LIST_ENTRY(Job) entry; /* links the job into Core.jobs, unless it is a part of job_both() */
         Core *core;
-        Job *whole; /* the job that this is a part of, or NULL */
+        Job *whole; /* for a part that job_both() has started: its parent job; else NULL */
         Two *two;   /* the pair to which this part of job_both() belongs */
-        char *name; /* the name and object, such as "add c2" */
+        char *name; /* what the job does and what it works on, such as "add c2" */
         Fiber *fiber;
         JobSpec spec; /* except for `lock`, the spec's strings may be gone after job_begin() */
         job_part part;
@@ -42,7 +43,7 @@ struct Job {
         json_object *result;
         StrBuf text;
         struct storaged_error err;
-        char step[160]; /* what the job is doing; a part uses the step of its whole job */
+        char step[160]; /* what the job is doing; the parts of job_both() use their parent's text */
         uint64_t step_usec;
 };
 

@@ -40,7 +40,7 @@
 typedef struct JobSpec {
         const char *name;              /* what the job does, and the type of its task: "add", "vgcreate" */
         const char *id;                /* the object that the job works on */
-        const char *storage, *volname; /* the task's object, if that is a storage or a volume; else NULL */
+        const char *storage, *volname; /* the storage or volume that the job's task works on; else NULL */
         bool has_task;                 /* the job replies with a UPID at once, instead of with its result at the end */
         bool is_sync;                  /* the job replies with its result at the end, although it has a task */
         bool is_vital;                 /* the node counts as dead if this job is late: see job_is_vital() */
@@ -62,18 +62,20 @@ json_object *jobs_to_json(const Core *c);
 /* --- functions that never suspend the job */
 
 /*
- * Opens a task that `user` owns, and replies with its UPID. Until then, a failure of the job is its reply. The task
- * gets the name and id of the JobSpec, so these must still exist, as they do in a RouteJob.
+ * Turns the running job into a background operation with a log (a task) that `user` owns, and replies with the task's
+ * id (UPID). If the job fails before this call, the error is sent as its reply instead.
+ *
+ * The task gets the name and id of the JobSpec, so these strings must still be valid, as they are in a RouteJob.
  */
 int job_become_task(Job *j, const char *user, struct storaged_error *err);
 Core *job_get_core(const Job *j);
-const char *job_get_name(const Job *j);  /* the job's name and object, such as "add c2" */
+const char *job_get_name(const Job *j);  /* what the job does and what it works on, such as "add c2" */
 const char *job_get_upid(const Job *j);  /* NULL without a task */
 struct Task *job_get_task(const Job *j); /* NULL without a task */
 const ClusterLock *job_get_lock(const Job *j);
 /*
- * Tells whether the job is vital. A vital job is exempt from JOBS_MAX and has an I/O thread of its own, in which it may
- * access only a few small files.
+ * Returns whether the job is vital, which means that the node counts as dead if the job is late. A vital job is exempt
+ * from JOBS_MAX and has an I/O thread of its own, in which it may access only a few small files.
  */
 bool job_is_vital(const Job *j);
 /* Returns a buffer into which a job without a task may write a long answer as JSON text, instead of setting *ret. */
@@ -81,13 +83,16 @@ struct StrBuf *job_get_text(Job *j);
 /* These write a line to the log of the job's task, and set the task's progress. Without a task they do nothing. */
 void job_log(const Job *j, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void job_progress(const Job *j, uint64_t done, uint64_t total);
-/* Announces the steps that the job's task shows, and begins the first step. `steps` ends with NULL. */
+/*
+ * Sets the list of steps that clients see for the job's task, and marks the first step as begun. `steps` ends with
+ * NULL.
+ */
 void job_plan(const Job *j, const char *const *steps);
-/* Begins one of the announced steps. */
+/* Marks one of the steps that were passed to job_plan() as begun. */
 void job_reach(const Job *j, const char *step);
 /* Sets the text by which `pvesm task status` and gdb show what the job is doing. Every wait sets this text. */
 void job_set_step(Job *j, const char *step);
-/* -ECANCELED if the job has to end. */
+/* Returns -ECANCELED if the job has to end, because its task was stopped or storaged shuts down. */
 int job_check_stop(const Job *j, struct storaged_error *err);
 /*
  * Makes the job ignore requests to stop its task from now on. Call it before undoing work, or before finishing work
@@ -108,8 +113,10 @@ void job_wake(sd_event_source *timer);
 int job_lock(Job *j, const char *name, bool is_local, uint64_t wait_usec, ClusterLock **ret,
              struct storaged_error *err);
 /*
- * Calls `run` in a thread if the cluster file system may hang. `run` may use only `data` and the core's paths. It is
- * never cancelled, and it works while storaged ends: use it to undo things.
+ * Calls `run`, which may block on the cluster directory. If that is a file system that can hang, the call is made in
+ * the I/O thread. `run` may use only `data` and the core's paths.
+ *
+ * The call is never cancelled, and works even while storaged shuts down, so it is suitable for undoing changes.
  */
 int job_in_io_thread(Job *j, int (*run)(Core *c, void *data, struct storaged_error *err), void *data,
                      struct storaged_error *err);
@@ -130,7 +137,7 @@ int job_both(Job *j, job_part a, job_part b, void *data, struct storaged_error *
 
 typedef struct JobCall {
         Job *job;    /* NULL: the job no longer waits */
-        void *place; /* for an answer that is not JSON: memory of the job, valid only while it waits */
+        void *place; /* where to store an answer that is not JSON; valid only while the job waits */
         bool is_done;
         json_object *data;
         struct storaged_error err;
@@ -141,7 +148,10 @@ enum job_stop {
         JOB_STOP_FOLLOW, /* keep waiting for the answer */
         JOB_STOP_OVER,   /* the call was cancelled: no answer will come */
 };
-/* Called when the job has to end while it waits. is_end: storaged ends, and its event loop no longer runs. */
+/*
+ * Decides what happens if the job is cancelled while it waits. `is_end` means that storaged is shutting down, and its
+ * event loop no longer runs.
+ */
 typedef enum job_stop (*job_stop_fn)(void *data, bool is_end);
 /*
  * A job_stop_fn for a change that must not be left half done. The job keeps waiting for the result if its task is
@@ -154,7 +164,10 @@ enum job_stop job_stop_at_end(void *data, bool is_end);
  * status` and errors. Returns NULL and sets `err` if the job has to end.
  */
 JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
-/* Call one of these once, with the answer; then the call must not be used again. data is borrowed. */
+/*
+ * These functions deliver the answer to the waiting job. Call exactly one of them, once, and don't use `call`
+ * afterwards. `data` is borrowed.
+ */
 void job_call_done(void *call, json_object *data, const struct storaged_error *err);
 void job_call_on_reply(void *call, const Reply *reply, const struct storaged_error *err);
 void job_call_on_body(void *call, const char *body, size_t len, const struct storaged_error *err);

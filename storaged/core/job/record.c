@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Names, reads, writes and lists records. The functions for jobs run the blocking functions in the I/O thread. */
+/*
+ * Builds the paths of records (storaged's state files), and reads, writes and lists them. The job_*() functions run the
+ * blocking functions in the I/O thread.
+ */
 #include "core/job/record.h"
 
 #include <assert.h>
@@ -42,7 +45,7 @@ int record_name(const char *text, char **ret)
 
                 digest_sha1_hex(text, strlen(text), hex);
                 b.len = NAME_MAX_LEN - DIGEST_SHA1_HEX;
-                strbuf_addf(&b, "~%s", hex); /* no other name has a ~ */
+                strbuf_addf(&b, "~%s", hex); /* this can't collide with a plain name, which never has a ~ */
         }
         *ret = strbuf_take(&b);
         return *ret ? 0 : -ENOMEM;
@@ -244,7 +247,7 @@ static int write_file(const char *path, const char *text, const Fence *fence)
 
         if (r != -ENOENT)
                 return r;
-        dir = xstrndup(path, (size_t) (strrchr(path, '/') - path)); /* the directory does not exist yet */
+        dir = xstrndup(path, (size_t) (strrchr(path, '/') - path)); /* create the missing directory, and retry */
         TRY(fs_mkdir_p(dir, 0700));
         return fs_write_fenced(path, text, len, 0600, fence);
 }
@@ -484,7 +487,10 @@ static int change_in_thread(Core *c, void *data, struct storaged_error *err)
                        : record_remove(&c->paths, a->kind, a->name, &a->fence, err);
 }
 
-/* Tells whether a failed change is worth a retry. After a timeout, only a kind with `patience_s` tries again. */
+/*
+ * Returns whether a failed write or removal of a record should be retried. A timeout is retried only if the record's
+ * kind sets `patience_s`.
+ */
 static bool is_transient(const RecordKind *k, int r)
 {
         return k->place == RECORD_IN_CLUSTER &&

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Records: all state that storaged itself stores in files. Each module's record-kinds.c describes its kinds: where it
- * is, what makes it valid, and what a restore, a separation, a join and the list of unfinished work do with it.
+ * Reads and writes records, the files in which storaged stores all its own state.
  *
- * A record is a JSON object unless its kind says otherwise. It has mode 0600 and is replaced atomically. `name` says
- * which one of a kind is meant; it is NULL if the kind is a single file. A damaged record is -EBADMSG, with a message
- * that names the file and the remedy.
+ * Each module describes its kinds of records in its record-kinds.c. A kind says where its records are, and what makes
+ * them valid. It also says what happens to them when a backup is restored or a node leaves or joins a cluster, and how
+ * they appear in the list of unfinished work.
+ *
+ * A record is a JSON object unless its kind says otherwise. It has mode 0600 and is replaced atomically.
+ *
+ * The argument `name` selects one record of a kind, and is NULL if the kind is a single file. For a damaged record, the
+ * functions return -EBADMSG with a message that names the file and the remedy.
  */
 #include "base/macro.h"
 #include "base/vec.h"
@@ -22,13 +26,13 @@ enum record_place {
         RECORD_IN_RUN,     /* /run/storaged */
 };
 
-/* What a restore does with a file of the cluster directory. */
+/* What restoring a configuration backup does with a file of the cluster directory. */
 enum record_restore {
         RESTORE_NEVER, /* never restored: an old record could start or block an operation, or restore revoked access */
-        RESTORE_MISSING,      /* the record comes back only if there is none, because an older version is wrong */
+        RESTORE_MISSING,      /* restored only if the file is missing, because an older version must not replace it */
         RESTORE_WITH_STORAGE, /* like RESTORE_MISSING, but only together with the storage that it is named after */
-        RESTORE_NAMED,        /* the record comes back only if the user names it */
-        RESTORE_ALWAYS,       /* the record is configuration */
+        RESTORE_NAMED,        /* restored only if the user asks for this file by name */
+        RESTORE_ALWAYS,       /* always restored, because the file is configuration */
 };
 
 enum {
@@ -36,12 +40,20 @@ enum {
         RECORD_NEWLINE = 1 << 1,      /* the JSON ends with a newline */
         RECORD_NESTED = 1 << 2,       /* a name has two parts: DIRECTORY/FILE */
         RECORD_BY_VOLUME = 1 << 3,    /* a volume's id may be given as the name; it is escaped */
-        RECORD_ANY_NAME = 1 << 4,     /* a name may look like a temporary file, so those are listed, too */
+        /* A record's name may look like that of a temporary file, so listings include temporary files. */
+        RECORD_ANY_NAME = 1 << 4,
         RECORD_DISPOSABLE = 1 << 5,   /* a damaged record counts as missing */
-        RECORD_HAS_MESSAGES = 1 << 6, /* earlier releases may have cut a text inside a UTF-8 character */
+        /*
+         * The record contains messages that may be invalid UTF-8, because earlier releases could cut a text inside a
+         * character.
+         */
+        RECORD_HAS_MESSAGES = 1 << 6,
 };
 
-/* What happens to the records of a kind when a node is separated. There is no default. */
+/*
+ * What happens to the state files of one kind when a node is separated from the cluster. Each kind must choose a value;
+ * there is no default.
+ */
 enum record_leave {
         LEAVE_KEPT = 1,     /* the separated node and the remaining cluster each keep their copy */
         LEAVE_DROPPED,      /* the node deletes the records and their directory */
@@ -52,7 +64,7 @@ enum record_leave {
 
 /* What happens to a node's records of a kind when the node joins a cluster. */
 enum record_join {
-        JOIN_REPLACED = 1, /* the cluster's records replace them, with the whole cluster directory */
+        JOIN_REPLACED = 1, /* the node's records are replaced by the cluster's, like the whole cluster directory */
         JOIN_KEPT,
         JOIN_RENEWED, /* a key or certificate: modules/members replaces it */
         JOIN_DROPPED, /* the node deletes the records and their directory */
@@ -66,7 +78,7 @@ typedef int record_describe_fn(json_object *record, struct Work work, struct Wor
 /* Describes one kind of record. In its texts, {name} and {path} stand for a record's name and path. */
 typedef struct RecordKind {
         enum record_place place;
-        const char *path;  /* below the place; '*' stands for the name */
+        const char *path;  /* relative to the directory of enum record_place; '*' stands for the record's name */
         const char *since; /* the first release that wrote such records */
         const char *about; /* what a record says and when it is written, for the manual */
         /* for kinds added after 0.4.0: the number of the page in docs/decisions that explains why */
@@ -76,25 +88,25 @@ typedef struct RecordKind {
         enum record_join join;
         enum record_restore restore;
         const char *lock; /* optional: the cluster lock under which a restore writes the record */
-        const char *work; /* optional: the record's kind in the list of unfinished work */
+        const char *work; /* optional: the type of operation that `pvesm work list` shows for such a record */
         record_describe_fn *describe;
-        unsigned work_order;         /* the place of that work in the list; no two kinds have the same */
+        unsigned work_order;         /* the sort position in `pvesm work list`; unique among all kinds of records */
         unsigned version;            /* the required value of the member "version"; 0 if there is none */
-        const char *name_key;        /* a member that repeats the name */
-        const char *const *required; /* members that must be strings; NULL ends */
+        const char *name_key;        /* the JSON member that must contain the record's own name */
+        const char *const *required; /* the JSON members that must be strings; the list ends with NULL */
         bool (*is_valid)(json_object *record);
         const char *damage; /* the message for a damaged record; NULL for "{path} is damaged" */
         const char *remedy;
         unsigned patience_s; /* how long a write waits for the cluster directory; 0: a moment */
 } RecordKind;
 
-/* Declares `kind`, and runs the next statement for each kind of each registered module. */
+/* Loops over the kinds of records of all registered modules. `kind` is the name of the loop variable. */
 #define RECORD_KIND_EACH(kind) \
         for (const RecordKind *const *kind##_at = modules_get_records(), *kind; (kind = *kind##_at); kind##_at++)
 
 typedef struct RecordEntry {
         char *name, *path;
-        json_object *data; /* NULL if the record is damaged or opaque */
+        json_object *data; /* NULL if the record is damaged or is not JSON (RECORD_OPAQUE) */
 } RecordEntry;
 
 typedef VEC(RecordEntry) RecordList;
@@ -119,13 +131,16 @@ int job_record_write(Job *j, const RecordKind *kind, const char *name, json_obje
 int job_record_remove(Job *j, const RecordKind *kind, const char *name, const ClusterLock *lock,
                       struct storaged_error *err);
 /*
- * Appends all records of the kind, sorted by name. Damaged records are included, unless they are disposable. A record
- * that can't be read is an error, but the others are still appended.
+ * Appends all records of the kind, sorted by name. Damaged records are included, unless the kind has RECORD_DISPOSABLE.
+ * A record that can't be read is an error, but the others are still appended.
  */
 int job_record_list(Job *j, const RecordKind *kind, RecordList *ret, struct storaged_error *err);
-/* Reads an opaque record. The caller frees *ret, which is NULL if there is no such record. */
+/*
+ * Reads a record that is not JSON (RECORD_OPAQUE) as text. The caller frees *ret, which is NULL if there is no such
+ * record.
+ */
 int job_record_read_text(Job *j, const RecordKind *kind, const char *name, char **ret, struct storaged_error *err);
-/* As job_record_write(), for opaque kinds. */
+/* Like job_record_write(), but writes text, for records that are not JSON (RECORD_OPAQUE). */
 int job_record_write_text(Job *j, const RecordKind *kind, const char *name, const char *text, const ClusterLock *lock,
                           struct storaged_error *err);
 
@@ -141,10 +156,10 @@ int record_store_text(const Paths *p, const RecordKind *kind, const char *name, 
 int record_remove(const Paths *p, const RecordKind *kind, const char *name, const Fence *fence,
                   struct storaged_error *err);
 int record_list(const Paths *p, const RecordKind *kind, RecordList *ret, struct storaged_error *err);
-/* Lists the records of a nested kind that lie in one directory. */
+/* Lists the records in one directory, for a kind whose names have the form DIRECTORY/FILE (RECORD_NESTED). */
 int record_list_below(const Paths *p, const RecordKind *kind, const char *directory, RecordList *ret,
                       struct storaged_error *err);
-/* Only the names, without reading the records. */
+/* Lists the names of all records of the kind, without reading the files. */
 int record_list_names(const Paths *p, const RecordKind *kind, StrList *ret, struct storaged_error *err);
 /* Returns 1 if the record exists, 0 if not, or the error of the file system. */
 int record_exists(const Paths *p, const RecordKind *kind, const char *name);
@@ -167,7 +182,10 @@ int record_parse(const RecordKind *kind, const char *name, const char *text, siz
  * that the checks in RecordKind miss.
  */
 int record_damaged(const Paths *p, const RecordKind *kind, const char *name, struct storaged_error *err);
-/* Appends one of a kind's texts, with {name} and {path} filled in. */
+/* Appends `text`, a message of a RecordKind, and replaces {name} and {path} with the record's name and path. */
 void record_expand(StrBuf *b, const char *text, const char *name, const char *path);
-/* Returns the kind of the file at `path` below the place, or NULL if the file is no record. */
+/*
+ * Returns the kind of record that the file is, or NULL if it is no record. `path` is relative to the directory that
+ * `place` selects.
+ */
 const RecordKind *record_find_kind(enum record_place place, const char *path);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Walks the table of a procedure, forwards or backwards. It keeps no state of its own: see steps.h. */
+/*
+ * Runs the steps of a Procedure in order, or undoes them in reverse order. This file keeps no state of its own; see
+ * steps.h.
+ */
 #include "core/job/steps.h"
 
 #include <assert.h>

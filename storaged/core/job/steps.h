@@ -16,9 +16,12 @@
 #include "core/job/job.h"
 
 typedef struct Step {
-        const char *name;  /* names the step in journals and fault points; NULL ends the table */
+        const char *name;  /* names the step in the saved progress and in fault injection; NULL ends the table */
         const char *title; /* optional: describes the step for people */
-        /* does the step; if NULL, the step is only journaled and the run ends, for someone else to continue */
+        /*
+         * Performs the step. If it is NULL, the step is only saved as begun, and the run ends there so that other code
+         * can continue it.
+         */
         job_part run;
         job_part undo;  /* NULL: there is nothing to undo */
         bool is_final;  /* the point of no return: once this step has begun, no step is undone */
@@ -31,25 +34,41 @@ typedef struct StepRun StepRun;
 /* All members but `steps` may be NULL. */
 typedef struct Procedure {
         const Step *steps;
-        /* The names of the fault points, with `*` for the name of the step: "separate.*.before" */
+        /*
+         * The names of the points at which tests can inject faults. `*` stands for the name of the step, as in
+         * "separate.*.before".
+         */
         const char *fault_before, *fault_after, *fault_undo;
         /*
          * Returns whether to skip the current step. When running, that is a step that is already done or does not apply
          * to this command. When undoing, it is a step that never began.
          */
         bool (*is_skipped)(const StepRun *run);
-        /* Notes in the journal that the step begins. If this fails, the step has failed, and `ended` is not called. */
+        /*
+         * Records on disk that the step begins, so that it can be resumed after a crash. If this fails, the step has
+         * failed, and `ended` is not called.
+         */
         int (*save)(Job *j, StepRun *run, struct storaged_error *err);
-        /* Calls `fn`, the step's `run` or `undo`, in its own way: on another node, or several times. */
+        /*
+         * Replaces the direct call of `fn`, which is the step's `run` or `undo`. It may, for example, run the step on
+         * another node, or several times.
+         */
         int (*call)(Job *j, StepRun *run, job_part fn, struct storaged_error *err);
-        /* Is called with the result `r` of a step or its undo, even an empty undo. Returns `r`, or a new error. */
+        /*
+         * Called with the result `r` after a step has run or was undone, even if the step has no `undo`. Returns `r`,
+         * or a new error.
+         */
         int (*ended)(Job *j, StepRun *run, int r, struct storaged_error *err);
 } Procedure;
 
 struct StepRun {
         const Procedure *procedure;
         void *data;       /* passed to each step's `run` and `undo` */
-        const Step *step; /* where to begin; then the current step; after a failure, the one that has failed */
+        /*
+         * The caller sets this to the step at which to begin. During the run it is the current step, and after a
+         * failure the step that has failed.
+         */
+        const Step *step;
         bool is_undoing;
 };
 
@@ -59,12 +78,14 @@ const Step *steps_find(const Procedure *p, const char *name);
 bool steps_can_undo(const StepRun *run);
 
 /*
- * Runs the steps from run->step (NULL: from the first), until one fails or waits. It undoes nothing. After the last
- * step, run->step is NULL.
+ * Runs the steps from run->step, or from the first step if that is NULL. Stops at a step that fails or has no `run`
+ * function, and undoes nothing. After the last step, run->step is NULL.
  */
 int job_steps_run(Job *j, StepRun *run, struct storaged_error *err);
 /*
- * Undoes run->step (NULL: the last step) and those before it, until an undo fails. Past the point of no return it
- * fails and does nothing. Call job_undo() first, unless a stop of the task may interrupt this.
+ * Undoes run->step and the steps before it, until an undo fails. If run->step is NULL, it begins with the last step. If
+ * a step with `is_final` has begun, it fails and does nothing.
+ *
+ * Call job_undo() first, unless stopping the task should be able to interrupt the undoing.
  */
 int job_steps_undo(Job *j, StepRun *run, struct storaged_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Describes a task for clients: its object, its steps, and whether it can be stopped. */
+/* Describes a task for clients: what it works on, its steps, and whether it can be stopped. */
 #include "base/alloc.h"
 #include "core/job/task-record.h"
 #include "wire/json-literal.h"

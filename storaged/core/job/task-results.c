@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Keeps the results of tasks, such as the name of a new volume, across a restart of the daemon, because a caller may
- * ask the next daemon for them. The file is {UPID: result}. It lies in the runtime directory, as no caller outlives a
- * reboot.
+ * ask the next daemon for them. They are stored in a JSON file of the form {UPID: result}. The file is in the runtime
+ * directory, because no waiting caller survives a reboot.
  */
 #include <errno.h>
 #include <string.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The thread uses data on the job's stack, so the job always joins the thread, even when storaged shuts down. */
+/*
+ * Runs a job's blocking work in a thread. The job always joins the thread, even when storaged shuts down, because the
+ * thread uses data on the job's stack.
+ */
 #include "core/job/thread.h"
 
 #include <errno.h>

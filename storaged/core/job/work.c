@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Builds the list of unfinished work from records. It reads only JSON members that every release writes, so the list
- * also shows what nodes with older releases are doing.
+ * Builds the list of unfinished operations from their state files (records). It reads only JSON members that every
+ * release writes, so the list also shows what nodes with older releases are doing.
  */
 #include "core/job/work.h"
 
@@ -119,7 +119,7 @@ static int add_record(WorkList *list, const Paths *p, const RecordKind *kind, co
         return work_list_add(list, &w);
 }
 
-/* Returns the kind of work that is listed next after `order`, or NULL. */
+/* Returns the kind of record with the next higher `work_order` after `order`, or NULL. */
 static const RecordKind *find_next_kind(unsigned order)
 {
         const RecordKind *next = NULL;
