@@ -17,7 +17,8 @@
 /* Describes a struct that a module keeps in each Core. The struct starts as zeros. */
 typedef struct ModuleState {
         size_t size;
-        size_t end; /* where the struct ends in Core.module_states; 0 until it has a place there */
+        /* The offset at which the struct ends in Core.module_states, or 0 until it has been assigned space there. */
+        size_t end;
 } ModuleState;
 
 /* Every member except the name is optional. */
@@ -31,7 +32,8 @@ typedef struct Module {
                 *background_tasks;               /* the background tasks that events wake; core/job/background-task.h */
         const struct RecordKind *const *records; /* what the module stores; core/job/record.h */
         const struct ProblemCheck *problem_checks; /* cheap checks, which raise alarms; core/problem/problem.h */
-        const struct DoctorCheck *doctor_checks;   /* checks that only the doctor runs; core/problem/doctor.h */
+        /* Checks that run only for the diagnostic command `doctor`; see core/problem/doctor.h. */
+        const struct DoctorCheck *doctor_checks;
         ModuleState *state;
         ModuleHooks hooks;
 
@@ -45,11 +47,13 @@ typedef struct Module {
         void (*start)(Core *c); /* runs once other nodes can be called */
 
         /*
-         * The stages of the daemon's end, in the opposite order of modules. They also follow a start that has failed.
+         * The following hooks are the stages of the daemon's shutdown. In each stage, the modules run in the reverse of
+         * their start order. The hooks also run after a failed start.
          */
         void (*stop)(Core *c);   /* runs after all jobs have ended */
         void (*close)(Core *c);  /* runs after all calls to other nodes have ended */
-        void (*deinit)(Core *c); /* the storages and tasks are gone, so nothing calls back any more */
+        /* Runs after the storages and tasks have been freed, so no callback reaches the module any more. */
+        void (*deinit)(Core *c);
 } Module;
 
 extern const Module core_module;
@@ -64,7 +68,10 @@ void modules_register(const Module *const *modules);
 const Module *const *modules_get_all(void);
 size_t modules_count(void);
 
-/* These return the entries of all modules as one list. The checks are sorted by their `order`. */
+/*
+ * Each of these functions joins one kind of descriptor entry, such as the routes, from all modules into one list. Lists
+ * of checks are sorted by their member `order`.
+ */
 const struct Route *const *modules_get_routes(void);
 const struct BackgroundTask *const *modules_get_background_tasks(void);
 const struct RecordKind *const *modules_get_records(void);

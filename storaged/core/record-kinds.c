@@ -108,8 +108,8 @@ static int work_of_separation(json_object *record, Work w, WorkList *list)
         if (str_eq(state, "running"))
                 w.state = WORK_RUNNING;
         /*
-         * For a waiting separation, suggest `status`, because the next phase depends on how old the last storage access
-         * test is.
+         * While a node's separation from the cluster is waiting, suggest `pvesm separate status` instead of a phase.
+         * Which phase comes next depends on the age of the last storage access test.
          */
         (void) snprintf(resume, sizeof(resume), "pvesm separate %.16s {name}",
                         w.state == WORK_WAITING || !w.step ? "status" : w.step);
@@ -332,7 +332,8 @@ const RecordKind separation_record_kind = {
         ABOUT("0.2.0", "The journal of a separation. Written before each step."),
         FATE(DROPPED, REPLACED),
         .flags = RECORD_HAS_MESSAGES,
-        .patience_s = 60, /* a separation changes the votes, which briefly blocks writes */
+        /* Separating a node changes the cluster's votes, which briefly blocks writes, so wait this long. */
+        .patience_s = 60,
         SEPARATION,
         WORK("separation", work_of_separation, 120),
 };

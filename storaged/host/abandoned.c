@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The state file has a line "PID START" for each abandoned worker. The start time detects a reused process id. */
+/*
+ * Tracks abandoned workers, which hang in the kernel and can't be killed. A state file has a line "PID START" for each.
+ * The start time detects a reused process id.
+ */
 #include "host/abandoned.h"
 
 #include <errno.h>
@@ -54,7 +57,7 @@ int abandoned_count_all(const WorkerPool *pool, const char *run_dir)
                         strbuf_addf(&text, "%s\n", line);
                         n++;
                 }
-        /* Update the file. A failure only makes the next daemon's count too low. */
+        /* Update the file of hung workers. If that fails, the next daemon merely counts too few of them. */
         if (n == 0 && old)
                 (void) fs_unlink(path);
         else if (n > 0 && strbuf_error(&text) >= 0 && !str_eq(text.data, old))

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A worker runs as root, because storages belong to root, but without root's capabilities. It is enough to reduce the
- * permitted set: with no_new_privs, execve() gives a program of root at most what its caller has. Reducing the bounding
- * set would need CAP_SETPCAP.
+ * Drops a worker's capabilities. A worker runs as root, because storages belong to root, but it does not need all of
+ * root's capabilities.
+ *
+ * Only the permitted set is reduced, since reducing the bounding set would need CAP_SETPCAP. That is enough: with
+ * no_new_privs, execve() gives even a program that runs as root no more than its caller has.
  */
 #include "host/capabilities.h"
 

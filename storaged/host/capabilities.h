@@ -16,7 +16,7 @@ int capabilities_of(json_object *description, char **ret);
 int capabilities_parse(const char *words, uint64_t *ret, struct storaged_error *err);
 
 /*
- * Drops all other capabilities, for this process and every program that it runs. Does not add any that the process
- * lacks. Call it while there is only one thread.
+ * Drops all capabilities that are not in `mask`, for this process and every program that it runs. Does not add any that
+ * the process lacks. Call it while there is only one thread.
  */
 int capabilities_keep(uint64_t mask);

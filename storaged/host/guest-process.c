@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Identifies a process by its id, its start time and the boot id, because a journal that names the process may outlive
- * it, and even a reboot.
+ * Identifies a process by its id, its start time and the boot id. The id alone is not enough, because an operation's
+ * on-disk journal may still name the process after it has ended, or even after a reboot.
  */
 #include "host/guest-process.h"
 

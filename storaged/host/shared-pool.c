@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Assigns workers to clients (docs/decisions/0042). The storages of a pooled plugin take turns in POOL_SIZE workers. A
- * worker whose call takes long stops counting, so another is started in its place: a storage that hangs keeps its
- * process, and nobody queues behind it. Other plugins get a process for each storage. At the limit on workers, an idle
- * worker is ended.
+ * Assigns worker processes to clients, such as storages (docs/decisions/0042).
+ *
+ * The storages of a plugin with STORAGED_PLUGIN_POOLED take turns using POOL_SIZE workers. A worker whose call takes
+ * long no longer counts towards that number, so another one is started. A storage that hangs thus keeps its process,
+ * and nobody queues behind it. Other plugins get a process for each storage. When the limit on workers is reached, an
+ * idle worker is ended to make room.
  *
  * Invariants: a client has a worker exactly while it is on a `busy` or `idle` list. Only idle workers are taken away.
- * `served` is called from the event loop only.
+ * `served` is called only from the event loop.
  */
 #include "host/shared-pool.h"
 
@@ -19,7 +21,10 @@
 #define POOL_SIZE 8u
 #define STALL_USEC (20 * USEC_PER_MSEC)
 #define BACKGROUND_STALL_USEC (250 * USEC_PER_MSEC)
-/* While other calls are still finishing, background work treats a call as stalled only after this time. */
+/*
+ * How long a call must run before it counts as stalled, so that waiting background work may get an extra worker. This
+ * longer limit applies while other calls are still completing.
+ */
 #define MOVING_STALL_USEC (2 * USEC_PER_SEC)
 #define RECHECK_USEC (5 * USEC_PER_MSEC)
 #define WAIT_MAX_USEC (5 * USEC_PER_SEC) /* the longest wait in a queue that does not move */
@@ -95,8 +100,10 @@ static void schedule(void *userdata)
                 (void) sd_event_source_set_enabled(l->soon, SD_EVENT_ONESHOT); /* fails only after the loop's end */
 }
 
-/* Counts the busy clients whose call has run for less than `usec`: either those with POOL_CLIENT_SUSPECT, or the
- * others. */
+/*
+ * Counts the busy clients whose call has run for less than `usec`. With `suspects`, counts only the calls that are
+ * likely to hang (POOL_CLIENT_SUSPECT), and otherwise only the rest.
+ */
 static unsigned count_busy(const SharedPoolGroup *g, bool suspects, uint64_t usec)
 {
         unsigned n = 0;
@@ -118,8 +125,9 @@ static bool is_share_used(const SharedPoolGroup *g, bool suspects)
 }
 
 /*
- * Returns whether the client's group needs no further worker. On a busy machine all calls are slow, and more processes
- * make that worse. So only a request treats a call as stalled after a short time.
+ * Returns whether the client's plugin has enough workers, not counting those whose calls have stalled. Only for a
+ * user's request does a call count as stalled after a short time. Background work waits longer, because on a busy
+ * machine all calls are slow, and more processes make that worse.
  */
 static bool has_enough_workers(const PoolClient *b)
 {

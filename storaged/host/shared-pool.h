@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Shares workers between storages, so that there can be more storages than processes. A client has its worker to itself
- * while it makes calls. Afterwards it keeps the worker until another client needs that worker, or its place in the
- * pool.
+ * Shares worker processes between storages, so that there can be more storages than processes. A client has its worker
+ * to itself while it makes calls. Afterwards it keeps the idle worker until another client needs that worker, or needs
+ * room in the pool for a new one.
  */
 #include <sys/queue.h>
 
@@ -14,7 +14,8 @@ typedef struct SharedPoolGroup SharedPoolGroup;
 typedef TAILQ_HEAD(PoolClientList, PoolClient) PoolClientList;
 
 /*
- * A user of the pool. The struct is embedded in its owner, which fills in the first part. Callbacks get spec.userdata.
+ * A client of the pool of workers. The struct is embedded in its owner, which sets the members up to and including the
+ * callbacks. Callbacks get spec.userdata.
  */
 typedef struct PoolClient {
         WorkerSpec spec; /* how to start a worker; its callback `gone` must call pool_client_drop() */
@@ -33,7 +34,10 @@ typedef struct PoolClient {
 } PoolClient;
 
 enum {
-        POOL_CLIENT_URGENT = 1 << 0, /* for a request: served before background work, and keeps its worker longer */
+        /*
+         * The call is for a user's request. The client is served before background work, and keeps its worker longer.
+         */
+        POOL_CLIENT_URGENT = 1 << 0,
         POOL_CLIENT_SUSPECT =
                 1 << 1, /* the call is likely to hang: it gets a new process, not one that others rely on */
 };

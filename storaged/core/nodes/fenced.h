@@ -18,7 +18,10 @@
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);
 /* Whether `pvesm fence` was run for the node, with whatever result. */
 bool fenced_has(json_object *nodes, const char *node);
-/* Returns the borrowed row that describes the node's fence on one storage, or NULL. */
+/*
+ * Returns the JSON object that describes how the node is fenced on one storage, or NULL. The object is borrowed from
+ * `nodes`.
+ */
 json_object *fenced_get_row(json_object *nodes, const char *node, const char *storage);
 /* Returns whether the node is fenced, and the fence has been verified on this storage. */
 bool fenced_is_proven(json_object *nodes, const char *node, const char *storage);

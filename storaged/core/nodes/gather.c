@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Sends a request to all online nodes in parallel, with at most one identical request in flight for each node. Every
- * query is answered exactly once, after GRACE_USEC at the latest. A node that has missed that limit is still asked, but
- * queries use its last answer instead of waiting, until it has answered again.
+ * Sends a request to all online nodes in parallel, and collects their answers. At most one identical request is in
+ * flight for each node.
+ *
+ * Every query gets exactly one reply, after GRACE_USEC at the latest. A node that has missed that limit is still asked.
+ * But until it answers again, queries don't wait for it, and use its last answer instead.
  */
 #include "core/nodes/gather.h"
 
@@ -17,9 +19,13 @@
 
 #define GRACE_USEC (700 * USEC_PER_MSEC)
 
-/* One question to one node. Freed only at the end of the daemon, as there are few. */
+/*
+ * The state of one repeatable request to one node. There are only a few of these structs, so they are not freed until
+ * the daemon shuts down.
+ */
 typedef struct Question {
-        Gather *gather; /* NULL after the daemon's end; the pending answer then frees this struct */
+        /* NULL once the daemon has shut down. The callback for the pending answer then frees this struct. */
+        Gather *gather;
         const GatherSpec *spec;
         char node[256];
         Gathered answer;

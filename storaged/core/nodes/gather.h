@@ -20,5 +20,8 @@ typedef struct GatherSpec {
 int gather_new(Gather **ret, Core *c);
 Gather *gather_free(Gather *g);
 
-/* Reply: an array with the rows of each spec for each node. `specs` is static, and ends with path NULL. */
+/*
+ * Sends each request in `specs` to the nodes, and replies with one array of all resulting rows. `specs` must be static,
+ * and end with an entry whose path is NULL.
+ */
 void gather_query(Core *c, const GatherSpec *specs, reply_fn fn, void *userdata);

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Calls to this node's storaged-guard, whose rules are in modules/ha-state/rules/guard.h. Each may be repeated.
- * -ENOTCONN: the guard does not run; -ETIMEDOUT: it hangs, and may still carry the call out. After a call,
- * guard_state_read() shows its effect. `asked_usec` is now_usec() from before the records were read.
+ * Calls this node's storaged-guard, the daemon that holds the watchdog and pauses HA guests. Its rules are in
+ * modules/ha-state/rules/guard.h.
+ *
+ * Each call is safe to repeat. A call returns -ENOTCONN if the guard does not run. It returns -ETIMEDOUT if the guard
+ * hangs, in which case the guard may still carry the call out. After a call, guard_state_read() shows its effect.
+ *
+ * For `asked_usec`, pass the value that now_usec() had before you read the cluster's records on which the call is
+ * based.
  */
 #include "core/job/background-task.h"
 #include "wire/protocol/guard-protocol.h"
@@ -22,17 +27,23 @@ int job_guard_call(Job *j, const GuardRequest *q, int fd, json_object **ret, str
  */
 int job_guard_set_fenceable(Job *j, bool can_be_fenced, struct storaged_error *err);
 
-/* Ends the guard's pause and thaws the guests, after HA_JOIN_RESUME. On -ESTALE the node must join again. */
+/*
+ * Makes the guard end its pause and thaw the guests. Call this after the node's attempt to rejoin HA has resulted in
+ * HA_JOIN_RESUME. On -ESTALE, the node must join again.
+ */
 int job_guard_resume(Job *j, uint64_t asked_usec, struct storaged_error *err);
 /*
- * Makes the guard kill the frozen guests and stop feeding the watchdog, after HA_JOIN_REBOOT. Only a reboot ends this.
+ * Makes the guard kill the frozen guests and stop feeding the watchdog. Call this after the node's attempt to rejoin HA
+ * has resulted in HA_JOIN_REBOOT. The guard stays in this state until the node reboots.
  */
 int job_guard_condemn(Job *j, struct storaged_error *err);
 
 /*
- * Asks the guard whether a guest may start, or returns -EPERM. The start of `id` is then in progress until
- * job_guard_name() or job_guard_forget(). If the node loses the cluster meanwhile, it is reset, unless `cgroup` exists
- * and so can be frozen. A NULL `id` asks whether a guest that the guard already knows may resume.
+ * Asks the guard for permission to start the guest `id`, and returns -EPERM if the guard refuses. The guard then treats
+ * the guest as starting until job_guard_name() or job_guard_forget() is called. If the node loses the cluster
+ * meanwhile, the node is reset, unless `cgroup` exists and so can be frozen instead.
+ *
+ * With a NULL `id`, asks whether a guest that the guard already knows may resume.
  */
 int job_guard_admit(Job *j, const char *id, const char *cgroup, uint64_t asked_usec, struct storaged_error *err);
 /*

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The rows are made from the parsed certificate, never from the file's text, which includes the private key. */
+/*
+ * Lists, sets and removes HTTPS certificates. A listing is built from the parsed certificate, never from the file's
+ * text, because that text includes the private key.
+ */
 #include "core/nodes/https-admin.h"
 
 #include <arpa/inet.h>
@@ -31,7 +34,10 @@ static json_object *names_to_json(gnutls_x509_crt_t cert)
         return TAKE(names);
 }
 
-/* Adds and frees a text that a call of GnuTLS has returned with `result`. A failure, such as no subject, adds "". */
+/*
+ * Adds a text from GnuTLS to `row` under `key`, and frees the text. `result` is the return value of the GnuTLS call. If
+ * the call has failed, for example because the certificate has no subject, "" is added.
+ */
 static void add_datum(json_object *row, const char *key, int result, gnutls_datum_t *text)
 {
         JSON_SET(row, J_STRING(key, result < 0 ? "" : (const char *) text->data));

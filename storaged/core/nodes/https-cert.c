@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The certificate files are on the local disk, and are read on the event loop. Renewal needs the cluster's authority,
- * so it runs in the I/O thread: after each change of the files, the members or the authority, and once a day. Renewal
- * also publishes the fingerprint for the other nodes. Only this node writes that file, so it needs no lock.
+ * Loads and renews the certificate of the HTTPS port. The certificate files are on the local disk, so they are read on
+ * the event loop.
+ *
+ * Renewal needs the cluster's certificate authority, so it runs in the I/O thread. It runs once a day, and after each
+ * change of the certificate files, the cluster's members or the authority.
+ *
+ * Renewal also publishes the certificate's fingerprint in a file for the other nodes. Only this node writes that file,
+ * so no lock is needed.
  */
 #include "core/nodes/https-cert.h"
 
@@ -139,7 +144,10 @@ int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)
         h->core = core;
         h->show = show;
         load(h);
-        /* The first start does not wait for the cluster file system. The background task repeats and reports a failure.
+        /*
+         * If there is no certificate yet, create one without the cluster's certificate authority, so that the first
+         * start does not wait for the cluster file system. If this fails, the background task tries again and reports
+         * the error.
          */
         if (!h->shown.pem && https_files_renew(h->dir, NULL, &h->names, &ignored) >= 0)
                 load(h);
@@ -157,7 +165,8 @@ HttpsCert *https_cert_free(HttpsCert *h)
                 return NULL;
         (void) sd_event_source_disable_unref(h->watch);
         if (h->is_working)
-                return NULL; /* a thread that hangs in the cluster file system still uses the struct */
+                /* Don't free the struct, because a thread that hangs in the cluster file system still uses it. */
+                return NULL;
         https_file_deinit(&h->shown);
         strlist_deinit(&h->names);
         free(h->published);

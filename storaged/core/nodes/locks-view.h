@@ -3,5 +3,8 @@
 /* Shows the cluster locks of all nodes. */
 #include "core/core.h"
 
-/* Reply: [{name, local?, node?, reason?, held_for?, age?, waiting}]; no node: another program holds the lock. */
+/*
+ * Lists the cluster locks, and replies with [{name, local?, node?, reason?, held_for?, age?, waiting}]. An entry
+ * without `node` is a lock that another program holds.
+ */
 void locks_query(Core *c, reply_fn fn, void *userdata);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The figures come from the kernel, with the names and types that Proxmox VE has for them. */
+/*
+ * Reads this machine's processor, memory and load figures from the kernel, and reports them with the names and types
+ * that Proxmox VE uses.
+ */
 #include "core/nodes/machine.h"
 
 #include <errno.h>
@@ -37,7 +40,10 @@ static uint64_t read_number(const char *path, const char *key)
         return text ? strtoull(text, NULL, 10) : 0;
 }
 
-/* Writes the CPU usage, averaged since the previous call or since the boot. So an idle daemon needs no timer. */
+/*
+ * Appends the CPU usage to `b`, averaged since the previous call, or since the boot on the first call. Measuring on
+ * demand means that an idle daemon needs no sampling timer.
+ */
 static void add_cpu_usage(StrBuf *b)
 {
         enum { IDLE = 3, IOWAIT = 4, N_COLUMNS = 8 };

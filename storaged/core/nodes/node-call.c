@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Calls to one node, and to its tasks. Nodes of earlier releases understand all requests that are made up here. */
+/*
+ * Sends API requests to one node, and starts, follows and stops tasks there. Nodes that run earlier releases understand
+ * all requests that this file builds.
+ */
 #include "core/nodes/node-call.h"
 
 #include <assert.h>
@@ -30,7 +33,9 @@ static int make_path(const NodeCall *call, StrBuf *path)
 
         for (size_t i = 0; i < ELEMENTSOF(call->path); i++)
                 if (call->path[i]) {
-                        /* a missing segment would make the path name another object */
+                        /*
+                         * The path must have no gap, because without one of its segments it would name another object.
+                         */
                         assert(i == 0 || call->path[i - 1]);
                         strbuf_addc(path, '/');
                         everywhere_encode(path, call->path[i]);
@@ -149,7 +154,7 @@ int job_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct sto
         return read_status(j, task, &(NodeCall) { .method = "GET" }, status, err);
 }
 
-/* Waits for a status that is newer than *status, or for that many seconds. */
+/* Waits until the task has a newer status than *status, but for at most `wait_s` seconds. */
 static int next_status(Job *j, const NodeTask *task, unsigned wait_s, TaskStatus *status, struct storaged_error *err)
 {
         char wait[NUMBER_SIZE], seen[NUMBER_SIZE];
@@ -225,7 +230,7 @@ int job_task_follow(Job *j, const NodeTask *task, const TaskFollow *how, TaskSta
 
         if (is_stopped) {
                 job_undo(j);
-                /* the task may have ended */
+                /* Ignore a failure to stop the task, because it may have ended already. */
                 (void) job_task_stop(j, task, &(struct storaged_error) STORAGED_ERROR_INIT);
                 if (how->outlasts_stop)
                         r = watch(j, task, how, status, &why);

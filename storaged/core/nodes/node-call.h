@@ -21,8 +21,9 @@ typedef struct NodeCall {
 } NodeCall;
 
 /*
- * Calls a node. The optional *ret gets a new reference to the answer. A stopped task still waits for the answer, unless
- * the method is GET. The call is not repeated: after -ETIMEDOUT or -EHOSTDOWN it may or may not have been carried out.
+ * Sends an API request to a node. If `ret` is not NULL, *ret gets a new reference to the answer. Even if the calling
+ * task is stopped, this function still waits for the answer, unless the method is GET. The request is never retried:
+ * after -ETIMEDOUT or -EHOSTDOWN, the node may or may not have carried it out.
  */
 int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storaged_error *err);
 /* Makes a call that starts a task. The caller frees *ret_upid. Returns -EPROTO if the answer is not a UPID. */
@@ -30,7 +31,7 @@ int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storage
 
 typedef struct NodeTask {
         const char *node, *upid;
-        const char *user; /* who asks; NULL: root@pam */
+        const char *user; /* the user on whose behalf the requests are made; NULL for root@pam */
 } NodeTask;
 
 typedef struct TaskStatus {
@@ -48,7 +49,7 @@ void task_status_deinit(TaskStatus *s);
 /* The part of `size` that the task has done; 0 if that is not known. */
 uint64_t task_status_scale(const TaskStatus *s, uint64_t size);
 
-/* Replaces *status, which is zeroed or an earlier status, with the current one. */
+/* Fetches the task's current status into *status, which must be zeroed or hold an earlier status. */
 int job_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err);
 /* Changes a task's bandwidth limit, in KiB/s. 0 removes the limit. */
 int job_task_limit(Job *j, const NodeTask *task, uint64_t kib, struct storaged_error *err);
@@ -57,7 +58,10 @@ int job_task_stop(Job *j, const NodeTask *task, struct storaged_error *err);
 /* Waits until a task has ended, with whatever result. */
 int job_task_wait(Job *j, const NodeTask *task, struct storaged_error *err);
 
-/* A task's share of the job's progress: it begins at `before` and counts for `size` of `total`. */
+/*
+ * Maps a task's progress into the progress of the job that follows it. Of the job's `total` units, the task covers
+ * `size` units, starting at `before`.
+ */
 typedef struct TaskShare {
         uint64_t before, size, total;
 } TaskShare;
@@ -65,15 +69,19 @@ typedef struct TaskShare {
 typedef struct TaskFollow {
         /* The task's part of the job's progress. If NULL, the job shows the task's progress as its own. */
         const TaskShare *share;
-        unsigned wait_s;    /* how long the node may delay an answer without news: up to 30, and 10 by default */
+        /* How many seconds the node may delay its answer while the status is unchanged: up to 30, and 10 by default. */
+        unsigned wait_s;
         bool copies_log;    /* copies the task's log into the job's log when the task has ended */
-        bool outlasts_stop; /* a stopped job waits for the task's end, and succeeds if the task still does */
+        /* If the job is stopped, it still waits for the task's end, and succeeds if the task has succeeded anyway. */
+        bool outlasts_stop;
 } TaskFollow;
 
 /*
- * Waits for the task's end and shows its progress. Stopping the job stops the task, and calls job_undo(). Returns 0 if
- * the task succeeded. *status, which is zeroed before, is the last one seen. If that is still TASK_RUNNING, the job was
- * stopped (-ECANCELED) or an answer was lost, and the task may go on. A restart of its node makes a task fail.
+ * Waits until the task has ended, and shows its progress as the job's. Stopping the job stops the task, and calls
+ * job_undo(). Returns 0 if the task succeeded. A task fails if its node restarts.
+ *
+ * *status starts zeroed, and receives the last status that was seen. If that is still TASK_RUNNING, the job was stopped
+ * (-ECANCELED) or an answer was lost, and the task may still be running.
  */
 int job_task_follow(Job *j, const NodeTask *task, const TaskFollow *how, TaskStatus *status,
                     struct storaged_error *err);

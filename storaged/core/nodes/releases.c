@@ -13,7 +13,7 @@
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
-/* {NODE: version} of the nodes whose last answer was that of a release that is too old. */
+/* Maps each node that last reported a release that is too old to that version: {NODE: version}. */
 static json_object *old_versions;
 
 bool release_is_too_old(const char *version)
@@ -22,8 +22,8 @@ bool release_is_too_old(const char *version)
 }
 
 /*
- * Recognizes a supported release by the flag "volume-locks" in the node's record. Releases before 0.4.0 rewrite their
- * record without this flag when they start.
+ * Returns whether the record that the node publishes for fencing shows a supported release, which sets the flag
+ * "volume-locks" there. Releases before 0.4.0 rewrite the record without this flag when they start.
  */
 bool release_is_announced(const Core *c, const char *node)
 {
@@ -80,7 +80,10 @@ int releases_check(const Core *c, struct storaged_error *err)
         return 0;
 }
 
-/* Remembers whether a node is too old. `answer` is the node's answer to GET /clock, or NULL if it gave none. */
+/*
+ * Remembers whether a node runs a release of storaged that is too old. `answer` is the node's answer to GET /clock, or
+ * NULL if it gave none.
+ */
 static int note_answer(const char *node, json_object *answer, struct storaged_error *err)
 {
         const char *version = json_get_string(answer, "version");
@@ -134,7 +137,7 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
                 return 0;
 
         call.nodes = (const char *const *) nodes.items;
-        (void) job_ask(j, &call, &answers, &ignored); /* a node without storaged is no failure */
+        (void) job_ask(j, &call, &answers, &ignored); /* Ignore errors, because a node need not run storaged. */
         VEC_EACH (answer, &answers)
                 if (note_answer(answer->node, answer->data, err) < 0)
                         return err->code;
@@ -142,8 +145,8 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
 }
 
 /*
- * Polls the versions of nodes whose records show no supported release. No event tells when storaged starts or stops on
- * such a node.
+ * Polls the versions of the nodes that have not recorded a supported release. Polling is needed because no event
+ * reports that storaged has started or stopped on such a node.
  */
 const BackgroundTask releases_background_task = {
         .name = "ask",

@@ -33,12 +33,18 @@ bool releases_are_announced(const Core *c);
  */
 const char *releases_find_older(const Core *c);
 
-/* Returns -EOPNOTSUPP, with advice on the upgrade, if the node was too old when last asked. `err` may be NULL. */
+/*
+ * Returns -EOPNOTSUPP, with advice on the upgrade, if the node last reported a release of storaged that is too old.
+ * `err` may be NULL.
+ */
 int release_check(const Core *c, const char *node, struct storaged_error *err);
 /* Runs release_check() for all members. */
 int releases_check(const Core *c, struct storaged_error *err);
-/* Asks the node now. Returns the error of release_check(), or that of the call if the node does not answer. */
+/*
+ * Asks the node for its version now, and then returns the result of release_check(). If the node does not answer,
+ * returns the error of the request.
+ */
 int job_release_check(Job *j, const char *node, struct storaged_error *err);
 
-/* Asks the online members that are not announced for their version, for as long as there are any. */
+/* Polls the version of each online member that has not recorded a supported release, until no such member is left. */
 extern const BackgroundTask releases_background_task;

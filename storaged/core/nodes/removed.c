@@ -48,7 +48,8 @@ static int add_file(RemovedNodes *list, read_fn read_file, const Paths *p, const
 
 static int read_removed_nodes(const Paths *p, RemovedNodes *ret)
 {
-        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked(); /* only the listing comes from memory */
+        /* Take only the directory listing from the cache. */
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(removed_deinit) RemovedNodes leaving = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 

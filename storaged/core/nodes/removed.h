@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Former members. modules/members/renewal.c writes a line "NODEID TOKEN NAME[ clean]" for each: first to a
- * leaving_record_kind, while the node may still be a member, and then to removed_nodes_record_kind.
+ * Reads the list of nodes that were removed from the cluster. modules/members/renewal.c writes a line "NODEID TOKEN
+ * NAME[ clean]" for each such node. The line first goes into a record of leaving_record_kind, while the node may still
+ * be a member, and then into the record of removed_nodes_record_kind.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -27,7 +27,8 @@ static const BackgroundTask late_background_task = {
         .name = "await",
         .run = probe,
         .free_data = free,
-        .retry_first_usec = 100 * USEC_PER_MSEC, /* each probe takes seconds to time out */
+        /* A short delay is enough, because each request to the node takes seconds to time out. */
+        .retry_first_usec = 100 * USEC_PER_MSEC,
         .retry_max_usec = USEC_PER_SEC,
 };
 
@@ -37,7 +38,8 @@ bool running_is_late(const Core *c, const char *node)
 }
 
 /*
- * Tells whether a node has written its record since its last boot. A release that is too old never updates the record.
+ * Tells whether a node has written its record of running guests since its last boot. A release that is too old never
+ * updates that record.
  */
 static bool is_current(const Core *c, const char *node, json_object *record)
 {
@@ -53,8 +55,8 @@ json_object *job_running_stand_in(Job *j, const char *node, int error)
         Core *c = job_get_core(j);
 
         /*
-         * Use the record only if the node did not answer. Any other error means that its storaged runs, but may be
-         * unable to see its guests.
+         * Fall back on the node's published list of guests only if the node did not answer. Any other error means that
+         * its storaged runs but may be unable to see its guests, so the list can't be trusted.
          */
         if (error != -ETIMEDOUT && error != -EHOSTDOWN)
                 return NULL;
@@ -96,7 +98,10 @@ static int read_ahead(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (watch_is_told(job_get_core(j)->watch))
-                /* after a failure, the next guest's start reads the records */
+                /*
+                 * Ignore a failure, because this only fills the cache. The next guest's start then reads the records
+                 * itself.
+                 */
                 (void) job_in_io_thread(j, list_records, &records, &ignored);
         return job_check_stop(j, err);
 }

@@ -26,6 +26,7 @@ bool running_has_name(json_object *guests, const char *volume, bool with_others)
 int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct storaged_error *err);
 
 /*
- * Keeps the nodes' records cached when they are on clusterfs, so that starting a guest does not read one file per node.
+ * Keeps the nodes' records of running guests cached when they are on clusterfs, so that starting a guest does not read
+ * one file per node.
  */
 extern const BackgroundTask running_records_background_task;

@@ -20,9 +20,9 @@ enum severity {
 typedef struct ProblemAlarm {
         const char *name;   /* NULL if the problem raises no alarm */
         const char *object; /* defaults to the problem's object, and then to this node */
-        const char *detail; /* optional: tells alarms of one name and object apart */
+        const char *detail; /* optional: distinguishes alarms that have the same name and object */
         const char *text;   /* defaults to the problem's summary */
-        bool is_of_node;    /* this node has one such alarm, whatever the problem's object is */
+        bool is_of_node;    /* The alarm is about this node, so there is only one, regardless of the problem's object. */
         bool is_error;      /* the alarm is an error, even if the problem is a warning */
         bool is_shared;     /* other nodes may see the very same problem */
         bool is_immediate;  /* the alarm is raised without the usual delay */
@@ -33,10 +33,12 @@ typedef struct Problem {
         const char *code; /* a word in capitals that never changes its meaning */
         enum severity severity;
         const char *storage, *lun, *member; /* what the problem is about; each may be NULL */
-        const char *object;                 /* what the doctor names; defaults to the storage, LUN or member */
+        /* The subject that the `doctor` command shows for the problem. It defaults to the storage, LUN or member. */
+        const char *object;
         const char *remedy;                 /* optional advice, which must be safe to follow as it stands */
         uint64_t since;                     /* when the problem began, in seconds since 1970; 0 if unknown */
-        bool is_cached;                     /* an earlier run of one of the doctor's own checks has found the problem */
+        /* The problem is a cached result of an earlier run of a check that only the `doctor` command runs. */
+        bool is_cached;
         const char *reason;                 /* optional: marks the storage as degraded, with this reason */
         ProblemAlarm alarm;
         const char *check, *summary; /* set by problem_add() */
@@ -44,17 +46,19 @@ typedef struct Problem {
 
 enum problems_use {
         PROBLEMS_SHOWN,    /* the list is for users, who see the problems of their storages */
-        PROBLEMS_EXAMINED, /* the list is for the doctor, and so leaves out cached problems */
+        /* The list is for the `doctor` command, which runs its checks anew, so cached results are left out. */
+        PROBLEMS_EXAMINED,
         PROBLEMS_ALARMED,
 };
 
 typedef struct Problems {
         Core *core;
-        Job *job; /* NULL for the status of a storage, which must not wait */
+        /* The job in which checks may wait. It is NULL when the list is for a storage's status, which must not wait. */
+        Job *job;
         enum problems_use use;
         const char *check; /* the name of the running check */
         VEC(Problem) found;
-        json_object *unknown, *elsewhere; /* the alarms of problem_undecided() and problem_elsewhere() */
+        json_object *unknown, *elsewhere; /* the alarms passed to problem_undecided() and problem_elsewhere() */
         StrList texts;
         bool has_failed; /* out of memory */
 } Problems;
@@ -70,7 +74,7 @@ typedef struct ProblemCheck {
              p++)
 
 void problems_deinit(Problems *list);
-/* Runs the checks, up to the first one without a name. Returns 0, -ECANCELED or -ENOMEM. */
+/* Runs the array of `checks`, which ends with an entry without a name. Returns 0, -ECANCELED or -ENOMEM. */
 int problems_find(Problems *list, const ProblemCheck *checks, struct storaged_error *err);
 
 /* Adds a copy of the problem to the list, with the formatted text as its summary. */
@@ -84,7 +88,7 @@ void problem_elsewhere(Problems *list, const char *alarm, const char *object);
 
 #define ALARM_ID_SIZE 512
 const char *severity_to_string(enum severity severity);
-/* Returns the object of the problem's alarm, as `node` reports it. */
+/* Returns the name of the object, such as a storage or node, for which `node` raises this problem's alarm. */
 const char *problem_get_alarm_object(const Problem *p, const char *node);
 void problem_format_alarm_id(const Problem *p, const char *node, char ret[static ALARM_ID_SIZE]);
 /* Returns the problem as a new DoctorFinding (docs/api.md), or NULL if memory is short. */

@@ -14,7 +14,8 @@
 #include "core/config/config.h"
 #include "core/storage/group.h"
 
-#define WAIT_USEC (600 * USEC_PER_SEC) /* the wait may be long, because only the import's stream waits */
+/* A long wait for the lock is acceptable, because it delays only the data stream of the import. */
+#define WAIT_USEC (600 * USEC_PER_SEC)
 
 static void on_lock(void *userdata, ClusterLock *lock, const struct storaged_error *err)
 {

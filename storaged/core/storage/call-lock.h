@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The storage's lock, for parts of a call that is too long to hold it throughout: an import creates its volume under
- * the lock and finishes it under the lock, but does not hold it for the hours in between.
+ * Lets a worker hold its storage's lock for only parts of a long call. For example, an import holds the lock while it
+ * creates its volume and while it finishes it, but not for the hours in between.
  */
 #include <stdbool.h>
 

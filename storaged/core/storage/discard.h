@@ -5,8 +5,8 @@
 #include "core/job/job.h"
 
 /*
- * Fails if the storage is to discard removed volumes, and one of its nodes reports a device that can't. A node that
- * does not answer is no obstacle: a removal skips the discard where the device refuses it. Uses `s` only before it
- * waits.
+ * Fails if the storage is configured to discard removed volumes, and one of its nodes reports a device that can't
+ * discard. A node that does not answer is ignored, because a removal skips the discard if the device refuses it. `s`
+ * need only stay valid until the job first waits.
  */
 int job_check_discard(Job *j, const StorageConfig *s, struct storaged_error *err);

@@ -8,12 +8,15 @@
 
 /* Creates a result without errors or nodes. */
 json_object *dry_run_result_new(void);
-/* Notes the first error of the field err->param. */
+/* Records `err` in the result as the error of the field err->param, unless that field has an error already. */
 void dry_run_result_refuse_field(void *verdict, const struct storaged_error *err);
 bool dry_run_result_has_errors(json_object *verdict);
-/* Returns the node's borrowed row. A missing row is added with "ok" set. */
+/* Returns the node's entry in the dry run's result, as a borrowed object. A missing entry is added with "ok" set. */
 json_object *dry_run_result_get_node(json_object *verdict, const char *node);
 /* Marks the node's row as failed, and keeps only the first reason. `fix` is a suggested remedy, or NULL. */
 void dry_run_result_refuse_node(json_object *row, const char *reason, const char *fix);
-/* Sets "ok": no field is wrong, some node is ok, and all others are ok or "offline". */
+/*
+ * Computes the result's overall "ok". It is true if no field is wrong, at least one node has passed the test, and all
+ * other nodes have passed or are "offline".
+ */
 void dry_run_result_finish(json_object *verdict);

@@ -202,14 +202,17 @@ static int check_by_plugin(Job *j, const DryRun *t, struct storaged_error *err)
         return take_error(t, job_worker(j, t->storage->type, NULL, &call, NULL, err), err);
 }
 
-/* Applies the rule of `pvesm add`: a storage that is meant to be shared becomes shared, unless the caller objects. */
+/*
+ * Applies the sharing rule of `pvesm add`: if the nodes' answers show that the storage should be shared, it gets the
+ * property `shared`, unless the caller has explicitly turned that off.
+ */
 static int check_sharing(Job *j, DryRun *t, struct storaged_error *err)
 {
         if (!t->storage->is_shared)
                 TRY(job_ask_sharing(j, t->storage, &t->sharing, err));
         if (!t->sharing.is_meant || (!t->sharing.locking[0] && storage_config_get(t->storage, "shared")))
                 return 0;
-        if (!t->sharing.locking[0]) /* the warning applies only to a storage that is not shared */
+        if (!t->sharing.locking[0]) /* The storage will become shared, so drop the warning that it is not shared. */
                 t->sharing.warning[0] = '\0';
         if (json_add_string(t->verdict, "locking", t->sharing.locking[0] ? t->sharing.locking : "none") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -310,7 +313,10 @@ static int prove(Job *j, const DryRun *t, const StrList *nodes, struct storaged_
         for (size_t i = 0; i < seen.n; i++)
                 if (has_worked(t, &seen.items[i]))
                         compare(t, written.items, &seen.items[i]);
-        /* The probe file is removed even after a failed write, because only the answer may have been lost. */
+        /*
+         * Remove the probe file even if the request to write it has failed. The node may have written the file, and
+         * only its answer was lost.
+         */
         if (!str_eq(json_get_string(written.items[0].data, "mark"), "none") &&
             ask(j, t, reference, "remove", &removed, err) >= 0)
                 (void) has_worked(t, removed.items);

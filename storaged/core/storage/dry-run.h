@@ -4,14 +4,15 @@
 #include "core/storage/definition.h"
 
 /*
- * Reply: a result (dry-run-result.h), also if the storage would be refused. Copies everything; `fn` may be called
- * before this returns. Without an id the storage is tried under a made-up one.
+ * Starts a dry run of adding a storage. Replies with a result (dry-run-result.h), even if the storage would be refused.
+ * The arguments are copied, and `fn` may be called before this function returns. If `change` has no storage id, a
+ * made-up id is used.
  */
 void dry_run_start(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
 
 /* The request for one node's part of a dry run. */
 typedef struct DryRunCall {
-        const char *storage, *section; /* as identity_section() writes it */
+        const char *storage, *section; /* the storage's id, and its definition as identity_section() writes it */
         const char *secrets;           /* JSON: {property: text of its file} */
         const char *mark, *name;       /* what to do with the probe file, and that file's name */
 } DryRunCall;

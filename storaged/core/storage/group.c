@@ -52,8 +52,8 @@ static bool read_in(const Core *c, const RecordKind *kind, const StorageConfig *
 }
 
 /*
- * Reads the record from this node's copy or from the cluster's. The node's copy is cheaper to read, but is kept up to
- * date only while the storage is in use here.
+ * Reads the record that identifies the storage's volume group, from this node's copy or from the cluster's. The node's
+ * copy is cheaper to read, but is kept up to date only while the storage is in use here.
  */
 void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret)
 {
@@ -88,7 +88,7 @@ static int keep_former(const Core *c, const char *storage)
         if (record_directory(&c->paths, &former_vg_record_kind, &dir) < 0 ||
             record_path(&c->paths, &former_vg_record_kind, record.uuid, &to) < 0)
                 return -ENOMEM;
-        (void) mkdir(dir, 0700); /* rename() reports a failure */
+        (void) mkdir(dir, 0700); /* if this fails, rename() fails too and reports the error */
         return rename(from, to) < 0 ? -errno : 0;
 }
 
@@ -125,7 +125,8 @@ static int forget_run(Job *j, void *storage, json_object **ret, struct storaged_
 
 static void on_forgotten(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
-        (void) userdata, (void) reply, (void) err; /* the next change of storage.cfg tries again */
+        /* Ignore the result, because a failed call is repeated after the next change of storage.cfg. */
+        (void) userdata, (void) reply, (void) err;
 }
 
 static void on_config(Core *c, const BackgroundEvent *e)
@@ -162,7 +163,10 @@ bool group_differs(const Core *c, const StorageConfig *a, const StorageConfig *b
         return vg_record_exists(&x) && vg_record_exists(&y) && !str_eq(x.uuid, y.uuid);
 }
 
-/* Tells whether a second storage uses the group, either storage is shared, and the group has no lock manager. */
+/*
+ * Tells whether the storage's volume group needs a cluster lock of its own. It does if a second storage uses the group,
+ * either storage is shared, and the group has no lock manager.
+ */
 static bool needs_lock(const Core *c, const StorageConfig *s)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };

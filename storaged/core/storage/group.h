@@ -1,19 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the daemon knows of a storage's volume group. Its worker writes the record (plugins/common-lvm/pin.c). */
+/*
+ * Tracks which LVM volume group each storage uses. The storage's worker writes the record that identifies the group
+ * (plugins/common-lvm/pin.c).
+ */
 #include "core/config/config.h"
 #include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/nodes/everywhere.h"
 #include "wire/vg-record.h"
 
-/* Reads the record of the storage's group, and waits only briefly. *ret stays empty if there is no readable record. */
+/*
+ * Reads the record that identifies the storage's volume group, and waits only briefly. *ret stays empty if there is no
+ * readable record.
+ */
 void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret);
-/* -EBUSY if the volume, a whole LUN, has the volume group of a storage. */
+/* Returns -EBUSY if the volume is a whole LUN that contains the volume group of a storage. */
 int group_check_lun_is_free(const Core *c, const char *volid, struct storaged_error *err);
-/* Removes the records of a storage, so that a new one of that name starts afresh. */
+/* Removes the records of which volume group a storage uses, so that a new storage of that name starts afresh. */
 void job_group_forget(Job *j, const char *storage);
-/* Removes the records of storages that are no longer defined. */
+/* Removes the volume group records of storages that are no longer defined. */
 extern const BackgroundTask group_background_task;
 
 /* Tells whether two storages are known to be on different volume groups, by the groups' names or UUIDs. */
@@ -29,5 +35,5 @@ int group_name_lock(const Core *c, const char *storage, const char *volname, cha
  * {"active": [{"lv", "open", "luns"?}]}. The nodes need no access to the storage. Fails only if the job is cancelled.
  */
 int job_group_ask_active(Job *j, const char *vg, const char *const *nodes, Answers *ret, struct storaged_error *err);
-/* Whether a process or a device on that node has the volume open. */
+/* Returns whether the node's answer `a` shows that a process or a device there has the logical volume open. */
 bool group_is_open(const NodeAnswer *a, const char *lv);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Nothing reports changes of datacenter.cfg, so each limit is computed again every second. */
+/*
+ * Computes the bandwidth limits of tasks. Each limit is recomputed every second, because no event reports changes of
+ * datacenter.cfg.
+ */
 #include "core/storage/limit.h"
 
 #include <errno.h>
@@ -25,7 +28,7 @@ struct Limit {
         char *user; /* who made the request */
         int64_t requested;
         uint64_t rate;
-        json_object *options; /* datacenter.cfg, when it could last be read */
+        json_object *options; /* the content of datacenter.cfg from the last successful read */
         bool has_warned;
         sd_event_source *timer;
         void (*ready)(void *userdata), (*changed)(void *userdata);

@@ -30,8 +30,10 @@ DEFINE_CLEANUP(Limit *, limit_free)
 
 /* Returns the rate in bytes a second, or 0 for no limit. */
 uint64_t limit_get_rate(const Limit *l);
-/* Returns the rate that would apply if `target` were the second storage. */
+/* Returns the rate that would apply if the data were sent to the storage `target`. */
 uint64_t limit_get_rate_to(Limit *l, const char *target);
 int64_t limit_get_requested(const Limit *l);
-/* Calls `fn` when the rate changes. There is one such function; NULL removes it. */
+/*
+ * Registers `fn` to be called when the rate changes. It replaces any earlier callback, and NULL removes the callback.
+ */
 void limit_watch(Limit *l, void (*fn)(void *userdata), void *userdata);

@@ -104,7 +104,10 @@ void resources_query(Core *c, const char *type, reply_fn fn, void *userdata)
 
 /* --- listing the tasks of all nodes */
 
-/* Adds a node's latest tasks. Of an outdated answer, only the tasks that had ended are still valid. */
+/*
+ * Adds a node's latest tasks to `rows`. If the node's answer is outdated, adds only the tasks that had ended, because
+ * the state of the others may have changed.
+ */
 static int add_latest(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
         (void) c;

@@ -57,7 +57,7 @@ static int describe(Job *j, const char *storage, json_object **ret, struct stora
                 return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", storage);
         if (add_revision(o, s) < 0 || json_add_new(o, "config", storage_config_to_api(s, config->digest)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        /* without the record, the author stays unknown */
+        /* Ignore a failed read: the author of the last change then merely stays unknown. */
         (void) job_record_read(j, &change_record_kind, storage, &note, err);
         if (str_eq(json_get_string(note, "revision"), json_get_string(o, "revision")))
                 (void) json_copy_members(o, note, (const char *const[]) { "user", "node", "time", NULL });

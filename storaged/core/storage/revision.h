@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The revision of one storage's definition, a digest of its properties, and who made it. */
+/*
+ * Tracks the revision of each storage's definition, and who last changed it. A revision is a digest of the storage's
+ * properties.
+ */
 #include "core/job/job.h"
 
-/* Reply: {"revision", "config", "user"?, "node"?, "time"?}. */
+/* Replies with the storage's definition and its last change: {"revision", "config", "user"?, "node"?, "time"?}. */
 void revision_query(Core *c, const char *storage, reply_fn fn, void *userdata);
-/* -EBUSY if the storage has another revision by now. */
+/* Returns -EBUSY if the storage's definition has changed, so that its digest no longer matches `revision`. */
 int job_check_revision(Job *j, const char *storage, const char *revision, struct storaged_error *err);
 /*
  * Records, under the job's lock, that `user` has written the definition `s`. If `s` is NULL, the storage was removed

@@ -3,10 +3,12 @@
  * Decides whether a storage needs the property `shared`. Without it, each node has its own locks and leases for the
  * storage, and Proxmox VE migrates its disks by copying them. Both are wrong for data that several nodes reach.
  *
- * A storage is meant to be shared if it has a lock manager, or if two nodes see the same id on the same LUNs. A LUN on
- * a SAN is enough even before a second node sees it. The same id alone only causes a warning, since a cloned node has
- * the same id, too. The LUNs are ignored for a storage that is limited to one node, because nodes that are added later
- * may each have their own volume group of that name.
+ * Each node reports the id of the data that it sees, and the LUNs that hold it. A storage should be shared if it has a
+ * lock manager, or if two nodes see the same id on the same LUNs. A LUN on a SAN is enough even before a second node
+ * sees it. The same id alone only causes a warning, since a cloned node has the same id, too.
+ *
+ * The LUNs are ignored for a storage that is limited to one node, because nodes that are added later may each have
+ * their own volume group of that name.
  */
 #include "core/storage/sharing.h"
 
@@ -63,7 +65,7 @@ int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *node, const 
 enum likeness {
         LIKENESS_UNKNOWN, /* one of the nodes has not answered */
         LIKENESS_DIFFERENT,
-        LIKENESS_SAME_ID, /* the LUNs are not known on both nodes */
+        LIKENESS_SAME_ID, /* both nodes report the same id, but the LUNs of at least one are unknown */
         LIKENESS_SAME_LUNS,
 };
 

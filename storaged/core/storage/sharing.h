@@ -10,7 +10,8 @@
 
 typedef struct Sharing {
         bool is_known;         /* at least one node has reached the storage */
-        bool is_reached_twice; /* two nodes see the same id, and not on different LUNs */
+        /* Two nodes report the same id for the storage's data, and are not known to use different LUNs. */
+        bool is_reached_twice;
         /*
          * The storage is meant to be shared: it has a lock manager, was created for several nodes, or is on LUNs that
          * nodes can share.
@@ -22,24 +23,26 @@ typedef struct Sharing {
          * "".
          */
         char unreached[256];
-        char warning[512]; /* the warning for a storage that has neither `shared` nor locks; else "" */
+        /* A warning for a storage that has neither the property `shared` nor a lock manager. Otherwise "". */
+        char warning[512];
 } Sharing;
 
 bool sharing_can_be_asked(const StorageConfig *s);
-/* Appends the storage's nodes that are online, even if it is disabled. 0 or -ENOMEM. */
+/* Appends the storage's online nodes to `ret`, even if the storage is disabled. Returns 0 or -ENOMEM. */
 int sharing_list_nodes(const Core *c, const StorageConfig *s, StrList *ret);
 /*
- * Runs an action whose parameters are properties of the storage, on `node` or else on all of the storage's online
- * nodes. Uses `s` only before it waits. After a success, each answer in *ret may still be an error.
+ * Runs a plugin action, with the storage's properties as its parameters. The action runs on `node` or, if that is NULL,
+ * on all of the storage's online nodes. Even after a success, each answer in *ret may be an error. `s` need only stay
+ * valid until the job first waits.
  */
 int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *node, const char *action, Answers *ret,
                         struct storaged_error *err);
 /*
- * Asks the nodes whether the storage must be shared. Uses `s` only before it waits. *ret is zeroed if the plugin can't
- * tell.
+ * Asks the nodes whether the storage must be shared. *ret is zeroed if the plugin can't tell. `s` need only stay valid
+ * until the job first waits.
  */
 int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storaged_error *err);
-/* The error for a storage that has locks and is asked not to be shared. */
+/* Returns the error for a request to turn off `shared` on a storage that has a lock manager. */
 int sharing_refuse(const Sharing *sharing, const char *storage, struct storaged_error *err);
 
 /*

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Batching is only an optimization. A batch never reports a failure, because a failed or late call does not show which
- * storage caused it. Instead, each entry's owner is told to query its storage separately, with its own deadline. No new
- * entries are accepted until the batch's call has ended.
+ * Queries the status of several storages in one worker call. Batching is only an optimization.
+ *
+ * A batch never reports a failure, because a failed or late call does not show which storage caused it. Instead, each
+ * requester is told to query its storage separately, with its own deadline. The batch then accepts no new requests
+ * until its call has ended.
  */
 #include "core/storage/status-batch.h"
 
@@ -146,7 +148,9 @@ bool status_batch_add(StatusBatch *s, StatusBatchEntry *e)
 {
         if (!s || s->is_held_up)
                 return false;
-        /* Deferred, so that the caller can add the other storages first. */
+        /*
+         * Start the call from the event loop instead of at once, so that the caller can add the other storages first.
+         */
         if (!s->is_running && sd_event_source_set_enabled(s->soon, SD_EVENT_ONESHOT) < 0)
                 return false;
         s->is_running = true;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Gets the status of many storages of a pooled type with one call to one worker. */
+/* Gets the status of many storages with one call to one worker, for types whose storages share a pool of workers. */
 #include "core/storage/storage.h"
 #include "host/shared-pool.h"
 
@@ -8,8 +8,11 @@ typedef struct StatusBatch StatusBatch;
 
 /* One storage's request for its status. The owner embeds the entry, and sets `start`, `done` and `userdata`. */
 typedef struct StatusBatchEntry {
-        json_object *start; /* storage_start_args(); borrowed */
-        /* Receives the borrowed status. If `status` is NULL, the owner must ask this storage alone. */
+        json_object *start; /* the storage's arguments from storage_start_args(); borrowed */
+        /*
+         * Receives the borrowed status. If `status` is NULL, the batch has no result, and the requester must query this
+         * storage separately.
+         */
         void (*done)(void *userdata, json_object *status);
         void *userdata;
 
@@ -23,7 +26,10 @@ StatusBatch *status_batch_get(StatusBatch **list, Core *c, SharedPool *shared_po
 /* Frees all batches. Their entries must have been answered or cancelled. */
 void status_batch_free_all(StatusBatch **list);
 
-/* Queues an entry, whose `done` is called later. Returns false instead if the batch is held up or NULL. */
+/*
+ * Queues an entry, whose `done` is called later. Returns false without queuing it if `s` is NULL, or if the batch's
+ * running call is overdue.
+ */
 bool status_batch_add(StatusBatch *s, StatusBatchEntry *e);
 /* Removes an entry without calling its `done`. Returns whether the entry was waiting. */
 bool status_batch_cancel(StatusBatchEntry *e);

@@ -75,7 +75,10 @@ static bool is_known_pair(json_object *same, const char *a, const char *b)
         return same && json_object_object_length(same) > 0 && json_get(same, name_pair(a, b).text);
 }
 
-/* Returns the storage's row, or NULL if the row belongs to an earlier storage with the same id. */
+/*
+ * Returns the storage's entry in the record of aliases, or NULL if the entry belongs to an earlier storage with the
+ * same id.
+ */
 static json_object *find_row(json_object *rows, const StorageConfig *s)
 {
         json_object *row = json_get(rows, s->id);
@@ -96,7 +99,10 @@ static bool are_name_conflicts(const Core *c, const StorageConfig *a, const Stor
         return !storage_get_server(a) && !storage_has_common_node(a, b);
 }
 
-/* Tells whether `other` has the data of `source`. `s` is the storage with that source, or NULL if it was removed. */
+/*
+ * Tells whether the definition of the storage `other` points to the data at `source`, a location from
+ * storage_get_source(). `s` is the storage with that source, or NULL if it was removed.
+ */
 static bool is_defined_alike(const Core *c, const StorageConfig *s, const char *source, const StorageConfig *other)
 {
         return str_eq(source, storage_get_source(other)) && !(s && are_name_conflicts(c, s, other));
@@ -153,7 +159,7 @@ typedef struct Candidate {
 } Candidate;
 
 typedef struct Comparison {
-        Config *config; /* a copy, which survives a wait */
+        Config *config; /* a copy of the configuration, which stays valid while the job waits */
         VEC(Candidate) all;
         json_object *pairs; /* for each compared pair, whether both are one directory */
 } Comparison;
@@ -177,7 +183,7 @@ static bool can_compare(const Core *c, const StorageConfig *s)
                (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
 }
 
-/* Calls the storage's worker, and takes `args`. Fails at once for a storage that is known to be down. */
+/* Calls the storage's worker, and takes ownership of `args`. Fails at once for a storage that is known to be down. */
 static int ask(Job *j, const Candidate *one, const char *op, json_object *args, json_object **ret)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -211,7 +217,10 @@ static bool both_have_volumes(Job *j, const Candidate *a, const Candidate *b)
         return has_volumes(j, a) && has_volumes(j, b);
 }
 
-/* Compares one storage with all others, or only with its known aliases. */
+/*
+ * Tests which other storages use the same directory as `one`. With `is_with_all` it tests all of them, and otherwise
+ * only those that are already recorded as using that directory.
+ */
 static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with_all)
 {
         const char *source = storage_get_source(one->storage);
@@ -243,14 +252,15 @@ static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with
                         r = json_add_bool01(k->pairs, pair.text, found);
         }
         if (probe[0])
-                (void) use_probe_file(j, one, "remove", probe); /* the plugin later removes a probe file that stays */
+                /* Ignore a failure, because the plugin removes leftover probe files later. */
+                (void) use_probe_file(j, one, "remove", probe);
         return r;
 }
 
 /*
- * Finds the aliases among all storages. Comparing each pair would take too long. So the new storages write the same
- * probe file, one after the other, and only a storage that sees the file without having written it is compared with
- * each other storage.
+ * Finds all storage aliases, which are storages that use the same directory. Comparing each pair would take too long.
+ * So the new storages write a probe file of the same name, one after the other. Only a storage that sees the file
+ * without having written it is then compared with each other storage.
  */
 static int compare_all(Job *j, Comparison *k)
 {
@@ -283,7 +293,10 @@ static int compare_all(Job *j, Comparison *k)
 
 /* --- updating the record of aliases after storage.cfg has changed */
 
-/* Updates the rows of removed storages, so that they are compared anew if they return. Drops the oldest such rows. */
+/*
+ * Updates the entries of removed storages in the record of aliases, so that these storages are compared anew if they
+ * are added again. Drops the oldest such entries.
+ */
 static void note_removals(const Config *config, json_object *rows)
 {
         int n_surplus = json_object_object_length(rows) - (int) config->n_storages - REMOVED_MAX;
@@ -368,8 +381,8 @@ static int update(Job *j, void *data, struct storaged_error *err)
 }
 
 /*
- * Updates the record of aliases. The task is delayed so that the node that has changed storage.cfg can do the update
- * first. Code that needs the result sooner calls job_storage_aliases_update().
+ * Updates the record of storage aliases (several ids for the same data). The task is delayed so that the node that has
+ * changed storage.cfg can do the update first. Code that needs the result sooner calls job_storage_aliases_update().
  */
 const BackgroundTask storage_aliases_background_task = {
         .name = "compare",
@@ -383,7 +396,7 @@ const BackgroundTask storage_aliases_background_task = {
         .failure = "can't record which storages have the same volumes",
 };
 
-/* Whether the record knows that the storage was added, or removed. */
+/* Returns whether the record of storage aliases already reflects that this storage was added or removed. */
 static bool is_on_record(Core *c, const char *storage)
 {
         const StorageConfig *s = config_find(c->config, storage);
@@ -411,8 +424,8 @@ int job_storage_aliases_update(Job *j, const char *storage, struct storaged_erro
         if (is_on_record(c, storage))
                 return 0;
         /*
-         * The update is awaited only once for each storage.cfg, so that an unwritable record does not delay every
-         * start.
+         * Wait for the update only once for each version of storage.cfg. Otherwise a record of aliases that can't be
+         * written would delay every start of a guest.
          */
         if (!str_eq(c->storage_aliases.digest, c->config->digest)) {
                 (void) snprintf(c->storage_aliases.digest, sizeof(c->storage_aliases.digest), "%s", c->config->digest);

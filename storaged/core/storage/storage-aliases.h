@@ -9,18 +9,21 @@
 #include "core/config/config.h"
 
 /*
- * Appends the storage's own id and the ids of its aliases: first the defined ones, in the order of storage.cfg, then
- * the removed ones. Never touches a storage. Returns 0 or -ENOMEM.
+ * Appends the storage's own id and its aliases (other ids for the same data). Defined storages come first, in the order
+ * of storage.cfg, and then the removed ones. Never accesses a storage. Returns 0 or -ENOMEM.
  */
 int storage_aliases_list(Core *c, const char *storage, StrList *ret);
 /*
- * Returns the id itself or, for a removed storage, the id of an alias that this node can use. The result is borrowed
- * until the next wait.
+ * Returns `storage` itself or, if that storage was removed, the id of another storage with the same data that this node
+ * can use. The result is valid only until the calling job next waits.
  */
 const char *storage_aliases_find_successor(Core *c, const char *storage);
 /* Tells whether the previous storage with this id kept its data in another place. */
 bool storage_aliases_id_was_elsewhere(Core *c, const StorageConfig *s);
-/* Updates the record of aliases if it lacks this storage. Waits for the update for some seconds at most. */
+/*
+ * Updates the record of storage aliases (several ids for the same data) if it lacks this storage. Waits at most a few
+ * seconds for the update.
+ */
 int job_storage_aliases_update(Job *j, const char *storage, struct storaged_error *err);
 
 extern const ClusterFileType storage_aliases_file;

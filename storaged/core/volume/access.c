@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A table lists the rules for each kind of access (intent) as a bit mask. The rules are checked in the order of their
- * bits.
+ * Decides whether a node may access a volume. For each kind of access (intent), a table lists the conditions as a bit
+ * mask. The conditions are checked in the order of their bits.
  */
 #include "base/try.h"
 #include "core/volume/access.h"
@@ -15,7 +15,7 @@ enum {
         NOT_FENCED = 1 << 2,
         NO_CONFLICT = 1 << 3,
         NOT_SPLIT = 1 << 4,
-        NOT_ELSEWHERE = 1 << 5, /* the volume has no holder, or this node is a holder */
+        NOT_ELSEWHERE = 1 << 5, /* the volume's lease is free, or this node is one of its holders */
         ALONE = 1 << 6,         /* the volume is not being migrated */
         NOT_MOVING = 1 << 7,
         NOT_OUTDATED = 1 << 8,
@@ -172,7 +172,10 @@ static int next_to_run(const VolumeRecords *v, const VolumeAccess *a, struct sto
                 return ACCESS_TAKE;
         if (a->intent == TO_TAKE_OVER && (!is_holder || lease_is_shared(l)))
                 return ACCESS_TAKE_OVER;
-        /* A guest must not start on a volume that the recovery is about to deactivate. */
+        /*
+         * Refuse a new guest if the migration ticket requires this node to leave the lease, because the migration's
+         * recovery is about to deactivate the volume.
+         */
         if (is_holder && a->is_new_guest && ticket_next(&v->ticket, l, a->node, NULL, 0) == TICKET_LEAVE)
                 return lease_refuse(l, err);
         if (is_holder)

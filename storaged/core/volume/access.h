@@ -13,8 +13,12 @@ enum volume_intent {
         TO_CHANGE,      /* change or free the volume */
         TO_CHANGE_LIVE, /* change the volume while a guest on this node runs on it */
         TO_MIGRATE,     /* begin a migration; ticket.h decides its steps */
-        TO_SHARE,       /* make the volume a shared disk, or give a shared disk its lease back */
-        TO_MANAGE,      /* change no data and add no holder: end a migration, set a note, clone a template */
+        TO_SHARE,       /* allow several nodes to use the volume without a lease, or require a lease again */
+        /*
+         * An access that changes no data and adds no node to the lease, such as ending a migration, setting a note or
+         * cloning a template.
+         */
+        TO_MANAGE,
         TO_RESUME,      /* let a paused guest write again */
         TO_GROW,        /* extend the device below a thin disk */
         VOLUME_INTENT_MAX,
@@ -37,8 +41,8 @@ typedef struct VolumeAccess {
 } VolumeAccess;
 
 enum access_step {
-        ACCESS_GRANT,     /* the lease stays as it is */
-        ACCESS_TAKE,      /* take the free lease first */
+        ACCESS_GRANT,     /* the access is allowed, and the lease stays as it is */
+        ACCESS_TAKE,      /* the access is allowed once this node has taken the lease, which is free */
         ACCESS_JOIN,      /* become the second holder of the lease, as the target of a migration */
         ACCESS_TAKE_OVER, /* prove that the lease's holders can't write, and take the lease */
 };
@@ -48,5 +52,5 @@ int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct sto
 /* Makes only the part of volume_access_next()'s decision that depends on operation locks. */
 int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const VolumeAccess *a,
                                  struct storaged_error *err);
-/* Returns a bit for each kind of operation lock that becomes void when this access is granted. */
+/* Returns a bit mask of the kinds of operation lock that granting this access invalidates. */
 unsigned volume_access_get_voided(const VolumeAccess *a);

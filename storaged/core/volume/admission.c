@@ -57,7 +57,10 @@ static enum volume_intent get_intent(const VolumeJob *v)
         return json_get_bool(v->args, "force", false) ? TO_TAKE_OVER : TO_RUN;
 }
 
-/* Tells whether the operation leaves the data of all snapshots alone. Snapshots inside a file share its tables. */
+/*
+ * Tells whether the operation leaves the data of all snapshots untouched. Snapshots inside an image file can be
+ * affected because they share that file's metadata tables.
+ */
 static bool keeps_snapshots(const VolumeJob *v)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
@@ -103,7 +106,10 @@ static bool has_interrupted_rollback(const VolumeJob *v)
                v->records->move_state.resumable_since <= v->core->start_usec / USEC_PER_SEC;
 }
 
-/* Waits for an interrupted rollback to be finished. After a reboot, a guest's start may come before that. */
+/*
+ * Waits until storaged has finished an interrupted rollback of the volume. After a reboot, the request to start the
+ * guest may arrive before the rollback is finished.
+ */
 static int await_rollback(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         uint64_t end = now_usec() + ROLLBACK_WAIT_USEC;
@@ -211,7 +217,11 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
         (void) ret;
         assert(v->lock && v->records);
         TRY(job_unleased_remove_devices(j, v, err));
-        if (!volid_is_loose(v->volid)) /* a file's other name keeps its data */
+        /*
+         * Check that the file is not active under another name. Skip that for a file outside the storage's layout,
+         * whose data survives under the other name.
+         */
+        if (!volid_is_loose(v->volid))
                 TRY(job_same_file_check(j, v, err));
         if (!volume_op_has(v->op, OP_DRY_RUN))
                 TRY(volume_job_void_op_locks(j, v, err));
@@ -253,9 +263,12 @@ int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_
         v->hold = op_lock_free(v->hold);
         if (v->merge.is_noted)
                 job_removal_end(j, v->volid, v->failure.code);
-        if (!v->lock) /* a worker that died while it merged has left the volume active */
+        if (!v->lock) /* The lock is missing if the worker died during a merge. The volume is then left active. */
                 return r;
-        /* The volume's lock and lease have protected the change, so a failure of the operation lock does not count. */
+        /*
+         * If the operation has removed or renamed the volume, remove its records. Do so even if the operation lock has
+         * failed, because the volume's lock and lease have protected the change.
+         */
         if (v->failure.code == 0 && volume_op_has(v->op, OP_ENDS_VOLUME) && forget(j, v, &why) < 0)
                 log_warning("%s", why.text);
         if (v->failure.code == 0 && v->op == &volume_ops[VOLUME_ROLLBACK] &&
@@ -314,7 +327,8 @@ static int check_ctime(Job *j, VolumeJob *v, struct storaged_error *err)
 }
 
 /*
- * Tells whether another node holds this logical volume in a group without locks, where its writes would go unnoticed.
+ * Tells whether another node holds the lease of this logical volume in a volume group without a lock manager. This node
+ * would not notice that node's writes.
  */
 static bool has_unseen_writer(const VolumeJob *v)
 {
@@ -352,7 +366,7 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
         warn_of_writers(j, v);
         if (v->source_ctime < (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC) - 1)
                 return 0;
-        /* A ctime has whole seconds, so a write in the same second would not show. */
+        /* Wait a second, because the ctime counts whole seconds, and a write in the same second would not change it. */
         TRY(job_sleep(j, USEC_PER_SEC, err));
         return check_ctime(j, v, err);
 }

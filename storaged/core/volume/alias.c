@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Keeps a lease or migration ticket under both ids of a linked clone. A node with release 0.2.0 reads and changes only
- * the file for the id that it was given, and relies on that file's content. So one file never supersedes another: each
- * is valid until it is removed.
+ * Keeps a lease or migration ticket under both ids of a linked clone: the id with its template's name, and the id
+ * without it. A node with release 0.2.0 reads and changes only the file for the id that it was given, and relies on
+ * that file's content. So one file never supersedes another: each is valid until it is removed.
  */
 #include "core/volume/alias.h"
 
@@ -40,7 +40,10 @@ static int locate(const char *path, enum alias_naming naming, const char *volume
         return str_printf(ret, "%.*s/%s", (int) (strrchr(path, '/') - path), path, name);
 }
 
-/* Tells by a file's name whether it may belong to an alias. A very long name ends with "~" and a hash. */
+/*
+ * Tells from a record file's name whether it may be stored under a linked clone's alias, the id that includes the
+ * template. A very long name ends with "~" and a hash.
+ */
 static bool may_be_alias(const char *name, const char *head, const char *tail)
 {
         return strstr(name, "base") && str_skip(name, head) &&
@@ -55,7 +58,7 @@ static bool is_other_volume(const char *path, enum alias_naming naming, const ch
                !volid_is_same(json_get_string(o, "volume"), canonical);
 }
 
-/* The directories that were listed, and their files that may be aliases. */
+/* A cache of the directories that were listed, and of their files that may be stored under a linked clone's alias. */
 static struct {
         pthread_mutex_t mutex;
         bool is_enough;
@@ -123,7 +126,10 @@ static int list_names(const char *dir, StrList *ret)
         return r;
 }
 
-/* The paths of the volume's other records. The template can't be derived from the clone's name, so this lists them. */
+/*
+ * Finds the paths of the records under a linked clone's other ids, which include its template. The template can't be
+ * derived from the clone's name, so this function lists the directory.
+ */
 static int find_aliases(const char *path, enum alias_naming naming, const char *canonical, StrList *ret)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The files of one lease or ticket. A record is named by the volume's canonical id. That of a linked clone also has a
- * copy under its alias, the id with the template, because storaged 0.2.0 only looks under the id that it was given.
+ * Reads and writes the files that store one lease or migration ticket. Such a file is named after the volume's
+ * canonical id. A linked clone also has an alias, which is the id that includes its template's name. A copy of the file
+ * is kept under that alias, because storaged 0.2.0 looks only under the id that it was given.
  */
 #include "core/volume/lease.h"
 #include "wire/json.h"
@@ -10,21 +11,24 @@
 #define ALIAS_VERSIONS_MAX 4
 
 enum alias_naming {
-        ALIAS_BY_ID,          /* the file is named by the whole volume id, as tickets are */
-        ALIAS_BY_NAME,        /* leases: a directory for each storage */
+        ALIAS_BY_ID,          /* the file is named after the whole volume id, as for migration tickets */
+        ALIAS_BY_NAME,        /* the file is named after the volume, in its storage's directory, as for leases */
         ALIAS_BY_LISTED_NAME, /* like ALIAS_BY_NAME, for an id that has its template, so no search is needed */
 };
 
 typedef struct AliasFiles {
         json_object *versions[ALIAS_VERSIONS_MAX]; /* one for each file; the canonical one is first */
         size_t n;
-        char *volume;  /* the alias if it is known, else the canonical id */
+        char *volume;  /* the volume id that includes the template, if known; else the canonical id */
         char *damaged; /* the path of the damaged file, after -EBADMSG */
 } AliasFiles;
 
 void alias_files_deinit(AliasFiles *f);
 
-/* Reads all files of a record, if there are any. `path` is the canonical file's, and `volume` is either id. */
+/*
+ * Reads all existing files of a lease or migration ticket. `path` is the path of the file under the canonical id.
+ * `volume` is the volume's id, with or without its template.
+ */
 int alias_read(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret);
 /*
  * Sets whether a single, cached listing of each directory is enough to find the aliases. That is true as long as all
@@ -36,8 +40,8 @@ bool alias_is(const char *volume);
 /* Returns the content of the file that is stored under exactly this id, or NULL. */
 json_object *alias_find(const AliasFiles *f, const char *id);
 /*
- * Lists the ids that have a file or may get one in a change. `volume` comes from alias_read(). If it is no alias, there
- * is only one id, and nothing is read.
+ * Lists the volume ids under which the lease or migration ticket has a file, or may get one when it is changed.
+ * `volume` comes from alias_read(). If it does not include a template, there is only one id, and nothing is read.
  */
 int alias_list(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret, StrList *ret_ids);
 /* Replaces the file of one id by `record`, whose "volume" is set here; NULL removes it. */

@@ -106,7 +106,7 @@ int held_add_once(StrList *volumes, const char *volume)
 
 typedef struct NodeSearch {
         const char *node;      /* the node whose volumes are wanted, or NULL */
-        const StrList *others; /* without `node`: the volumes of all nodes but these are wanted */
+        const StrList *others; /* if `node` is NULL, the volumes of all nodes except these are wanted */
         StrList *volumes;
 } NodeSearch;
 
@@ -239,7 +239,7 @@ static int check_no_leases(Core *c, void *storage, struct storaged_error *err)
 
 /*
  * Checks a new storage for leases that an earlier storage with the same id has left. They block the new storage only if
- * an alias still reaches the old data, because otherwise nobody could release them.
+ * the old data is still reachable under another storage id, because otherwise nobody could release them.
  */
 int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error *err)
 {
@@ -274,7 +274,8 @@ int job_held_check_new_place(Job *j, const StorageConfig *next, struct storaged_
 
 /* --- adding lease information to a storage's list of volumes */
 
-#define BATCH 32 /* leases read at a time, as activations wait for the same I/O thread */
+/* How many leases are read at a time. The number is limited because activations wait for the same I/O thread. */
+#define BATCH 32
 
 typedef struct Listing {
         char storage[STORAGE_ID_MAX];

@@ -12,7 +12,10 @@ int job_held_or_damaged(Job *j, const char *node, StrList *ret, struct storaged_
 /* Appends the ids of the shared volumes that are held by any node that is not in `others`. */
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err);
 
-/* Calls `fn` for each holder of each lease, in a thread. A linked clone comes under both of its ids. */
+/*
+ * Calls `fn` in a thread, for each node that holds each lease. A linked clone is reported under both of its ids, with
+ * and without its template.
+ */
 typedef int (*held_fn)(void *userdata, const char *node, const char *volume);
 int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err);
 /* Like job_each_held_volume(), but blocks. */
@@ -26,7 +29,7 @@ int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn,
  */
 int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool with_holders, json_object *leased,
                       struct storaged_error *err);
-/* 1 if the node is a holder in the lease with this id, else 0. It reads only that lease. */
+/* Returns 1 if the node holds the lease that is stored under exactly this volume id, else 0. No other lease is read. */
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err);
 /* Appends a volume and returns 1, or returns 0 if the list has the volume under any of its ids. */
 int held_add_once(StrList *volumes, const char *volume);
@@ -40,7 +43,7 @@ const char *job_held_pick(Job *j, const StrList *volids);
  * later move to different nodes. Blocks.
  */
 int held_check_lun(Core *c, const char *volid, struct storaged_error *err);
-/* -EBUSY if the id of this new storage still has leases that protect other data. */
+/* Returns -EBUSY if an earlier storage with the new storage's id has left leases that still protect the old data. */
 int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error *err);
 /* -EBUSY if a shared storage with leases is to get another pool, namespace or directory of disks. */
 int job_held_check_new_place(Job *j, const StorageConfig *next, struct storaged_error *err);

@@ -28,7 +28,7 @@ int job_lapse_ask(Job *j, const char *volid, struct storaged_error *err)
         call.node = volume_get_holder(v);
         if (volume_get_place(v, c->node) != HELD_ELSEWHERE)
                 return 0;
-        /* without the holder's record, the lease stays */
+        /* Read the boot id of the node that holds the lease. If its record can't be read, the lease is kept. */
         (void) job_record_read(j, &fence_node_record_kind, call.node, &holder, &why);
         if (!volume_may_have_lapsed(v, json_get_string(holder, "boot")))
                 return 0;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Locks are taken in this order: the volume, its storage, and then its volume group or LUN. So nobody holds a storage's
- * lock while waiting for a busy volume. A storage's aliases are locked in the order of storage.cfg.
+ * Takes the locks for an operation on a volume. The order is: the volume, its storage, and then its volume group or
+ * LUN. So nobody holds a storage's lock while waiting for a busy volume. If the storage has aliases (other ids for the
+ * same data), they are locked in the order of storage.cfg.
  */
 #include "core/volume/lock.h"
 
@@ -170,7 +171,7 @@ int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t w
                 else
                         first = next;
         }
-        assert(first); /* every plan has the volume's lock or the storage's */
+        assert(first); /* the locks to take always include the volume's or the storage's */
         *ret = TAKE(first);
         return 0;
 }

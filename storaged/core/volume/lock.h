@@ -5,11 +5,18 @@
 
 #define VOLUME_LOCK_PREFIX "storaged-volume-" /* is followed by STORAGE:NAME */
 #define STORAGE_LOCK_PREFIX "storage-"
-/* This action runs before a group is locked. Otherwise a node without paths would hang while it holds the lock. */
+/*
+ * The plugin action that waits for a volume group's LUNs. It runs before the group is locked, because a node that has
+ * lost its paths to the LUNs would otherwise hang while it holds the lock.
+ */
 #define ACTION_AWAIT_LUNS "await-luns"
 
 enum lock_scope {
-        LOCK_RELEASE,    /* like LOCK_ACTIVATION without a whole LUN's lock, which only a new holder needs */
+        /*
+         * Like LOCK_ACTIVATION, but a volume that is a whole LUN does not get the LUN's lock. Only a node that takes
+         * the lease needs that lock.
+         */
+        LOCK_RELEASE,
         LOCK_ACTIVATION, /* protects the volume's lease and devices, but not its data */
         LOCK_VOLUME,     /* also protects the volume's data; on most types, other volumes need not wait */
         LOCK_STORAGE,    /* also protects the names of the storage's volumes, and its group's metadata */

@@ -7,7 +7,10 @@
  */
 #include "core/job/job.h"
 
-/* These three may block: call them in job_in_io_thread(). -EINVAL: that is not a storage id. */
+/*
+ * The next three functions may block, so call them through job_in_io_thread(). They return -EINVAL for an invalid
+ * storage id.
+ */
 /* Returns 1 if the storage is managed, 0 if not, or an error. */
 int managed_get(const Paths *p, const char *storage, struct storaged_error *err);
 /* Makes the storage managed or unmanaged, unless it is so already. `fence` may be NULL. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Stores move states. modules/move writes them, and access.c says what they forbid. */
+/*
+ * Stores move states, which keep guests from using the old or unfinished copy of a moved volume. modules/move writes
+ * them, and access.c decides what they forbid.
+ */
 #include "core/volume/move-state.h"
 
 #include <assert.h>

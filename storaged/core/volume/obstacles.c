@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Proxmox VE moves a guest's configuration when a migration has succeeded, or when HA recovers the guest. So the place
- * of the configuration says which node should have a volume. It never shows that another node has stopped writing: only
- * that node can say so, or its fencing.
+ * Decides how to clear the leases and migration tickets that keep a guest from using its volume.
+ *
+ * Proxmox VE moves a guest's configuration to another node when a migration has succeeded, or when HA recovers the
+ * guest. So the node with the configuration is the one that should have the volume. That never proves that another node
+ * has stopped writing. Only that node's own answer, or fencing it, proves this.
  */
 #include "core/volume/obstacles.h"
 
@@ -34,6 +36,9 @@ enum ticket_state claim_decide(const VolumeRecords *v, bool is_on_source, bool i
 {
         if (!lease_is_shared(&v->lease) || !is_on_target)
                 return TICKET_ABORTING;
-        /* If guests on both nodes name the volume, the node that is done with the volume leaves the lease. */
+        /*
+         * If guest configurations on both nodes name the volume, this node is the one that is done with it and leaves
+         * the lease. So the source commits the migration, and the target aborts it.
+         */
         return is_on_source && !str_eq(here, v->ticket.source) ? TICKET_ABORTING : TICKET_COMMITTING;
 }

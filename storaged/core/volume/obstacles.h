@@ -10,9 +10,9 @@ typedef struct ClaimFacts {
         const VolumeRecords *records;
         const char *here;
         const char *target;      /* the target of a migration that begins on this node, or NULL */
-        enum ticket_guest guest; /* where the ticket's guest is, if there is a ticket */
+        enum ticket_guest guest; /* where the migrating guest is, if the volume has a migration ticket */
         bool is_configured_here; /* a guest's configuration on this node names the volume */
-        bool is_other_online;    /* a holder other than this node is an online member */
+        bool is_other_online;    /* another node holds the lease, and is an online member of the cluster */
 } ClaimFacts;
 
 enum claim_step {
@@ -24,5 +24,8 @@ enum claim_step {
 };
 
 enum claim_step claim_next(const ClaimFacts *f);
-/* How a migration has ended: TICKET_COMMITTING or TICKET_ABORTING. */
+/*
+ * Decides whether to commit or abort a migration that has left its ticket behind. Returns TICKET_COMMITTING or
+ * TICKET_ABORTING.
+ */
 enum ticket_state claim_decide(const VolumeRecords *v, bool is_on_source, bool is_on_target, const char *here);

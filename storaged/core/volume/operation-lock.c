@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A record is {"volume", "node", "kind", "operation"}. Its name begins with a digest of the volume's name. */
+/*
+ * Implements operation locks, which protect a volume during a long task. A lock is published to the other nodes as the
+ * record {"volume", "node", "kind", "operation"}. The record's name begins with a digest of the volume's name.
+ */
 #include "core/volume/operation-lock.h"
 
 #include <assert.h>
@@ -62,7 +65,10 @@ static bool search_matches(const Search *s, const char *volid)
                str_eq(volname_canonical(volname), s->volname);
 }
 
-/* Reads the other nodes' records. The cache needs no check, because the volume's lease has just been read. */
+/*
+ * Reads the operation locks that other nodes have published. The file cache is not checked for freshness again, because
+ * the volume's lease has just been read.
+ */
 static int load_records(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
@@ -200,7 +206,7 @@ int job_op_lock_publish(Job *j, OpLock *h, const ClusterLock *lock, struct stora
         r = job_record_write(j, &op_lock_record_kind, h->record, o, lock, err);
         if (r < 0) {
                 free(TAKE(h->record));
-                /* The record may exist although the write has failed. */
+                /* Schedule a cleanup, because the lock's record may exist although the write has reported a failure. */
                 background_task_schedule(h->core, &op_lock_background_task, 0);
         }
         return r;
@@ -219,7 +225,11 @@ int job_op_lock_finish(Job *j, OpLock *h, struct storaged_error *err)
                 AUTO_JSON *o = NULL;
                 int r = job_record_read(j, &op_lock_record_kind, h->record, &o, err);
 
-                if (r >= 0) /* the removal needs quorum, which proves that the read was current */
+                /*
+                 * Remove the record even if none was found. The removal needs quorum, so its success proves that the
+                 * read was current.
+                 */
+                if (r >= 0)
                         r = job_record_remove(j, &op_lock_record_kind, h->record, NULL, err);
                 if (r < 0)
                         return h->is_void ? op_lock_report_void(h, err) : r;

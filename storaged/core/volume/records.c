@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each id of a volume has its own files, because nodes of earlier releases look only under the id that they were given.
- * Reading merges them into one lease. Writing adds this node under one id, and removes a holder under all of them.
+ * Reads and writes a volume's lease, migration ticket and move state.
+ *
+ * A volume can have several ids. Each id has its own files, because nodes of earlier releases look only under the id
+ * that they were given. Reading merges the lease files into one lease. Writing adds this node as a holder under one id,
+ * but removes a holder under all ids.
  */
 #include "core/volume/records.h"
 
@@ -87,7 +90,8 @@ static int load_ticket(const Paths *p, VolumeRecords *v, VolumeId *id, struct st
         if (ticket_path(p, id->volid, &path) < 0)
                 return error_oom(err);
         TRY(ticket_load(path, id->volid, &t, err));
-        SET_TEXT(id->volid, t.volume); /* the ticket may know the template of a linked clone */
+        /* Use the id in the migration ticket, because it may include the template of a linked clone. */
+        SET_TEXT(id->volid, t.volume);
         if (id == v->ids || t.generation > v->ticket.generation) {
                 v->ticket = t;
                 v->home = (size_t) (id - v->ids);
@@ -128,7 +132,10 @@ static bool is_id_of(VolumeRecords *v, const char *volid)
         return false;
 }
 
-/* Drops the id at the other end of a move, because the move shows that the two storages are no longer aliases. */
+/*
+ * Stops treating the other end of a move as an id of this volume. A move between two storages shows that they no longer
+ * have the same data.
+ */
 static void drop_other_side(VolumeRecords *v, const VolumeMoveState *m)
 {
         const char *other = NULL;
@@ -183,7 +190,10 @@ static int load_move_states(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
-/* Drops a removed storage's move state unless the file has the recorded ctime, since other data may lie there now. */
+/*
+ * Verifies a move state that was stored under the id of a removed storage. The state is dropped unless the volume's
+ * file has the recorded ctime, since a different file may have that name now.
+ */
 static void confirm_move_state(Job *j, VolumeRecords *v)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

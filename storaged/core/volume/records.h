@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the records say about a volume, under all ids that its storage has or had (core/storage/storage-aliases.h). */
+/*
+ * Gives access to a volume's lease, migration ticket and move state, under all ids that its storage has or had
+ * (core/storage/storage-aliases.h).
+ */
 #include "core/volume/operation-lock.h"
 #include "core/volume/move-state.h"
 #include "core/volume/ticket.h"
@@ -12,7 +15,11 @@ typedef struct VolumeId {
         bool has_move_state;
         bool is_apart;   /* this id has turned out to name another volume */
         bool is_removed; /* this id's storage was removed */
-        bool is_foreign; /* this id's lease is only read, as when its storage is shared and the caller's is not */
+        /*
+         * The lease under this id is read but never written, for example because this id's storage is shared and the
+         * caller's is not.
+         */
+        bool is_foreign;
 } VolumeId;
 
 typedef struct VolumeRecords {
@@ -22,8 +29,12 @@ typedef struct VolumeRecords {
         struct {
                 enum volume_move_phase state;
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
-                int64_t ctime;            /* the state counts only if the volume has this ctime; 0 accepts any */
-                uint64_t resumable_since; /* when a rollback began that storaged finishes after a crash; else 0 */
+                int64_t ctime;            /* the move state applies only if the volume has this ctime; 0 accepts any */
+                /*
+                 * The start time of a rollback that storaged will finish by itself after a crash, or 0 if there is
+                 * none.
+                 */
+                uint64_t resumable_since;
         } move_state;
         OpLocks holds;
         /*
@@ -34,14 +45,21 @@ typedef struct VolumeRecords {
         bool is_local; /* its storage is not shared */
         bool is_moving, is_shared_disk;
         bool is_fenced; /* this node is fenced */
-        size_t home;    /* the id under which this node enters the lease: that of the ticket, or else the caller's */
+        /*
+         * The index in `ids` of the id under which this node is added to the lease. That is the migration ticket's id,
+         * or else the id that the caller gave.
+         */
+        size_t home;
         size_t n_ids;
         VolumeId ids[]; /* the id that the caller gave comes first */
 } VolumeRecords;
 
 /* Reads all records of a volume into *ret, which the caller frees. Only the volume's lock keeps them from changing. */
 int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
-/* Like job_read_records(), but these read only the lease with its ticket, or only the move state. */
+/*
+ * Like job_read_records(), but the first function reads only the lease and the migration ticket, and the second only
+ * the move state.
+ */
 int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 int job_read_move_state(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 /*
@@ -57,9 +75,15 @@ enum records_part {
         RECORDS_NO_MOVE_STATE, /* removes the move states that were found */
 };
 
-/* Writes one part as it is in `v`, unless the volume's lock was lost. */
+/*
+ * Stores the record that `part` selects, such as the lease, with its content in `v`. Writes nothing if the volume's
+ * lock was lost.
+ */
 int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const ClusterLock *lock,
                       struct storaged_error *err);
 
-/* For a record of any kind: false if it is a lease or a ticket whose content makes no sense. */
+/*
+ * Returns false if the record is a lease or a migration ticket with invalid content. Records of all other kinds count
+ * as valid.
+ */
 bool volume_record_is_valid(const RecordKind *kind, json_object *record);

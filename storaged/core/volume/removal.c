@@ -22,7 +22,8 @@
 #include "wire/json-struct.h"
 
 #define SMALL_BYTES (UINT64_C(2) << 30)
-#define START_WAIT_USEC (90 * USEC_PER_SEC) /* libvirt's hook waits a little longer */
+/* the longest delay of a guest's start; libvirt's hook waits a little longer */
+#define START_WAIT_USEC (90 * USEC_PER_SEC)
 #define TASK_WAIT_USEC (5 * USEC_PER_SEC)
 #define POLL_USEC (200 * USEC_PER_MSEC)
 
@@ -72,7 +73,7 @@ static void attempt_deinit(Attempt *a)
         json_struct_deinit(fields, &a->removal);
 }
 
-/* Runs an operation on the attempt's volume, and takes `args`. */
+/* Runs an operation on the volume whose snapshot is being removed. Takes ownership of `args`. */
 static int call(const Attempt *a, enum volume_op op, json_object *args, json_object **ret)
 {
         AUTO_JSON *owned = args;
@@ -130,7 +131,10 @@ static int read_volume(Attempt *a)
         return r > 0 || r == -EOPNOTSUPP ? 0 : r;
 }
 
-/* Takes the operation lock, and rereads the record, which may have changed until then. */
+/*
+ * Takes the operation lock, and then rereads the record of the snapshot's removal, because it may have changed before
+ * the lock was taken.
+ */
 static int hold(Attempt *a, const char *volid)
 {
         TRY(volume_lock_snapshots(job_get_core(a->job), a->storage, a->volname, &a->hold, a->err));
@@ -144,7 +148,10 @@ static int forget(const Attempt *a, const char *volid)
 
 /* --- finishing a removal before a guest starts */
 
-/* Tells whether the merge is small enough for a start to wait. With several branches, the data is copied into each. */
+/*
+ * Tells whether the merge is small enough for a guest's start to wait for it. If several branches are built on the
+ * snapshot, its data must be copied into each of them.
+ */
 static bool is_small(const Attempt *a)
 {
         json_object *child = json_find_row(a->snapshots, "parent", a->removal.snapshot);
@@ -177,7 +184,10 @@ static int take_over(Attempt *a, const char *volid)
                         r = hold(a, volid);
                 if (r != -EBUSY || now_usec() - begun > START_WAIT_USEC)
                         return r;
-                if (a->removal.upid && now_usec() - begun > TASK_WAIT_USEC) /* the task may have ended already */
+                /*
+                 * Stop a removal task that takes too long. Ignore a failure, because the task may have ended already.
+                 */
+                if (a->removal.upid && now_usec() - begun > TASK_WAIT_USEC)
                         (void) job_task_stop(a->job, &(NodeTask) { job_get_core(a->job)->node, a->removal.upid },
                                              a->err);
                 TRY(job_sleep(a->job, POLL_USEC, a->err));
@@ -204,7 +214,10 @@ void job_removal_finish(Job *j, const char *volid)
 
 /* --- finishing removals in a background task */
 
-/* Asks the holder to remove the snapshot, but only once a guest runs there. An offline merge would block the start. */
+/*
+ * Asks the node that holds the volume's lease to remove the snapshot, but only once the guest runs there. An offline
+ * merge would block the guest's start.
+ */
 static int merge_under_guest(Attempt *a, const char *node)
 {
         Removal *m = &a->removal;
@@ -342,7 +355,7 @@ void job_removal_end(Job *j, const char *volid, int result)
                 log_warning("%s", why.text);
 }
 
-/* Picks up the recorded removals, before the first request is served. */
+/* Picks up the interrupted snapshot removals when the daemon starts, before the first request is served. */
 static void on_start(Core *c, const BackgroundEvent *e)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

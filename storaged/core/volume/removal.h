@@ -7,7 +7,8 @@
 typedef struct Removal {
         char *volume, *snapshot, *user;
         int64_t bwlimit;  /* the requested bandwidth limit in KiB/s; 0 for none; or LIMIT_UNSET */
-        uint64_t since;   /* when the removal began; a younger snapshot of that name is another one */
+        /* When the removal began. A snapshot of the same name that was created later is a different snapshot. */
+        uint64_t since;
         bool is_live;     /* its guest was running, or has been started since */
         bool is_borrowed; /* the removal has taken the volume's lease for itself */
         char *upid;       /* the task that repeats the removal, or NULL */
@@ -19,7 +20,10 @@ typedef struct Removal {
  * freeing space.
  */
 void job_removal_note(Job *j, Removal *m);
-/* Ends an attempt with its result. The removal is repeated later if its worker, its guest or storaged has died. */
+/*
+ * Records the result of an attempt to remove a snapshot. The removal is repeated later if the worker, the guest or
+ * storaged has died.
+ */
 void job_removal_end(Job *j, const char *volid, int result);
 
 bool removal_is_interrupted(const Core *c, const char *volid);

@@ -28,7 +28,7 @@ void renamed_node_take_leases(const Core *c)
 {
         AUTO(record_list_deinit) RecordList leases = { 0 };
 
-        /* `doctor` reports the leases that can't be read. */
+        /* Ignore leases that can't be read, because the `doctor` command reports them. */
         (void) record_list(&c->paths, &local_lease_record_kind, &leases, NULL);
         VEC_EACH (lease, &leases) {
                 int r = take_lease(c, lease);

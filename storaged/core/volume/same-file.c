@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Recognizes a volume that is active under another name. Leases go by name, but people rename and link disks. */
+/*
+ * Recognizes a volume that is active under another name. A lease protects only one name, so it would miss a disk that
+ * somebody has renamed or linked.
+ */
 #include "core/volume/activation.h"
 
 #include <errno.h>
@@ -72,7 +75,10 @@ static int has_hand_named_leases(Core *c, void *storage, struct storaged_error *
         return 0;
 }
 
-/* Tells whether a guest starts on RBD. Ceph can rename an open image, so such a lease records the image's number. */
+/*
+ * Tells whether the request activates an RBD image for a guest. Ceph can rename an open image, so the lease then also
+ * records an inode-like number that identifies the image.
+ */
 static bool is_start_on_rbd(const VolumeJob *v)
 {
         return v->op == &volume_ops[VOLUME_ACTIVATE] && !json_get(v->args, "follow") && get_numbering_type(v) &&
@@ -99,9 +105,14 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
 
         if (v->records->is_local)
                 return 0;
-        if (is_start_on_rbd(v)) /* a takeover keeps the recorded number */
+        /* Start with the image number in the existing lease, so that taking over the lease keeps it. */
+        if (is_start_on_rbd(v))
                 v->inode = v->records->lease.inode;
-        if (!is_noted && is_first && get_numbering_type(v)) /* lvrename may have given the volume its standard name */
+        /*
+         * Look for leases under non-standard names, because lvrename may have given such a volume its current, standard
+         * name.
+         */
+        if (!is_noted && is_first && get_numbering_type(v))
                 r = job_in_io_thread(j, has_hand_named_leases, v->storage, err);
         if (!is_noted && r <= 0)
                 return r;
@@ -119,7 +130,7 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
                         continue;
                 r = read_inode(j, v, strchr(volid, ':') + 1, &theirs, err);
                 if (get_numbering_type(v) && json_get_uint(theirs, "inode", 0) == inode)
-                        continue; /* not renamed: another id for the same name */
+                        continue; /* this lease is for the same name under another id, so the volume was not renamed */
                 /* Compare the devices, too, because a subvolume or a nested mount has its own inode numbers. */
                 if (r >= 0 && (!json_get(theirs, "device") ||
                                json_object_equal(json_get(theirs, "device"), json_get(ours, "device"))))

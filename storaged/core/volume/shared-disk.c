@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The records of shared disks. They are not in storage.cfg, where Proxmox VE would drop what it does not know. */
+/*
+ * Stores which volumes are shared disks, which guests on several nodes may use at once. This is not kept in
+ * storage.cfg, because Proxmox VE drops unknown properties from that file.
+ */
 #include "core/volume/shared-disk.h"
 
 #include <errno.h>

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A shared disk is a volume that guests on several nodes use at once, on purpose, such as for a cluster file system. It
- * takes no lease and needs no ticket. A record in the cluster directory says so; it changes under the volume's lock.
+ * A shared disk is a volume that guests on several nodes deliberately use at once, for example for a cluster file
+ * system. It needs no lease and no migration ticket. A record in the cluster directory marks a volume as a shared disk,
+ * and is changed only under the volume's lock.
  */
 #include "core/volume/lease.h"
 

@@ -14,7 +14,7 @@ enum volume_place {
         HELD_ARRIVING,  /* the volume is migrating here: this node and the source hold it */
 };
 
-/* All of these are pure, and names are borrowed from `v`. */
+/* The following functions do no I/O and change nothing. The names that they return are borrowed from `v`. */
 
 enum volume_place volume_get_place(const VolumeRecords *v, const char *node);
 bool volume_is_free(const VolumeRecords *v);
@@ -23,7 +23,7 @@ bool volume_is_held_by(const VolumeRecords *v, const char *node);
 const char *volume_get_holder(const VolumeRecords *v);
 /* Returns the target of a migration once that node has joined the lease, else NULL. */
 const char *volume_get_target(const VolumeRecords *v);
-/* The holders apart from `node`. Returns how many there are. */
+/* Stores in `ret` the nodes other than `node` that hold the volume's lease, and returns their number. */
 size_t volume_list_other_holders(const VolumeRecords *v, const char *node, const char *ret[static 2]);
 /* Returns -EBUSY, with a message that names the volume's holder. */
 int volume_refuse(const VolumeRecords *v, struct storaged_error *err);
@@ -31,20 +31,29 @@ int volume_refuse(const VolumeRecords *v, struct storaged_error *err);
 /* Tells whether the volume has a valid migration ticket. */
 bool volume_is_migrating(const VolumeRecords *v);
 /*
- * Returns the holder that must deactivate the volume to end its migration, or NULL. `decision` applies while the ticket
- * is undecided.
+ * Returns the node that must deactivate the volume to end its migration, or NULL. If the migration ticket does not yet
+ * say whether to commit or abort, `decision` is assumed.
  */
 const char *volume_get_leaver(const VolumeRecords *v, enum ticket_state decision);
-/* Fails if `node` could not prepare its migration to `target`. */
+/* Fails if `node` would not be allowed to prepare the volume's migration to `target`. */
 int volume_check_migration(const VolumeRecords *v, const char *node, const char *target, struct storaged_error *err);
 
-/* Tells whether the volume's only holder, whose current boot id is `boot`, may no longer need the lease. */
+/*
+ * Tells whether the one node that holds the volume's lease may no longer need it. `boot` is that node's current boot
+ * id.
+ */
 bool volume_may_have_lapsed(const VolumeRecords *v, const char *boot);
 
-/* Tells whether a request has activated the volume. Otherwise the volume is free, or storaged has found it in use. */
+/*
+ * Tells whether the volume's lease comes from an explicit request to activate it. Returns false if the volume is free,
+ * or if storaged took the lease only because it found the volume in use.
+ */
 bool volume_was_asked_for(const VolumeRecords *v);
 
-/* One uninterrupted time in which a node has held a volume. Zeroed: the node does not hold it alone. */
+/*
+ * Identifies one uninterrupted period in which a node has held a volume's lease. The struct is zeroed if the node is
+ * not the only holder.
+ */
 typedef struct Tenure {
         uint64_t since_s, generation;
 } Tenure;

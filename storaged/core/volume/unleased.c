@@ -62,9 +62,11 @@ static bool is_ruled_out(Job *j, const VolumeJob *v, const char *node, int error
 }
 
 /*
- * Asks the other online nodes to remove their devices for the volume, except nodes that `fenced` shows as cut off. Each
- * answer may be an error. A node that does not answer may keep its device if its published record shows no use of the
- * volume; its next activation replaces the device.
+ * Asks the other online nodes to remove their block devices for the volume, except nodes that `fenced` shows as cut
+ * off. Each answer may be an error.
+ *
+ * A node that does not answer may keep its device if its published list of running guests shows no use of the volume.
+ * The next activation on that node replaces the device.
  */
 static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_object *fenced, Answers *ret,
                          struct storaged_error *err)
@@ -106,7 +108,10 @@ static bool frees_snapshots(const VolumeJob *v)
                 v->op == &volume_ops[VOLUME_CHECK_DELETE_SNAPSHOT]);
 }
 
-/* The name of a snapshot of the volume that is active, or even open, on that node; or NULL. */
+/*
+ * Returns the name of a snapshot of the volume that the node's answer `a` lists as active, or NULL. With `is_open`, the
+ * snapshot must also be open.
+ */
 static const char *find_snapshot(const NodeAnswer *a, const VolumeJob *v, bool is_open)
 {
         const char *name = volname_canonical(v->volname);
@@ -122,7 +127,10 @@ static const char *find_snapshot(const NodeAnswer *a, const VolumeJob *v, bool i
         return NULL;
 }
 
-/* Refuses to free a snapshot that another node reads. The reader has no lease, and would go on to read other data. */
+/*
+ * Refuses to free a snapshot that another node is reading. No lease protects such a reader, which would go on to read
+ * unrelated data from the freed space.
+ */
 static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
@@ -180,7 +188,10 @@ static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
                                 &ignored) == 0;
 }
 
-/* Tells whether a node has the volume open. For a change, an open snapshot counts, too. */
+/*
+ * Tells whether a node's answer shows that it has the volume open. If the operation changes the volume, an open
+ * snapshot counts, too.
+ */
 static bool is_open_on(const NodeAnswer *a, const VolumeJob *v)
 {
         return (volume_op_has(v->op, OP_WRITES) && find_snapshot(a, v, true)) ||
@@ -231,7 +242,7 @@ static bool is_excused(Job *j, const VolumeJob *v, const NodeAnswer *refusal)
         if ((volume_op_has(v->op, OP_LIVE) || json_get(v->args, "reclaim")) &&
             job_managed_get(j, v->storage, &ignored) > 0)
                 return check_refusal(j, v, vg, refusal, false, &ignored) >= 0;
-        if (refusal->err.code == -ETIMEDOUT || /* a silent node can't be asked */
+        if (refusal->err.code == -ETIMEDOUT || /* don't ask a node again that has just timed out */
             job_group_ask_active(j, vg, (const char *const[]) { refusal->node, NULL }, &answers, &ignored) < 0)
                 return false;
         active = json_get(answers.items[0].data, "active");
@@ -260,7 +271,10 @@ int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storag
         TRY(job_in_io_thread(j, load_fenced, (void *) &fenced, err));
         TRY(ask_to_forget(j, v, VOLUME_GROUP_PLUGIN, fenced, &answers, err));
         for (size_t i = 0; i < answers.n; i++)
-                /* the device of a lease-only volume is never removed */
+                /*
+                 * Ignore failed removals for a volume of which storaged manages only the lease, because its device is
+                 * never removed.
+                 */
                 if (answers.items[i].err.code < 0 && !v->is_lease_only)
                         TRY(check_refusal(j, v, vg, &answers.items[i], is_forced, err));
         return 0;
@@ -288,7 +302,11 @@ int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_erro
 
 typedef struct Adoption {
         Defining *defining;
-        Answers first, second; /* the nodes are asked twice, because udev opens a volume for a moment */
+        /*
+         * The nodes' two answers. They are asked twice, so that udev, which opens a volume briefly, does not count as a
+         * user.
+         */
+        Answers first, second;
         ClusterLock *lock;
         Fence fence;
 } Adoption;
@@ -372,7 +390,10 @@ static bool is_recorded(const VgRecord *record, const char *lun)
         return !vg_record_exists(record);
 }
 
-/* Warns if a node uses the group on LUNs other than the recorded ones, because this node may have seen only a copy. */
+/*
+ * Warns if another node uses the volume group on LUNs other than those recorded for the storage. That may mean that
+ * this node has seen only a copy of the group.
+ */
 static void warn_of_other_lun(const Core *c, Defining *d, const NodeAnswer *node)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };
@@ -393,7 +414,10 @@ static void warn_of_other_lun(const Core *c, Defining *d, const NodeAnswer *node
                         }
 }
 
-/* Writes the leases for all nodes from here, so that the other nodes need not know the storage yet. */
+/*
+ * Creates leases for the volumes that are already in use. This node writes the leases of all nodes, so that the other
+ * nodes need not know the storage yet.
+ */
 static int adopt(Job *j, Adoption *a, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;

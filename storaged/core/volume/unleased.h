@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Users of a volume that have no lease, in a shared volume group: guests that were started without storaged. */
+/* Detects users of a volume in a shared volume group that have no lease: guests that were started without storaged. */
 #include "core/storage/definition.h"
 #include "core/volume/volume-job.h"
 
 /* Whether only leases keep two nodes from activating a volume of the storage. */
 bool unleased_can_be_active(const Core *c, const StorageConfig *s);
 /*
- * Asks the other nodes to deactivate the volume, before an activation in a group without locks. Returns -EBUSY if a
- * node has the volume open, or, unless `is_forced`, if a node can't tell.
+ * Asks the other nodes to deactivate the volume, before this node activates it in a volume group without a lock
+ * manager. Returns -EBUSY if a node has the volume open, or, unless `is_forced`, if a node can't tell.
  */
 int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storaged_error *err);
 /*

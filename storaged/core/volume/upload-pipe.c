@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The file goes through a socket in pieces, each after its length (uint32_t). A length of 0 commits it. So the worker
- * can tell a complete file from a lost client, a wrong checksum or a killed daemon, which all just close the socket.
+ * Sends an uploaded file to the worker through a socket. Each piece of data is preceded by its length (uint32_t), and a
+ * length of 0 commits the file. That end marker lets the worker tell a complete file from a lost client, a wrong
+ * checksum or a killed daemon, which all just close the socket.
  */
 #include "core/volume/upload-pipe.h"
 
@@ -14,7 +15,11 @@
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
-#define PIECE_SIZE (64u << 10) /* HTTPS delivers a few KiB at a time, and each piece costs the worker a write */
+/*
+ * Data is collected into pieces of this size, because HTTPS delivers only a few KiB at a time, and each piece costs the
+ * worker a write.
+ */
+#define PIECE_SIZE (64u << 10)
 
 /* The state of one upload. It is freed when the writer has released it and the task has ended. */
 struct UploadPipe {
@@ -184,7 +189,11 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
         p->on_space = spec->on_space;
         p->userdata = spec->userdata;
         p->is_running = true;
-        call.is_sync = true; /* the client may still ask for the result, in a field after the file */
+        /*
+         * Always collect the task's result, because the client may still ask for it in a form field that follows the
+         * file.
+         */
+        call.is_sync = true;
         call.upid = &p->upid;
         volume_call(c, &call, on_ended, p);
         if (!p->upid) {

@@ -19,7 +19,10 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
 UploadPipe *upload_pipe_free(UploadPipe *p);
 DEFINE_CLEANUP(UploadPipe *, upload_pipe_free)
 
-/* Buffers what the worker can't take yet. If the worker has failed, the data is dropped: its task has the reason. */
+/*
+ * Sends data to the worker, and buffers what the worker can't take yet. If the worker has failed, the data is dropped,
+ * and the upload's task reports the reason.
+ */
 void upload_pipe_write(UploadPipe *p, const char *data, size_t len);
 /* Tells whether the writer should wait for `on_space` before it writes more. */
 bool upload_pipe_is_full(const UploadPipe *p);

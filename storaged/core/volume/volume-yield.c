@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Releases the storage's lock during a slow call, and keeps only the volume's lock. A mount can die in the middle of a
- * call, and preallocation takes minutes. volume_lock_is_breakable() explains why releasing is safe. Proxmox VE's own
- * code, however, overwrites an existing file once it has chosen that name. So on Proxmox VE, the lock is released only
- * for a storage that storaged manages.
+ * Releases the storage's lock during a slow call, and keeps only the volume's lock. Otherwise the whole storage would
+ * be blocked when a mount dies in the middle of a call, or when preallocation takes minutes. volume_lock_is_breakable()
+ * explains why releasing is safe.
+ *
+ * Proxmox VE's own code does rely on the storage's lock: once it has chosen a name, it overwrites any file of that
+ * name. So on Proxmox VE, the lock is released only for a storage that storaged manages.
  */
 #include "core/volume/volume-job.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The storage itself records which volumes this node has removed and not yet wiped, so the daemon keeps no record. It
- * runs the plugin's actions `wipe` and `reap` after its start, after a removal that has failed or has not waited for
- * the wipe, and once an hour.
+ * Wipes removed volumes in the background, by running the plugin's actions `wipe` and `reap`. This happens after the
+ * daemon's start, after a removal that has failed or has not waited for the wipe, and once an hour. The daemon keeps no
+ * list of these volumes, because the storage itself records which ones this node has removed and not yet wiped.
  */
 #include "core/volume/wipe-leftovers.h"
 

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged-fetch downloads one URL into an open file. It is a program of its own so that neither the daemon nor every
- * worker carries libcurl, and it runs without capabilities.
+ * storaged-fetch downloads one URL into an open file. It is a separate program, so that neither the daemon nor the
+ * workers have to load libcurl. It runs without capabilities.
  *
- * stdin has {"url", "proxy"?, "verify", "checksum"?, "fd", "max"}: a URL may contain a password, so it is not an
- * argument.
- * stdout gets lines of "DONE TOTAL" in bytes. The last line of stderr says why it failed; the exit status is ENOSPC
- * if the storage is full.
+ * The request comes on stdin instead of the command line, because a URL may contain a password. It has the form {"url",
+ * "proxy"?, "verify", "checksum"?, "fd", "max"}. With "query" in place of "fd", the program downloads nothing, and
+ * prints {"filename"?, "size"?, "mimetype"?}.
  *
- * With "query" in place of "fd" it downloads nothing, and prints {"filename"?, "size"?, "mimetype"?}.
+ * The progress goes to stdout, as lines of "DONE TOTAL" in bytes. After a failure, the last line of stderr gives the
+ * reason. The exit status is ENOSPC if the storage is full.
  *
  * A broken transfer is resumed only if parts of two different files can't be joined unnoticed: the server must have
- * named the file's version (If-Range), or the caller verifies a checksum. Otherwise it starts again.
+ * named the file's version (If-Range), or the caller must verify a checksum. Otherwise the download starts again.
  */
 #include <curl/curl.h>
 #include <errno.h>
@@ -41,7 +41,7 @@ typedef struct Fetch {
         off_t total;           /* the size of the whole download; 0 if unknown */
         uint64_t max;          /* the size for which the storage has room */
         char *if_range;        /* the If-Range header for the version that is partly downloaded; or NULL */
-        const char *validator; /* the name of the server's header that had this version */
+        const char *validator; /* the name of the response header that identified the file's version */
         bool has_checksum, has_begun, must_restart;
         uint64_t reported_usec;
         struct storaged_error err; /* a failure outside libcurl; it is never retried */
@@ -84,8 +84,8 @@ static void note_version(Fetch *f)
 }
 
 /*
- * Whether the server's file has changed since the download began. Some servers, object stores among them, ignore
- * If-Range. Servers that honour it may leave out Last-Modified.
+ * Returns whether the server's file has changed since the download began. This check is needed because some servers,
+ * object stores among them, ignore If-Range. Servers that honour If-Range may leave out Last-Modified.
  */
 static bool is_other_version(const Fetch *f, off_t total)
 {
@@ -184,7 +184,8 @@ static bool is_transient(const Fetch *f, CURLcode code)
         case CURLE_HTTP2_STREAM:
                 return true;
         case CURLE_OPERATION_TIMEDOUT:
-        case CURLE_COULDNT_CONNECT: /* before the first byte, this more likely means a wrong address than an outage */
+        /* Retry only if data has arrived. Before that, a wrong address is more likely than an outage. */
+        case CURLE_COULDNT_CONNECT:
                 return f->offset > 0;
         default:
                 return code == CURLE_HTTP_RETURNED_ERROR && get_status(f) >= 500 && f->offset > 0;
@@ -273,7 +274,8 @@ static int query(Fetch *f, const char *url)
         (void) curl_easy_setopt(f->curl, CURLOPT_WRITEFUNCTION, refuse_body);
         (void) curl_easy_setopt(f->curl, CURLOPT_NOBODY, 1L);
         code = curl_easy_perform(f->curl);
-        if (code == CURLE_HTTP_RETURNED_ERROR) { /* a signed URL may be valid for GET only */
+        /* Retry with GET, because a signed URL may be valid only for that method. */
+        if (code == CURLE_HTTP_RETURNED_ERROR) {
                 (void) curl_easy_setopt(f->curl, CURLOPT_HTTPGET, 1L);
                 code = curl_easy_perform(f->curl);
         }

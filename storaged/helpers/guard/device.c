@@ -26,7 +26,10 @@ int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, stru
         return watchdog_timeout_set(*fd, path, timeout_s, err);
 }
 
-/* Feeds the watchdog. Unlike WDIOC_KEEPALIVE, a write also revokes the previous owner's magic close character 'V'. */
+/*
+ * Feeds the watchdog with a write. Unlike WDIOC_KEEPALIVE, a write also cancels a magic character 'V' from the device's
+ * previous owner, with which closing the device would stop the watchdog.
+ */
 int device_feed(int fd)
 {
         return write(fd, "k", 1) < 0 ? -errno : 0;

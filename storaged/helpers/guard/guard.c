@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Carries out the rules of modules/ha-state/rules/guard.h. The time of the last quorum check is kept in a file, so a
- * restarted guard continues counting from there. The guard's files are in memory, and are not synced.
+ * Feeds the watchdog and pauses or kills HA guests, as the rules in modules/ha-state/rules/guard.h decide. The time of
+ * the last quorum check is kept in a file, so a restarted guard continues counting from there. The guard's files are in
+ * memory, and are not synced.
  */
 #include "helpers/guard/guard.h"
 
@@ -15,7 +16,8 @@
 #include "helpers/guard/guests.h"
 
 #define IDLE_USEC (10 * USEC_PER_SEC)
-#define HEARTBEAT_USEC (2 * HA_QUORUM_CHECK_INTERVAL_USEC) /* a heartbeat takes two messages */
+/* A heartbeat takes two messages, so its interval is twice that of a quorum check. */
+#define HEARTBEAT_USEC (2 * HA_QUORUM_CHECK_INTERVAL_USEC)
 
 void guard_drop_guest(Guard *g, size_t index)
 {
@@ -127,12 +129,18 @@ static void on_quorum_check(void *userdata, const QuorumCheckResult *result)
 
         if (!quorum_check_is_majority(result, g->state.majority))
                 return;
-        /* If this process has stalled, first pause the guests if that was due, before the new result hides the gap. */
+        /*
+         * If the last quorum check is too old because this process has stalled, apply the rules first, so that the
+         * guests are paused. Recording the new result would hide the gap.
+         */
         if (now_usec() > g->rules.quorum_check_usec + HA_QUORUM_CHECK_AGE_MAX_USEC)
                 guard_act(g);
         ha_guard_note_quorum_check(&g->rules, result->usec);
         if (pwrite(g->quorum_check_file, &g->rules.quorum_check_usec, sizeof(g->rules.quorum_check_usec), 0) < 0)
-                /* This failure is safe: a restarted guard would merely pause the guests too early. */
+                /*
+                 * Failing to save the time of the quorum check is safe: a restarted guard would merely pause the guests
+                 * too early.
+                 */
                 log_debug("can't note the pulse: %s", strerror(errno));
 }
 
@@ -200,13 +208,21 @@ int guard_open(Guard *g, struct storaged_error *err)
                 quorum_check_usec = 0;
         g->rules = (HaGuard) { .timeout_s = g->state.timeout_s,
                                .quorum_check_usec = quorum_check_usec,
-                               .steady_usec = quorum_check_usec, /* earlier checks may have had gaps */
+                               /*
+                                * Count uninterrupted quorum only from the saved check, because earlier checks may have
+                                * had gaps.
+                                */
+                               .steady_usec = quorum_check_usec,
                                .is_paused = g->state.is_paused,
                                .is_condemned = g->state.is_condemned };
         g->is_saved = true;
         g->device = device_find();
         if (!g->state.is_in_charge) {
-                device_close(&g->device); /* a hand-over was interrupted, so storaged still has the watchdog */
+                /*
+                 * Close our descriptor: storaged still owns the watchdog, because its hand-over to the guard was
+                 * interrupted.
+                 */
+                device_close(&g->device);
                 return 0;
         }
         guard_act(g);

@@ -15,7 +15,8 @@ typedef struct Guard {
         int device;            /* the watchdog, or -EBADF; it may still be armed if a restart lost the descriptor */
         QuorumCheck *quorum_check;
         sd_event_source *timer;
-        sd_event_source *channel, *statuses; /* the sources for incoming notes and libvirt's status files */
+        /* The event sources for incoming messages about guests' disks, and for changes of libvirt's status files. */
+        sd_event_source *channel, *statuses;
         bool has_unsent_notes;
         uint64_t wanted_usec; /* when quorum checks were last requested */
         bool is_saved, is_unfed;
@@ -41,10 +42,13 @@ void guard_drop_guest(Guard *g, size_t index);
 /* --- notes that tell the other nodes which disks a guest uses (notes.c) */
 int guard_notes_open(Guard *g);
 void guard_notes_close(Guard *g);
-/* Sends the pending notes about the guests' disks, and starts to watch libvirt's status files. */
+/*
+ * Sends the pending messages that tell the other nodes which disks the guests use, and starts to watch libvirt's status
+ * files.
+ */
 void guard_notes_scan(Guard *g);
 void guard_notes_tick(Guard *g);
-/* Ends the freeze in which a guest waits for the note about its disks to reach the other nodes. */
+/* Ends the freeze in which a guest waits until the list of its disks has reached the other nodes. */
 void guard_release(Guard *g, GuardGuest *guest);
 
 /* Listens for storaged's requests (requests.c). */

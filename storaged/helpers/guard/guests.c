@@ -26,7 +26,7 @@ static int read_start_time(int pid, uint64_t *ret)
         r = fs_read_file(path, SMALL_FILE_MAX, &text, NULL);
         if (r < 0)
                 return r == -ENOENT ? -ESRCH : r;
-        at = strrchr(text, ')'); /* ends the second field, which may contain anything */
+        at = strrchr(text, ')'); /* the last ')' ends the process name, which may contain any character */
         for (int field = 2; at && field < START_TIME_FIELD; field++)
                 at = strchr(at + 1, ' ');
         if (!at)
@@ -164,7 +164,10 @@ bool guest_runs(const GuardGuest *g)
         return (r < 0 ? r != -ENOENT : !strstr(text, "populated 0")) || guest_has_process(g);
 }
 
-/* A control group counts as frozen at once, because a task that waits for I/O freezes before leaving the kernel. */
+/*
+ * Freezes a guest. Its control group counts as frozen without waiting, because a task that is blocked in I/O freezes
+ * before it leaves the kernel.
+ */
 int guest_freeze(const GuardGuest *g)
 {
         int group = write_cgroup(g, "cgroup.freeze", "1"), r = signal_process(g, SIGSTOP);

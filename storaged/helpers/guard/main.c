@@ -23,7 +23,8 @@ static void stay_responsive(void)
 {
         const struct sched_param priority = { .sched_priority = sched_get_priority_max(SCHED_RR) };
 
-        (void) mallopt(M_ARENA_MAX, 1); /* the quorum check's thread would lock another 64 MiB */
+        /* Use one malloc arena, because a second one for the quorum check's thread would lock another 64 MiB. */
+        (void) mallopt(M_ARENA_MAX, 1);
         if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0)
                 log_warning("can't lock the memory: %s", strerror(errno));
         if (sched_setscheduler(0, SCHED_RR, &priority) < 0)
@@ -38,7 +39,10 @@ static int on_signal(sd_event_source *source, const struct signalfd_siginfo *inf
 
         (void) source, (void) info;
         if (g->rules.timeout_s > 0) {
-                /* Without a recent quorum check, pause the guests now: closing the watchdog feeds it once more. */
+                /*
+                 * If there is no recent quorum check, pause the guests before exiting. Closing the watchdog feeds it
+                 * once more, which delays the node's reset.
+                 */
                 g->rules.is_paused |= !ha_guard_resume(&trial, now_usec(), now_usec());
                 g->is_saved &= g->rules.is_paused == g->state.is_paused;
                 guard_act(g);

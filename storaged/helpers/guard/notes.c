@@ -29,7 +29,10 @@ void guard_release(Guard *g, GuardGuest *guest)
 
 /* --- sending the disk lists of this node's guests to the other nodes */
 
-/* Freezes a guest until its note is delivered. The state is saved first, so that a restarted guard thaws the guest. */
+/*
+ * Freezes a guest until the cluster has delivered the message that lists its disks. The guard's state is saved first,
+ * so that a restarted guard thaws the guest.
+ */
 static void freeze_for_note(Guard *g, GuardGuest *guest)
 {
         guest->held_usec = now_usec();
@@ -106,7 +109,10 @@ void guard_notes_scan(Guard *g)
         AUTO(freep) char *dir = NULL;
         int r;
 
-        g->has_unsent_notes = g->rules.is_paused; /* paused guests may already run elsewhere, so their notes wait */
+        /*
+         * Hold back the disk lists while the guests are paused, because those guests may already run on another node.
+         */
+        g->has_unsent_notes = g->rules.is_paused;
         if (!g->channel || g->rules.is_paused || g->state.guests.n == 0)
                 return;
         if (str_printf(&dir, "%s" STATUSES, g->root) < 0)
@@ -129,7 +135,7 @@ void guard_notes_tick(Guard *g)
 
 /* --- receiving and storing the disk lists of guests */
 
-/* Stores a received note, and beside it an empty file that declares the note current. */
+/* Stores a received list of a guest's disks, and beside it an empty file that marks the list as current. */
 static int store_note(const Guard *g, const char *uuid, const char *text)
 {
         AUTO(freep) char *file = NULL, *flag_file = NULL;
@@ -159,8 +165,8 @@ static void take_note(Guard *g, const char *text)
 }
 
 /*
- * Declares all stored notes possibly outdated, because the guests of a guard that has ended can switch images
- * unnoticed. The guards that still run send their notes again.
+ * Marks all stored lists of guests' disks as possibly outdated. Once a node's guard has ended, its guests can switch
+ * images unnoticed. The guards that still run send their lists again.
  */
 static void invalidate_notes(const Guard *g)
 {

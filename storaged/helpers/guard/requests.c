@@ -107,7 +107,7 @@ static int retire(Guard *g, struct storaged_error *err)
         if (g->state.guests.n > 0)
                 return error_set(err, -EBUSY, "storaged-guard still has the guest '%s'", g->state.guests.items[0].id);
         disarm(g);
-        device_close(&g->device); /* storaged reopens a watchdog that can't be stopped */
+        device_close(&g->device); /* If the watchdog can't be stopped, storaged opens it again after this close. */
         g->rules.is_paused = true;
         g->state.is_in_charge = g->state.can_be_fenced = false;
         return 0;
@@ -178,7 +178,8 @@ static int forget(Guard *g, const GuardRequest *q, struct storaged_error *err)
         if (g->rules.is_paused && guest_runs(guest))
                 return error_set(err, -EBUSY, "'%s' is paused until this node has joined the cluster", guest->id);
         if (g->rules.is_paused)
-                (void) guest_thaw(guest); /* an empty control group must not freeze the next start */
+                /* Thaw the guest's empty control group, or the guest would be frozen when it next starts. */
+                (void) guest_thaw(guest);
         guard_drop_guest(g, (size_t) (guest - g->state.guests.items));
         return 0;
 }
@@ -288,7 +289,8 @@ static int on_connection(sd_event_source *source, int listener, uint32_t events,
         AUTO(closep) int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
         (void) source, (void) events;
-        (void) add_socket(userdata, &fd, on_call, false); /* the caller tries again */
+        /* If this fails, the connection is dropped and the client tries again. */
+        (void) add_socket(userdata, &fd, on_call, false);
         return 0;
 }
 

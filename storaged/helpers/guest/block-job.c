@@ -63,7 +63,8 @@ static int act(Qmp *q, const char *op, json_object *args, struct storaged_error 
 }
 
 /*
- * A refused command is not an error, because a job refuses each command in some of the states that it passes through.
+ * Runs an operation on a QEMU block job. It is not an error if QEMU refuses the command, because a job passes through
+ * states in which it refuses each of the commands.
  */
 int block_job_run(Qmp *q, const char *op, json_object *args, json_object **ret, struct storaged_error *err)
 {

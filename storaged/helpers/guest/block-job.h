@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * QEMU's block jobs. storaged-guest and storaged-libvirt have the same operations: job (it only reads), speed, pivot
- * and abort. Each answers with the BlockJobStatus of modules/guest/block-job.h, which also explains them.
+ * Controls QEMU's block jobs. storaged-guest and storaged-libvirt offer the same operations: "job", which only reads
+ * the status, "speed", "pivot" and "abort". Each answers with a BlockJobStatus. modules/guest/block-job.h explains that
+ * type and the operations.
  */
 #include "helpers/guest/qmp.h"
 

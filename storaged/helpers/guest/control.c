@@ -27,9 +27,11 @@ static bool is_leaving(const char *status)
 }
 
 /*
- * Returns 1 if a task of Proxmox VE keeps the guest stopped, to reopen its disks for a snapshot or to end it after
- * saving its memory. A guest that an I/O error has paused keeps that state meanwhile. QEMU's savevm status alone proves
- * nothing, because a dead task leaves it behind, like the guest's lock.
+ * Returns 1 if a task of Proxmox VE keeps the guest stopped, either to reopen its disks for a snapshot, or to end it
+ * after saving its memory.
+ *
+ * The guest's run state does not show this, because a guest that an I/O error has paused stays in that state meanwhile.
+ * QEMU's savevm status and the guest's lock are not enough either, because a dead task leaves both behind.
  */
 static int is_being_saved(Qmp *q, unsigned vmid, struct storaged_error *err)
 {
@@ -43,7 +45,10 @@ static int is_being_saved(Qmp *q, unsigned vmid, struct storaged_error *err)
                 guest_process_has_task(vmid, "qmsuspend"));
 }
 
-/* Sets the migration bandwidth. This is harmless, as Proxmox VE sets capabilities and bandwidth for each migration. */
+/*
+ * Sets the migration bandwidth. This does not affect later migrations, because Proxmox VE sets the capabilities and the
+ * bandwidth anew for each one.
+ */
 static int set_bandwidth(Qmp *q, int64_t bytes, struct storaged_error *err)
 {
         AUTO_JSON *args = JSON_OBJECT(J_INT("max-bandwidth", bytes));

@@ -95,8 +95,9 @@ bool fill_never_pauses(json_object *block)
 }
 
 /*
- * Whether the drive's werror policy is "report" or "ignore". With rerror=stop, such a drive still has an I/O status.
- * QMP shows the werror of a -device; for a -drive, the command line is searched.
+ * Returns whether the drive's werror policy is "report" or "ignore". The presence of "io-status" does not settle this,
+ * because rerror=stop alone makes QEMU report it. For a -device, the policy is read through QMP; for a -drive, from the
+ * command line.
  */
 static bool reports_write_errors(Qmp *q, pid_t pid, json_object *block, const char *path)
 {

@@ -16,10 +16,14 @@
  */
 int fill_find_users(const char *root, json_object **ret, struct storaged_error *err);
 /*
- * Asks a guest how far it has written, and sets its write thresholds. `disks` is {DEVICE: {"threshold": 0 sets none,
- * "policy": whether to report "never-pauses"}}. Returns {"state", "disks": {DEVICE: {"end", "never-pauses"?, "alert"?:
- * the disk's name in events}}} for the top layers of writable drives. libvirt also reports lower layers, with "above":
- * the size of their overlays.
+ * Asks a guest's QEMU how far it has written on its block devices, and sets their write thresholds.
+ *
+ * `disks` is {DEVICE: {"threshold", "policy"}}. A "threshold" of 0 sets none. "policy" asks for "never-pauses" in the
+ * answer, which tells whether write errors leave the guest running.
+ *
+ * Returns {"state", "disks": {DEVICE: {"end", "never-pauses"?, "alert"?}}} for the top layers of writable drives.
+ * "alert" is the name that the disk has in events. For libvirt's guests, lower layers are reported too, with the size
+ * of their overlays in "above".
  */
 int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err);
 /*

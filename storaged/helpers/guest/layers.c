@@ -88,7 +88,8 @@ int layers_check_access(const char *path, const char *model, bool writes, struct
         struct stat st;
 
         /*
-         * Skip the check if root owns `model`. The anonymous user counts as root, because NFS maps root to that user.
+         * Skip the access check if root owns `model`, the file whose owner must be able to open the image. The
+         * anonymous user counts as root, because NFS maps root to that user.
          */
         if (stat(model, &st) < 0 || st.st_uid == 0 || st.st_uid == ANONYMOUS_UID)
                 return 0;
@@ -120,7 +121,8 @@ static int read_header(const char *path, const char *format, ImageInfo *ret, Str
         if (image_qcow2_read(read_at, &fd, ret) >= 0)
                 return ret->data_file[0] ? add_name(data_files, ret->data_file) : 0;
         r = image_vmdk_read(read_at, &fd, ret);
-        if (r == -EBADMSG) /* a descriptor that was written by hand may lack the usual first line */
+        /* Fall back to probing, because a hand-written VMDK descriptor may lack the usual first line. */
+        if (r == -EBADMSG)
                 r = image_probe(read_at, &fd, ret);
         return r >= 0 && ret->has_extents ? image_vmdk_extents(read_at, &fd, add_name, data_files) : r;
 }
@@ -276,8 +278,8 @@ static int add_image(const char *path, json_object *rows)
 }
 
 /*
- * Whether to skip an entry. Hidden files are the storage's temporary files, and a guest controls the content of a raw
- * image or a container.
+ * Returns whether the search for backing files skips a directory entry. Hidden files are skipped because they are the
+ * storage's temporary files. Raw images and containers are skipped because a guest controls their content.
  */
 static bool is_ignored(const char *name)
 {
@@ -342,8 +344,8 @@ static uint64_t get_birth_s(const struct statx *st)
 }
 
 /*
- * Returns 1 if `path` is built on `image`, else 0. A pool has the files of all guests, so an unreadable file is an
- * error only if it is named like an overlay.
+ * Returns 1 if `path` has `image` in its backing chain, else 0. An unreadable file is an error only if it is named like
+ * an overlay, because a libvirt pool also contains the files of unrelated guests.
  */
 static int is_overlay_of(const char *path, const char *image)
 {
@@ -364,7 +366,7 @@ static int is_overlay_of(const char *path, const char *image)
 typedef struct Search {
         const char *image;
         const char *base; /* the image's backing file, or NULL */
-        uint64_t bytes;   /* the image's virtual size; 0 if copies are not wanted */
+        uint64_t bytes;   /* the image's virtual size; 0 if the search does not look for copies */
         uint64_t since_ns, deadline_usec;
         /*
          * Files that were written before `written_s` or created before `born_s` are ignored, unless they are named
@@ -441,8 +443,9 @@ static int examine(const Search *s, const char *path, const struct statx *st)
 }
 
 /*
- * Whether a directory may contain recently created files. No file is younger than its directory's mtime. A directory
- * with two links has no subdirectories, if the file system counts them.
+ * Returns whether a directory may contain recently created files. That can be ruled out if its mtime is old and it has
+ * no subdirectories, because creating a file updates the mtime. A link count of two means no subdirectories, on file
+ * systems that count them.
  */
 static bool may_have_new_files(const Search *s, const char *parent, const struct statx *dir)
 {
@@ -526,7 +529,8 @@ static int list_newer(const char *image, json_object *args, json_object *answer,
         const bool is_file = path_is_local(image) && !path_is_device(image) && stat_fresh(image, &st) >= 0;
         /*
          * args["after"] is in whole seconds, which is the precision of the cluster file system. Within that second,
-         * only the image's own mtime can show which file was written first.
+         * only the image's own mtime can show which file was written first. So if the image is not a file, start at the
+         * next second.
          */
         const uint64_t after_ns = (json_get_uint(args, "after", 0) + !is_file) * NS_PER_S;
         Search s = { image,
@@ -553,8 +557,9 @@ static int list_newer(const char *image, json_object *args, json_object *answer,
 }
 
 /*
- * Whether the overlay is named like a snapshot of libvirt, which replaces the suffix of the base. Any other overlay may
- * be a clone, or a backup's scratch file, which holds old data and by default has a suffix appended.
+ * Returns whether the overlay is named like a snapshot of libvirt, which takes the base image's name and replaces its
+ * suffix. An overlay with another name may be a clone or a backup's scratch file. A scratch file holds old data, and by
+ * default its name has a suffix appended instead.
  */
 static bool is_snapshot_of(const char *overlay, const char *image)
 {
@@ -563,9 +568,11 @@ static bool is_snapshot_of(const char *overlay, const char *image)
 }
 
 /*
- * Reports a backing file that was written after the image, or a backing device, which has no mtime. FLUSH_NS allows for
- * the flush of a base just after its overlay is made. A base in another folder is a template, which may have been
- * touched, so it counts only with args["patient"].
+ * Checks whether the image's backing layers may have newer data than the image. Reports a backing file that was written
+ * after the image, and any backing device, because a device has no mtime to compare.
+ *
+ * A difference of up to FLUSH_NS is tolerated, because a base is flushed just after its overlay is made. A base in
+ * another folder is a template, whose mtime may merely have been touched, so it counts only with args["patient"].
  */
 static int check_bases(const char *image, json_object *args, json_object *answer)
 {

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each lookup runs in a thread. A thread that times out is abandoned, and locks a byte of LOCK_FILE while it hangs. If
- * the thread can't be killed, that lock outlives the rest of its process. Later helpers then avoid the path, instead of
- * hanging one after the other until no more may be started.
+ * Looks up paths with a timeout, by running each lookup in a thread.
+ *
+ * A thread that times out is abandoned. While it hangs, it holds a lock on a byte of LOCK_FILE that stands for the
+ * path. If the thread can't be killed, that lock outlives the rest of its process. Later helper processes see the lock
+ * and avoid the path. Otherwise they would hang one after the other, until no more helpers may be started.
  */
 #include "helpers/guest/lookup.h"
 
@@ -35,7 +37,10 @@ typedef struct Attempt {
         int result;
         uint64_t begun_usec;
         atomic_int lock_fd;        /* holds the lock in LOCK_FILE; -EALREADY once the thread has returned */
-        atomic_bool has_one_owner; /* set by the thread or the caller when done; the second frees the attempt */
+        /*
+         * Set by the lookup's thread or by its caller, whichever finishes first. The other one then frees this struct.
+         */
+        atomic_bool has_one_owner;
 } Attempt;
 
 static char lock_file[PATH_MAX];
@@ -114,8 +119,8 @@ static bool is_same_mount(const char *table, const char *path, const char *other
 }
 
 /*
- * Returns the timeout for a path. It is short on a mount where a lookup already hangs, so that a hung mount costs one
- * full timeout. The root file system is exempt, because a hang there comes from a link.
+ * Returns the timeout for looking up a path. It is short on a mount where a lookup already hangs, so that a hung mount
+ * costs only one full timeout. The root file system is exempt, because a hang there comes from a link to another mount.
  */
 static uint64_t get_timeout_usec(const char *path)
 {
@@ -130,7 +135,10 @@ static uint64_t get_timeout_usec(const char *path)
         return TIMEOUT_USEC;
 }
 
-/* Chooses the byte to lock for a path. The byte changes with the mounts, since the path may then lead elsewhere. */
+/*
+ * Chooses the byte of LOCK_FILE whose lock marks this path as hanging. The byte changes when the mounts change, since
+ * the path may then lead elsewhere.
+ */
 static int choose_byte(const char *path, short type, struct flock *ret)
 {
         *ret = (struct flock) { .l_type = type, .l_start = (off_t) mounts_hash(path), .l_len = 1 };

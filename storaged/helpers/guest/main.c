@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged-guest: finds the QEMU processes of this node and talks to their monitors, which may hang. It keeps no state
- * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
+ * storaged-guest finds the QEMU processes of this node and talks to their monitors, which may hang. Its only state is a
+ * connection that it may hold open, so it can safely be killed at any time. The arguments of each call are {"root",
+ * "guest"?, "args"?}.
  */
 #include "base/fs.h"
 #include "base/try.h"
@@ -21,7 +22,7 @@
 #include "host/serve.h"
 #include "wire/json-rows.h"
 
-#define EXIT_WAIT_MS 5000 /* QEMU closes its monitor before it has ended */
+#define EXIT_WAIT_MS 5000 /* how long to wait for QEMU to exit after it has closed its monitor */
 
 static Qmp *connection;
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Finds open volumes in /proc and sysfs, because locks and timestamps miss a writer that is idle for a while. */
+/*
+ * Finds the volumes that are open on this node, by reading /proc and sysfs. File locks and timestamps are not enough,
+ * because they miss a writer that is idle for a while.
+ */
 #include "helpers/guest/open-files.h"
 
 #include <fcntl.h>
@@ -53,8 +56,9 @@ void subject_deinit(Subject *s)
 }
 
 /*
- * Whether an open file is the wanted volume, even if opened through a link, another mount or a detached mount. A new
- * mount of an export may have another device number, so inode and name suffice if the path leads to no storage.
+ * Returns whether an open file is the volume that the scan looks for, even if it was opened through a link, another
+ * mount or a detached mount. A new mount of an export may have another device number. So if the file's path belongs to
+ * no known storage, an equal inode and name are enough.
  */
 static bool is_subject(Subject *s, const OpenFile *f, bool is_located)
 {
@@ -101,7 +105,10 @@ static bool is_volume_device(const char *path)
                access(entry, F_OK) == 0;
 }
 
-/* Whether the path may be a wanted volume, judged by its name. A node has too many descriptors to examine each. */
+/*
+ * Returns whether the path may be a volume that the scan looks for, judging only by its name. This filter is needed
+ * because a node has too many open descriptors to examine each.
+ */
 static bool may_matter(const Subject *s, const char *path)
 {
         if (path_is_device(path))
@@ -120,7 +127,10 @@ static int add_other_file(void *userdata, const OpenFile *f)
 
         if (!may_matter(files->subject, f->path) || (path_is_device(f->path) && !open_file_is_written(f)))
                 return 0;
-        /* Skip storaged's own processes: the log file of a task has the volume in its name. */
+        /*
+         * Skip storaged's own processes. A task's log file has the volume's name in its own name, and could be mistaken
+         * for the volume.
+         */
         if (files->subject->volid && !guest_process_describe_foreign(f->pid, id, sizeof(id)))
                 return 0;
         return add_file(userdata, f);
@@ -131,7 +141,10 @@ static bool has_any(const Files *files)
         return json_count_rows(files->written) + json_count_rows(files->read) > 0;
 }
 
-/* Moves the collected volumes from `files` into a new row for the user `id`. If `id` is NULL, discards them. */
+/*
+ * Adds a result for `id`, a process, mount or loop device that uses volumes, and moves the volumes collected in `files`
+ * into it. If `id` is NULL, discards them.
+ */
 static int add_other(Files *files, const char *id)
 {
         AUTO_JSON *written = files->written, *read = files->read;

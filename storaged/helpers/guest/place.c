@@ -39,7 +39,8 @@ static char *read_attribute(dev_t device, const char *name)
 static void add_logical_volume(StrBuf *b, const char *map)
 {
         strbuf_adds(b, "/dev/");
-        for (const char *p = map; *p; p += str_skip(p, "--") ? 2 : 1) /* a dash in a name is doubled */
+        /* device-mapper doubles each dash within a VG or LV name */
+        for (const char *p = map; *p; p += str_skip(p, "--") ? 2 : 1)
                 strbuf_addc(b, p[0] == '-' && p[1] != '-' ? '/' : *p);
 }
 
@@ -75,7 +76,10 @@ static char *name_link(const char *path)
         return b.len > 0 ? strbuf_take(&b) : NULL;
 }
 
-/* Looks up a directory as "DIR/.", so that a timeout blocks only the paths below it, and not the storages beside it. */
+/*
+ * Looks up a directory as "DIR/.". A timeout marks the parent of the looked-up path as hanging, so this form affects
+ * only the paths below DIR, and not the storages beside it.
+ */
 static int lookup_dir(const char *dir, Lookup *ret)
 {
         AUTO(freep) char *inside = NULL;
@@ -166,8 +170,9 @@ static char *find_entry(const char *dir, dev_t device, const char *wwid)
 }
 
 /*
- * Appends each storage's link to a device that is neither LVM nor RBD, and so has no volume name in sysfs. The link may
- * lead to another path of the LUN than the guest has opened, because udev moves its links to the newest path.
+ * Appends the symbolic links by which storages refer to a device. This is for devices that are neither LVM nor RBD, and
+ * so have no volume name in sysfs. A link may lead to another SAN path of the LUN than the one that the guest has
+ * opened, because udev moves its links to the newest path.
  */
 static int find_links(json_object *places, dev_t device, StrList *ret)
 {
@@ -251,7 +256,10 @@ static bool is_for_loose_files(json_object *place)
         return str_eq(json_get_string(place, "prefix"), VOLNAME_LOOSE);
 }
 
-/* Whether the relative path `rest` is a volume name that can have a lease, or is a part of a volume. */
+/*
+ * Returns whether `rest`, a path relative to the storage's directory, is the name of a volume that can have a lease, or
+ * of a part of such a volume.
+ */
 static bool fits_layout(json_object *place, const char *rest)
 {
         const bool is_of_guest = !json_get(place, "prefix") && isdigit((unsigned char) rest[0]);
@@ -265,11 +273,17 @@ static bool fits_layout(json_object *place, const char *rest)
                volname_parse_leased(STORAGED_NAMING_FILE, volname, &parsed, NULL) >= 0;
 }
 
-/* Returns the path relative to the storage's directory, or NULL if the path does not belong to `place`. */
+/*
+ * Returns the path relative to the directory of the storage that `place` describes, or NULL if the path is not on that
+ * storage.
+ */
 static const char *match(json_object *place, const char *path, bool is_resolved)
 {
         const char *dir = json_get_string(place, "dir") ?: "", *rest;
-        bool is_flat = json_get_bool(place, "flat", false); /* a flat pool excludes the volumes of its namespaces */
+        /*
+         * A "flat" storage has no subdirectories. For example, a pool does not include the volumes in its namespaces.
+         */
+        bool is_flat = json_get_bool(place, "flat", false);
         const char *real = is_resolved && path_is_local(path) && !path_is_device(path) ? get_real_dir(place) : NULL;
 
         rest = skip_dir(path, real ?: dir);
@@ -388,8 +402,8 @@ static int collect_either(json_object *places, const char *path, json_object *vo
 }
 
 /*
- * Whether the path is not a regular file of the storage's own file system. A mount below the storage may be local.
- * If the storage hangs, the path is taken to belong to it.
+ * Returns true unless the path is a regular file on the storage's own file system. That excludes mounts below the
+ * storage's directory, which may be local to this node. If the storage hangs, the path is assumed to belong to it.
  */
 static bool is_foreign(const char *dir, const char *path)
 {
@@ -400,8 +414,8 @@ static bool is_foreign(const char *dir, const char *path)
 }
 
 /*
- * Appends the ids of a file that lies on storages but outside their layout, and returns their number. `path` has no
- * links.
+ * Appends the volume ids of a file that is in a storage's directory but does not follow the storage's naming layout.
+ * Returns the number of ids. `path` must contain no symbolic links.
  */
 static int collect_loose(json_object *places, const char *path, bool may_touch, json_object *volids)
 {
@@ -444,8 +458,8 @@ static int collect_by_mounts(json_object *places, const char *real, json_object 
 }
 
 /*
- * Returns whether any storage in `places` claims every path in its directory, including files that are missing or whose
- * mount hangs.
+ * Returns whether any storage in `places` has the flag "whole". Every path in such a storage's directory counts as its
+ * own, even if the file is missing or its mount hangs.
  */
 static bool has_whole_place(json_object *places)
 {
@@ -526,8 +540,8 @@ int place_name(json_object *places, const char *volid, char **ret)
 }
 
 /*
- * Whether two files are in the same directory. Two mounts of one export may have different device numbers, so an equal
- * ctime counts, too. Cuts the file names off both arguments.
+ * Returns whether two files are in the same directory. Two mounts of one export may have different device numbers, so
+ * an equal ctime of the directories is accepted instead. Modifies both arguments by cutting off the file names.
  */
 static bool is_same_directory(char *file, char *other)
 {
@@ -552,7 +566,10 @@ int place_is_same(json_object *places, const char *volid, const char *other)
         return str_eq(a, b) || (a[0] == '/' && b[0] == '/' && is_same_directory(a, b));
 }
 
-/* Whether two paths name the same directory entry. `own` is looked up first, so `other`, which may hang, rarely is. */
+/*
+ * Returns whether two paths name the same directory entry. Looking up `other` may hang, so it is done only if the file
+ * names match and `own` exists.
+ */
 static bool is_same_entry(const char *own, const char *other)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };

@@ -24,7 +24,7 @@ int place_is_same(json_object *places, const char *volid, const char *other);
 /* Sets "path", "volume" and "aliases" of a disk, and "format" if the name has one. */
 int place_describe(json_object *places, const char *name, json_object *disk);
 /*
- * Sets "volume" if the path or volume id `name` leads to `subject`, a volume or a storage, by a way that names don't
- * show: a second mount, or a linked directory.
+ * Checks whether `name`, a path or volume id, reaches `subject`, a volume or a storage, through a second mount or a
+ * linked directory. Comparing names would miss that. If so, sets "volume" in the result.
  */
 int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row);

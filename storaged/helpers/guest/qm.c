@@ -27,7 +27,8 @@ static int spawn(char **argv, int log)
         int r;
 
         (void) signal(SIGCHLD, SIG_IGN);  /* nobody waits for the child */
-        (void) unsetenv("NOTIFY_SOCKET"); /* systemd-run would report there as if it were storaged */
+        /* Otherwise systemd-run would send notifications to systemd as if it were storaged. */
+        (void) unsetenv("NOTIFY_SOCKET");
         (void) sigfillset(&all);
         (void) posix_spawn_file_actions_init(&actions);
         (void) posix_spawnattr_init(&attr);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A monitor serves one client at a time: the next one can connect, but is greeted only when its turn comes. It may then
- * get answers that were meant for a client that died, so each command has a unique id. Calls skip events.
+ * Implements the QMP client. A QEMU monitor serves one client at a time. A second client can connect, but gets the
+ * greeting only when its turn comes. It may then receive answers that were meant for an earlier client that died, so
+ * each command has a unique id. Events that arrive during a call are skipped.
  */
 #include "helpers/guest/qmp.h"
 
@@ -104,7 +105,8 @@ static int execute(Qmp *q, const char *command, json_object *args, json_object *
         (void) snprintf(id, sizeof(id), "storaged-%d-%" PRIu64, getpid(), now_usec());
         (void) snprintf(point, sizeof(point), "guest.qmp.sent.%s", command);
         r = send_command(q, command, args, id);
-        if (r >= 0 && gettid() == getpid()) /* fault points are not thread-safe */
+        /* Inject test faults only in the main thread, because fault_point() is not thread-safe. */
+        if (r >= 0 && gettid() == getpid())
                 r = fault_point(point);
         if (r >= 0)
                 r = receive(q, id, is_query ? QUERY_TIMEOUT_S : COMMAND_TIMEOUT_S, &answer);
@@ -177,7 +179,8 @@ static int open_monitor(Qmp **ret, const char *path, pid_t pid, bool is_waiting,
         if (r >= 0 && peer.pid != pid)
                 return error_set(err, -EPERM, "QMP socket %s belongs to process %d, not %d", path, peer.pid, pid);
         /*
-         * Trust no other user's QEMU, as its answers decide which volume is deleted. -runas does not change peer.uid.
+         * Refuse a QEMU that another unprivileged user has started, because its answers decide which volume is deleted.
+         * A QEMU that root started with -runas passes, since that option does not change peer.uid.
          */
         if (r >= 0 && peer.uid != 0 && peer.uid != geteuid())
                 return error_set(err, -EPERM, "QEMU was started by user %u, not by root", peer.uid);

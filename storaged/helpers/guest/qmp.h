@@ -22,7 +22,10 @@ int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, 
 /* Whether a disk has had an I/O error. `blocks` is the answer to "query-block", or NULL. */
 bool qmp_has_failed_disk(json_object *blocks);
 
-/* A listener only receives events, and never blocks. Poll its descriptor, and take messages until -ETIMEDOUT. */
+/*
+ * Opens a non-blocking connection to a monitor that only receives events. Poll its descriptor, and then read messages
+ * until -ETIMEDOUT is returned.
+ */
 int qmp_new_listener(Qmp **ret, const char *path, pid_t pid);
 int qmp_get_fd(const Qmp *q);
 int qmp_take_message(Qmp *q, json_object **ret);

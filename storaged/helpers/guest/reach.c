@@ -39,8 +39,8 @@ static int read_block(int fd)
 }
 
 /*
- * Reads through the guest's own descriptor. If NFSv4 has dropped the guest's lock, only that descriptor fails, for
- * good.
+ * Tries a read through the guest's own descriptor. If NFSv4 has dropped the guest's lock, that descriptor fails
+ * permanently, while a newly opened one would still work.
  */
 static int read_as_guest(pid_t guest, int number)
 {

@@ -49,7 +49,10 @@ static void *ask(void *data)
         (void) error_set(&p->err, -ENOTSOCK,
                          "it has no QMP socket: start it with -qmp unix:PATH,server=on,wait=off; "
                          "a guest of libvirt needs libvirtd and the package storaged-libvirt");
-        /* Try the last monitor first: a monitor that was added for storaged follows that of the guest's manager. */
+        /*
+         * Try the last monitor first, because a monitor that was added for storaged is listed after the one that the
+         * guest's management tool uses.
+         */
         for (size_t i = json_count_rows(monitors); i > 0 && !p->blocks; i--) {
                 AUTO(qmp_freep) Qmp *q = NULL;
 
@@ -101,8 +104,8 @@ static int add_layers(const Probe *p, json_object *places, json_object *image, j
 }
 
 /*
- * Whether QEMU decrypts any layer. Filters are listed as layers, but the nodes below a raw node appear only in its
- * "json:" file name.
+ * Returns whether any layer of the image is encrypted. QEMU lists filters as layers, but shows the nodes below a raw
+ * node only in that node's "json:" file name, so the name is examined too.
  */
 static bool is_encrypted(json_object *image)
 {
@@ -116,7 +119,10 @@ static bool is_encrypted(json_object *image)
         return false;
 }
 
-/* Forbids moving a volume that is attached through two block nodes. Devices that share one node switch together. */
+/*
+ * Marks a volume as unmovable if the guest has it attached through two separate QEMU block nodes. Two devices that
+ * share one block node are fine, because a move switches them together.
+ */
 static int pin_second_paths(json_object *disks, json_object *disk)
 {
         const char *volid = json_get_string(disk, "volume");

@@ -3,9 +3,10 @@
  * Changes the stack of images below a disk of a QEMU guest without libvirt. Each layer is a qcow2 block node on top of
  * the block node of a device.
  *
- * The operation "pin" reopens the layers by stable links. QEMU can't change the path of a node, nor reopen a node that
- * it has named itself. So the paused guest is parked: it is switched to an empty overlay. The overlay then gets the
- * reopened layers as its backing chain, and is committed. No data moves.
+ * The operation "pin" reopens the layers through symbolic links that stay valid when the images are renamed. QEMU can't
+ * change the path of a node, nor reopen a node that it has named itself. So the paused guest is first "parked", which
+ * means switched to an empty overlay. The overlay then gets the reopened layers as its backing chain, and is committed.
+ * No data moves.
  */
 #include "helpers/guest/stack.h"
 
@@ -104,8 +105,8 @@ static json_object *get_bitmaps(const Stack *s, const char *node)
 }
 
 /*
- * Reads QEMU's devices and block nodes. QEMU 7.2 crashes on this query while a stream job is concluded; QEMU 10
- * doesn't.
+ * Reads QEMU's devices and block nodes. The jobs and QEMU's version are checked first, because QEMU 7.2 crashes on this
+ * query while a block-stream job is in the state "concluded". QEMU 10 does not.
  */
 static int read_graph(Stack *s)
 {
@@ -197,8 +198,8 @@ static uid_t get_user(const Stack *s)
 }
 
 /*
- * Checks that QEMU can still open its disk. If it has dropped that privilege, a parked guest could not return to the
- * disk.
+ * Checks that QEMU still has permission to open its disk. Otherwise a guest that was switched to a temporary overlay
+ * could not return to the disk.
  */
 static int check_access(const Stack *s)
 {
@@ -235,7 +236,11 @@ static int op_check(Stack *s)
                                  "its disk %s has a filter, or is not opened as qcow2: stop the guest first",
                                  json_get_string(s->args, "disk"));
         JSON_EACH (bitmap, get_bitmaps(s, get_name(s->top)))
-                if (json_get_bool(bitmap, "busy", false)) /* a busy bitmap would stay behind, and look valid */
+                /*
+                 * Refuse if a dirty bitmap is in use. It would stay in the old layer and miss later writes, but still
+                 * look valid.
+                 */
+                if (json_get_bool(bitmap, "busy", false))
                         return error_set(s->err, -EBUSY,
                                          "its disk %s has a dirty bitmap in use: wait for the end of the backup",
                                          json_get_string(s->args, "disk"));
@@ -314,8 +319,8 @@ static void make_name(char ret[static NAME_SIZE])
 }
 
 /*
- * Returns the options for a new node. Any layer may become the top, so each gets the top's cache mode. Discards are
- * always passed on, because QEMU does not report the top's setting.
+ * Returns the options for a new QEMU block node. Any layer may become the top layer, so each gets the current top
+ * layer's cache mode. Discards are always enabled, because QEMU does not report the top layer's discard setting.
  */
 static json_object *describe_node(const Stack *s, const char *driver, const char *name)
 {
@@ -439,7 +444,10 @@ static int op_flush_all(Stack *s)
         return 0;
 }
 
-/* Starts a merge. The base is flushed first, because an earlier attempt may have filled it (decision 0076). */
+/*
+ * Starts a merge. The base image is flushed first, because an earlier attempt may have run out of space on it (decision
+ * 0076).
+ */
 static int op_commit(Stack *s)
 {
         json_object *args;
@@ -494,7 +502,10 @@ static bool is_parked(const Stack *s)
         return json_find_row(s->devices, "node-name", PARKING);
 }
 
-/* Commits the parking overlay into the disk. If the guest was resumed meanwhile, this also saves its writes. */
+/*
+ * Commits the temporary, empty overlay on which the guest was parked into the disk. If the guest was resumed meanwhile,
+ * this also saves its writes.
+ */
 static int unpark(Stack *s)
 {
         int r = close_unused(s);

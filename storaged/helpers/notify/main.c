@@ -76,7 +76,11 @@ static void prepare_mail(Transfer *t, json_object *target, json_object *message)
         AUTO(freep) char *url = NULL;
         char self[HOSTNAME_SIZE];
 
-        hostname_get_full(self); /* the URL's path is the name in EHLO; without one, libcurl drops the domain */
+        /*
+         * Get the full host name for the URL's path, which libcurl sends in EHLO. Without a path, libcurl would send
+         * the name without its domain.
+         */
+        hostname_get_full(self);
         if (!port && is_insecure)
                 port = "25";
         else if (!port)

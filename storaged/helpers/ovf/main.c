@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged-ovf reads an appliance's description (OVF) from standard input, and prints the answer of import-metadata.
- * It is a program of its own so that libxml2 parses it without privileges.
- *
- * Elements are found by their local names: OVF 1 and 2 differ mostly in their namespaces.
+ * storaged-ovf reads an appliance's description (OVF) from standard input, and prints the answer for the API call
+ * import-metadata. It is a separate program so that libxml2 parses the input without privileges. Elements are matched
+ * by their local names, because OVF 1 and 2 differ mostly in their namespaces.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -157,7 +156,10 @@ static const char *bus_of(const Appliance *a, const xmlNode *item, unsigned *ret
         return type == SATA ? "sata" : "scsi";
 }
 
-/* Picks a free slot for a disk. Its own address may be taken, because all controllers of one kind share a bus here. */
+/*
+ * Picks a free slot for a disk. The address that the OVF gives may be taken already, because all controllers of one
+ * kind are mapped to a single bus.
+ */
 static int pick_slot(Appliance *a, const xmlNode *item, char ret[static 16])
 {
         unsigned slots, first;

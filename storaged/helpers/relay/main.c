@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged-relay: carries one migration between two nodes, in TLS: libvirt's calls, the guest's memory and its
- * disks. It is called like storaged-guest, once, and continues in the background, so that it outlives storaged. It
- * ends when its directory is emptied (modules/migration/relay.h).
+ * storaged-relay tunnels one migration between two nodes through TLS: libvirt's calls, the guest's memory and its
+ * disks. storaged sends it a single call, with the protocol that storaged-guest uses. The relay then continues in the
+ * background, so that it outlives storaged. It exits when its working directory is emptied (modules/migration/relay.h).
  */
 #include <fcntl.h>
 #include <netdb.h>
@@ -279,7 +279,7 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
                 return error_set(err, -errno, "can't start the relay: %m");
         if (pid == 0)
                 run_in_background(&relay, json_get_bool(args, "installed", false));
-        (void) setpgid(pid, pid); /* storaged may kill our process group */
+        (void) setpgid(pid, pid); /* Give the child its own process group, because storaged may kill ours. */
         *ret = json_object_new_object();
         return json_add_uint(*ret, "port", relay.port);
 }

@@ -45,7 +45,10 @@ void tunnel_deinit(Tunnel *t)
         closep(&t->near);
 }
 
-/* Accepts only the expected certificate. The cluster's CA proves nothing, because a removed node still has its key. */
+/*
+ * Accepts only the exact certificate that is expected. A signature of the cluster's CA is not enough, because a node
+ * that was removed from the cluster still has its key.
+ */
 static int check_peer(gnutls_session_t session)
 {
         const gnutls_datum_t *expected = &((const TunnelKeys *) gnutls_session_get_ptr(session))->peer;

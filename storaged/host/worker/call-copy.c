@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The call "copy" reads a disk, from a raw+size stream or by its path, and replies with its checksum. If it has a
- * target, it gives that the same content. With "read-back" it also begins to verify the target, and replies how far it
- * got; a second call without a target takes that as "resume", and replies with the checksum of the whole. With
- * "volume", the plugin opens the target, or else the source, if it can.
+ * Implements the worker's call "copy". It reads a disk, from a raw+size stream or by its path, and replies with the
+ * disk's checksum. If the call has a target, the disk's content is also written there.
  *
- * The reply's "layers" names the source's files. If the next state is those files with one more on top, "since" limits
- * the copy to what that layer has; with "since-snapshot" also to what has changed inside one file. Only this call knows
- * where that is, so it reads the target back itself.
+ * With "read-back", the call also begins to verify the target, and replies how far it got. A second call without a
+ * target takes that position as "resume", and replies with the checksum of the whole disk.
+ *
+ * With "volume", the plugin opens the target if it can, or the source if there is no target.
+ *
+ * A copy can be incremental. The reply's "layers" identifies the source's files. If the next source consists of those
+ * files plus one more layer on top, passing that value as "since" copies only the data of the new layer. With
+ * "since-snapshot", the copy can also be limited to what has changed inside one file. Only this call knows which blocks
+ * it has copied, so it reads the target back itself.
  */
 #include "base/try.h"
 #include "host/worker/call.h"
@@ -94,7 +98,7 @@ static int read_changes_back(Call *c, json_object *side, const Copy *written, Co
 
         disk_close(copy.source);
         r = open_side(c, side, NULL, false, copy.source);
-        c->target->transfer->peer = -1; /* the exporter has ended */
+        c->target->transfer->peer = -1; /* stop watching the exporter's connection, because the exporter has ended */
         if (r >= 0)
                 r = transfer_run(c->target->transfer, &copy, c->err);
         *ret = copy.sum;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The calls of a resumable upload. Between calls, the size of the file is the number of bytes that are safely stored.
- * After a power cut during a stream, that only holds up to the last checkpoint, so streams resume there.
+ * Implements the worker's calls for resumable uploads. Between calls, the size of the partial file is the number of
+ * bytes that are safely stored. After a power cut during a streamed upload, only the data up to the last checkpoint is
+ * safe, so such an upload resumes there.
  */
 #include <fcntl.h>
 #include <sys/mman.h>

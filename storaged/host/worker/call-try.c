@@ -12,7 +12,8 @@ static int try_started(Call *c, void *self, const struct storaged_identify_spec 
 
         if (c->ops->try_storage)
                 TRY(c->ops->try_storage(self, spec, &trial, &id, c->err));
-        else if (c->ops->identify) /* the only other operation that works without an activation */
+        /* Fall back to `identify`, the only other plugin operation that works without activating the storage. */
+        else if (c->ops->identify)
                 TRY(c->ops->identify(self, &no_probe_file, &id, c->err));
         else
                 tried = "config";

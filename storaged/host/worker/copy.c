@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A pass goes over a disk once. Its threads take one piece after the other, and each reads, hashes and writes its own:
- * that keeps several requests in flight on both storages. A hole of any size is one piece.
+ * Copies a disk with several threads.
  *
- * A second pass reads the target back behind the first. It flushes the target from time to time, and reads only what
- * was written before the last flush. It ends with the first pass; the caller reads the rest.
+ * A "pass" goes over a disk once. Each of its threads repeatedly takes the next piece, and reads, hashes and writes it.
+ * That keeps several requests in flight on both storages. A hole of any size is one piece.
  *
- * The buffers take 16 MiB, and 8 MiB for reading back. A thread needs two for a target with earlier content, so there
- * are half as many threads then.
+ * A second pass follows the first, and reads the target back to verify it. It flushes the target from time to time, and
+ * reads only what was written before the last flush. It stops when the first pass ends, and the caller verifies the
+ * rest.
+ *
+ * The buffers take 16 MiB, plus 8 MiB for reading back. If the target has earlier content to compare with, each thread
+ * needs two buffers, so there are half as many threads.
  */
 #include "host/worker/copy.h"
 
@@ -172,7 +175,10 @@ static int find_target_zeroes(Pass *p, uint64_t offset, uint64_t *ret)
         return 0;
 }
 
-/* Finds the end of the data, which is the first unit that is a hole. A stream can't be asked beyond its next record. */
+/*
+ * Finds where the source's data at `offset` ends, which is at the first unit that is entirely a hole. For a stream, the
+ * search can't look beyond the next data record.
+ */
 static int find_data_end(Pass *p, uint64_t offset, uint64_t limit, uint64_t *ret)
 {
         size_t unit = p->engine->unit;
@@ -225,7 +231,10 @@ static int cut_piece(Pass *p, Piece *k)
                 return 0;
         }
         TRY(find_hole_end(p, p->source, &p->source_run, at, &hole_end));
-        /* Don't look for zeroes under data that is known to be new: that would read the tables of all target layers. */
+        /*
+         * Don't ask where the target has zeroes if this range gets changed data anyway. The query would read the tables
+         * of all of the target's layers.
+         */
         if (hole_end > at || at >= p->change_end)
                 TRY(find_target_zeroes(p, at, &zeroes_end));
         hole_end -= hole_end % e->unit;
@@ -252,7 +261,10 @@ static int read_source(Thread *t, size_t n, uint64_t offset)
         size_t part = part_of(d, n, offset);
         int r;
 
-        /* A verification must read from the storage, but some file systems use the cache despite O_DIRECT. */
+        /*
+         * When verifying, drop the cached pages first. The data must come from the storage, but some file systems use
+         * the cache despite O_DIRECT.
+         */
         if (!p->target && (d->is_file || d->is_device))
                 disk_drop_cache(d, roundup(n, COPY_BLOCK), offset);
         r = part > 0 ? d->ops->read(d, t->data, part, offset) : 0;
@@ -287,7 +299,8 @@ static bool wait_for_flushed(Engine *e)
         if (!goes_on || p->next < p->end)
                 return goes_on;
         p->end = MIN(written, p->source->size) / e->unit * e->unit;
-        p->source_run.end = 0; /* forget the cached run, which was found while the rest was still a hole */
+        /* Forget the cached extent, because it was found while the newly written range was still a hole. */
+        p->source_run.end = 0;
         return fail(e, p->source->ops->flush(p->source), p->source, true, written) >= 0;
 }
 
@@ -572,7 +585,10 @@ static void pass_init(Pass *p, Engine *e, Disk *source, Disk *target)
                 p->threads[i] = (Thread) { .pass = p, .is_first = PTHREAD_COND_INITIALIZER, .offset = IDLE };
 }
 
-/* Allocates a buffer in a huge page, where a request is one segment for the device instead of 512, and is not split. */
+/*
+ * Allocates a buffer in a huge page. An I/O request for it then has one memory segment instead of 512, so the kernel
+ * does not split the request.
+ */
 static uint8_t *buffer_new(void)
 {
         uint8_t *buffer = aligned_alloc(DISK_CHUNK, DISK_CHUNK);
@@ -664,7 +680,11 @@ int copy_run(Copy *c, struct storaged_error *err)
                      .mutex = PTHREAD_MUTEX_INITIALIZER,
                      .check_goes = PTHREAD_COND_INITIALIZER };
 
-        if (c->target && c->target->needs_room) /* with a smaller grain, a cluster could be counted twice */
+        /*
+         * If space must be requested before each write, write in whole units. With smaller writes, space for one
+         * cluster could be requested twice.
+         */
+        if (c->target && c->target->needs_room)
                 c->grain = e.unit;
         pass_init(&e.write, &e, c->source, c->target);
         pass_init(&e.check, &e, c->target, NULL);

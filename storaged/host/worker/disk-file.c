@@ -22,7 +22,11 @@
 
 #define QEMU_LOCK_WRITER 101     /* QEMU and its tools lock this byte while they may write */
 #define QEMU_LOCK_NO_WRITERS 201 /* QEMU does not open an image for writing while this byte is locked */
-#define EVICT_LAG (16u << 20)    /* how far eviction stays behind, as other threads may still need those pages */
+/*
+ * Pages are dropped from the cache only this many bytes behind the copy, as other threads may still need the newer
+ * ones.
+ */
+#define EVICT_LAG (16u << 20)
 
 /* Reads or writes a range. Everything but an unaligned end bypasses the page cache. */
 static int transfer(Disk *d, char *buf, size_t n, uint64_t offset, bool is_write)
@@ -50,8 +54,8 @@ static int transfer(Disk *d, char *buf, size_t n, uint64_t offset, bool is_write
 }
 
 /*
- * Reads a range. The data of an exported file begins at byte 8, so it is read from an aligned offset and moved in
- * memory, which costs less than the page cache would.
+ * Reads a range. In an exported file, the data begins at byte 8, which O_DIRECT can't read from. So it is read from an
+ * aligned offset and moved in memory, which costs less than using the page cache.
  */
 static int file_read(Disk *d, void *buf, size_t n, uint64_t offset)
 {
@@ -68,7 +72,10 @@ static int file_read(Disk *d, void *buf, size_t n, uint64_t offset)
         return transfer(d, (char *) buf + done, n - done, offset + done, false);
 }
 
-/* Writes a range. Buffered writes to a file take a mutex: the kernel admits one thread, and the others would spin. */
+/*
+ * Writes a range. Buffered writes to a file take a mutex, because the kernel lets only one thread write at a time, and
+ * the others would spin.
+ */
 static int file_write(Disk *d, const void *buf, size_t n, uint64_t offset)
 {
         int r;
@@ -105,7 +112,10 @@ static int file_find_run(Disk *d, uint64_t offset, DiskRun *run)
         off_t at = (off_t) (d->base + offset), next;
         struct stat st;
 
-        /* Don't search a file without holes on tmpfs, which would examine every page. */
+        /*
+         * Don't search for holes in a device, or in a fully allocated file on tmpfs, where the search would examine
+         * every page.
+         */
         if (d->is_device || (d->is_in_memory && is_fully_allocated(d->fd, at)))
                 return 0;
         next = lseek(d->fd, at, SEEK_DATA);
@@ -255,8 +265,9 @@ static bool is_cached(const Disk *d, uint64_t offset)
 }
 
 /*
- * Asks the file server to copy a range. If the server can't, the kernel silently copies through the page cache, and
- * more slowly than we do. So a cached page in the target ends the offloading.
+ * Asks the file server to copy a range. If the server can't, the kernel silently copies through the page cache, which
+ * is slower than our own copy. A cached page in the target reveals that fallback, and server-side copying is then
+ * turned off.
  */
 static bool copy_on_server(Disk *from, Disk *to, uint64_t n, uint64_t offset, Offload *way)
 {

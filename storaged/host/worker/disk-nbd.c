@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * qemu-nbd serves what a guest sees of an image. The child inherits its socket, which libnbd creates in a private
- * directory. A call of libnbd occupies its connection, so there are several; one process serves them all, and one
- * flush covers them. qemu-nbd exits when the last one ends, also if this process is killed.
+ * Accesses images through a qemu-nbd child process, which serves the data that a guest would see. The child inherits
+ * its socket, which libnbd creates in a private directory.
+ *
+ * A libnbd call occupies its connection until it returns, so several connections are opened. One qemu-nbd serves them
+ * all, so one flush covers them all. qemu-nbd exits when the last connection closes, even if that is because this
+ * process was killed.
  */
 #include "base/try.h"
 #include "host/worker/disk.h"
@@ -200,7 +203,10 @@ static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)
         return k < 0 ? -errno : k;
 }
 
-/* Drops the file's cached pages before reading, because QEMU or another node may have written past the page cache. */
+/*
+ * Returns a bitmap of the blocks that may differ between two states of an image. The file's cached pages are dropped
+ * first, because QEMU or another node may have written to it without updating this node's page cache.
+ */
 uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_t block)
 {
         AUTO(closep) int fd = open(d->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -235,7 +241,10 @@ int disk_open_socket(Disk *d, const char *name, const char *socket, struct stora
         return r;
 }
 
-/* Returns whether the image's file, d->name, allows O_DIRECT. QEMU fails if told to bypass a cache that it can't. */
+/*
+ * Returns whether the image's file, d->name, allows O_DIRECT. QEMU fails if it is told to use O_DIRECT on a file that
+ * does not.
+ */
 static bool can_bypass_cache(Disk *d, bool drops_cache)
 {
         AUTO(disk_close) Disk file = DISK_INIT;

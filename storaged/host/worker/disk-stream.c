@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Streams as disks. A plain stream has every byte. A sparse one has records: an offset and a length, then that much
- * data; one of length 0 ends it. If the other end closes the connection, a write gives -EPIPE, as the worker ignores
- * SIGPIPE.
+ * Lets the copy engine use a stream like a disk. A plain stream contains every byte. A sparse stream consists of
+ * records, each with an offset, a length, and that much data. A record of length 0 ends the stream. If the other end
+ * closes the connection, a write returns -EPIPE, because the worker ignores SIGPIPE.
  */
 #include "base/try.h"
 #include "host/worker/disk.h"

@@ -10,7 +10,7 @@
 #include "base/fs.h"
 
 #define NAP_MSEC 50       /* the longest sleep before the caller checks for a new rate or a cancellation */
-#define CREDIT_SECONDS .1 /* after a stall, a transfer may catch up this much and no more */
+#define CREDIT_SECONDS .1 /* after a stall, a transfer may exceed its rate to make up at most this much time */
 #define RELAY_CHUNK (128u << 10)
 
 bool pace_wait(Pace *p, uint64_t rate)

@@ -15,7 +15,10 @@ typedef struct Pace {
 /* Sleeps briefly and returns true if the transfer is ahead of the rate. Returns false if the transfer may continue. */
 bool pace_wait(Pace *p, uint64_t rate);
 
-/* A thread that paces a stream which a program reads or writes without reporting progress. */
+/*
+ * A thread that limits the rate of a stream by relaying it. It is used for programs that read or write the stream
+ * without reporting progress.
+ */
 typedef struct PaceRelay {
         const PaceRate *rate; /* NULL while the relay is not running */
         int from, to;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A file that arrives in several steps. The plugin keeps it on the storage (`partial` in plugin.h); the host fills it.
+ * Handles the partial file of an upload or download that arrives in several steps. The plugin keeps the file on the
+ * storage (`partial` in plugin.h), and the worker writes the data into it.
  */
 #include "base/digest.h"
 #include "host/worker/call.h"

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A stream is the size as 64 bits, little-endian, and then the data. That is what other nodes, Proxmox VE, pipes and
- * files get. A file is read and written at any offset, so its holes are skipped.
+ * Transfers a disk's data for exports and imports.
  *
- * Between two workers of one node the exporter makes an offer instead: the descriptor of its file or device, or the
- * socket of its qemu-nbd. The importer then reads the source itself, and answers when it is done; meanwhile the
- * exporter keeps the volume active. If there is nothing to offer, the importer asks for a sparse stream.
+ * Other nodes, Proxmox VE, pipes and files get a stream: the size as 64 bits, little-endian, and then the data. If the
+ * stream is a file, it is accessed at arbitrary offsets, so that holes are skipped.
+ *
+ * Between two workers of one node, the exporter instead offers direct access to the source. It sends the descriptor of
+ * its file or device, or the socket of its qemu-nbd. The importer then reads the source itself, and answers when it is
+ * done. Meanwhile the exporter keeps the volume active. If no direct access is possible, the importer asks for a sparse
+ * stream.
  */
 #include "host/worker/transfer.h"
 
@@ -27,11 +30,15 @@
 #include "wire/json.h"
 #include "wire/protocol/frame.h"
 
-#define OFFER_MAGIC UINT64_MAX /* an invalid size, which announces an offer */
+/* An invalid stream size, which announces that a struct Offer follows instead of the data. */
+#define OFFER_MAGIC UINT64_MAX
 /* where a qcow2 header has the offset, and then the length, of the backing file's name */
 #define QCOW2_BACKING_OFFSET 8
 #define POLL_MSEC 100
-/* the wait for the importer to close the volume; less than a cancelled worker has before it is killed */
+/*
+ * How long the exporter waits for the importer to close the volume. This is less than the time after which a cancelled
+ * worker is killed.
+ */
 #define RELEASE_MSEC 2000
 #define FILE_GRAIN 4096u         /* the smallest hole in an exported file */
 #define IMPORT_GRAIN (64u << 10) /* the smallest hole in an imported volume */
@@ -138,7 +145,10 @@ static void digest_layers(json_object *top, char ret[static DIGEST_SHA1_HEX])
                 digest_sha1_hex(names.data, names.len, ret);
 }
 
-/* Computes the layer digests from a qcow2 header. QEMU follows the headers, so the first file's name stands for all. */
+/*
+ * Computes the digests that identify an image's chain of layers, from its qcow2 header. The name of a chain's top file
+ * is enough to identify it, because QEMU finds the lower files through the headers.
+ */
 static void describe_by_header(const char *path, Offer *offer)
 {
         AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -192,7 +202,7 @@ static void describe_layers(const struct storaged_disk *disk, Offer *offer)
         digest_layers(json_get(graph, "backing"), offer->lower_layers);
 }
 
-/* Offers the source to the importer, and returns the importer's Answer or a negative errno. */
+/* Offers the importing worker direct access to the source disk. Returns the importer's Answer or a negative errno. */
 static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *source, struct storaged_error *err)
 {
         Offer offer = { .bytes = s->bytes, .length = source->size };
@@ -387,7 +397,7 @@ int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c
                 r = fit_target(c->target, &source, err);
         s->received = source.size;
         if (r < 0 || (most < DISK_ENDLESS && roundup(source.size, 512) < most))
-                return r; /* a file that is too short is not worth copying */
+                return r; /* stop after an error, or if the source is shorter than expected */
         if (t->since && *t->since && c->content == COPY_TO_EARLIER) {
                 c->changed = t->changed = map_changes(t, &source);
                 /* A last partial block is always copied, as the target may have older data after the source's end. */

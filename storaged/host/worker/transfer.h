@@ -7,7 +7,10 @@
 #include "base/digest.h"
 #include "host/worker/copy.h"
 
-/* What an exporter tells an importer on the same node, instead of the stream's size. */
+/*
+ * Describes how an importing worker on the same node can read the source directly. The exporter sends this instead of
+ * the stream's size.
+ */
 typedef struct Offer {
         uint64_t bytes, length; /* the size that a stream would announce, and the length of its data */
         char name[256], origin[512];
@@ -23,11 +26,15 @@ typedef struct Transfer {
         CopyControl control;
 
         /* The call sets the following options. */
-        bool is_local; /* the other end is a worker, and the importer understands offers */
+        bool is_local; /* the other end is a worker, and the importer can read the source directly */
         bool wants_read_back;
-        bool locks_source;          /* an offered file must have no writer */
+        bool locks_source;          /* a source file that the importer reads directly must have no writer */
         int peer;                   /* borrowed; the transfer stops if this connection ends. -1: none */
-        const char *since;          /* the `layers` of the earlier offer whose content the target has, or NULL */
+        /*
+         * For an incremental copy: the digest (Offer.layers) of the earlier source whose content the target already
+         * has. Otherwise NULL.
+         */
+        const char *since;
         const char *since_snapshot; /* the name of the snapshot that `since` refers to, or NULL */
 
         uint8_t *changed; /* the blocks that differ from the state `since`, if known; see Copy.changed */

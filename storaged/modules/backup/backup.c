@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A backup takes no lock, so it works without quorum. Each file in it is whole, because files are replaced atomically.
+/*
+ * Packs the cluster directory into a backup archive. This takes no lock, so it works without quorum. Each file in the
+ * archive is still complete, because files are replaced atomically.
  */
 #include "modules/backup/backup.h"
 
@@ -114,7 +116,10 @@ static int add_file(Job *j, Packing *p, const char *file, struct storaged_error 
                                                                                                     : 0;
 }
 
-/* Adds all files, or only the guests that the backup still lacks. Returns 1 if there were any, else 0 or an error. */
+/*
+ * Adds all files to the archive if `is_first` is set, and otherwise only the guest configurations that it still lacks.
+ * Returns 1 if there were any such files, else 0 or an error.
+ */
 static int add_files(Job *j, Packing *p, bool is_first, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;

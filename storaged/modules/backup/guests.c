@@ -57,7 +57,10 @@ static int locate_disks(Job *j, const Tar *backup, PresentGuests *now, struct st
         return 0;
 }
 
-/* Reads the present guests and moves. A node that does not answer must not hide what the others know. */
+/*
+ * Reads the current guests and volume moves from all nodes. If a node does not answer, the answers of the others are
+ * still used.
+ */
 static int read_present(Job *j, const Tar *backup, PresentGuests *now, struct storaged_error *err)
 {
         const InventoryQuery all = { INVENTORY_VISIBLE }, some = { INVENTORY_VISIBLE, .trusts_configs = true };
@@ -113,8 +116,8 @@ static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
 }
 
 /*
- * Returns 1 if the volume has a move state on the guest's node. The id of a local volume means another volume on each
- * node.
+ * Returns 1 if a move has marked the volume on the guest's node. Only that node counts, because the id of a local
+ * volume means a different volume on each node.
  */
 static int has_local_move_state(const Core *c, const Search *s, const char *volid)
 {

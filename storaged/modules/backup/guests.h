@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Whether a guest's configuration in a backup is outdated, so that it would start the guest twice or harm its data. */
+/*
+ * Checks whether a guest's configuration in a backup is outdated, so that restoring it could start the guest twice or
+ * harm its data.
+ */
 #include "core/nodes/everywhere.h"
 #include "modules/backup/rules.h"
 

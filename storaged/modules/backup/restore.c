@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A restore first decides about every file without changing one; that is all a dry run does. Then it decides again for
- * each file under its lock, and replaces it atomically. It removes nothing. storage.cfg comes last, so that a storage
- * appears with its secrets and records, and a restore that has failed half-way can be repeated.
+ * Restores the cluster directory from a backup, in two passes. The first pass decides about every file without changing
+ * any, and a dry run ends there. The second pass decides again for each file under that file's lock, and replaces it
+ * atomically. No file is removed.
+ *
+ * storage.cfg is restored last. So a storage appears only when its secrets and records exist, and a restore that has
+ * failed half-way can be repeated.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -117,7 +120,10 @@ static bool is_damaged(const BackupRule *rule, const TarMember *m)
                                             record_parse(rule->kind, NULL, m->data, m->len, &record) < 0);
 }
 
-/* Copies the list of removed nodes without the ids that belong to members now, which the list would shut out. */
+/*
+ * Copies the backup's list of removed nodes, but without the ids of current members. Restoring those entries would shut
+ * these members out of the cluster.
+ */
 static void drop_members(const Core *c, const TarMember *m, StrBuf *ret)
 {
         size_t n = 0;
@@ -329,8 +335,8 @@ static int check_no_ha_guests(Job *j, const Losses *lost, struct storaged_error 
 }
 
 /*
- * Refuses to restore storage.cfg across a separation: the old definitions would give each side the storages of the
- * other.
+ * Refuses to restore a storage.cfg from before a node's separation from the cluster. The old definitions would give the
+ * cluster and the separated node access to each other's storages.
  */
 static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
 {
@@ -348,7 +354,8 @@ static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
 }
 
 /*
- * Lists the storages to warn of. If a definition is gone or damaged, only the user knows whether the old one is right.
+ * Collects the storages about which the restore warns. If a storage's current definition is missing or damaged, only
+ * the user knows whether the one in the backup is still right.
  */
 static int note_storages(Restore *x, const Config *present, const Config *old)
 {
@@ -440,8 +447,9 @@ static int note(Restore *x, const char *file, enum restore_action action, const 
 }
 
 /*
- * Appends why a guest is left out, if it is. To override evidence that its file is outdated, the user has to name that
- * very file. If nothing could be checked, naming its directory is enough.
+ * If a guest's configuration is not to be restored, appends the reason to *ret. The user can override evidence that the
+ * file is outdated only by naming that very file. If the file merely could not be checked, naming its directory is
+ * enough.
  */
 static int explain_skipped_guest(Job *j, Restore *x, const TarMember *m, StrBuf *ret, struct storaged_error *err)
 {

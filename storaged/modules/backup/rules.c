@@ -12,7 +12,7 @@
 #include "core/record-kinds.h"
 
 #define TRANSIENT "it describes what was going on during the backup, or is made anew"
-/* Properties that matter only for new volumes, transfers and backups. */
+/* Storage properties that a restore may safely change, because they affect only new volumes, transfers and backups. */
 #define HARMLESS "bwlimit format preallocation prune-backups max-protected-backups"
 #define LEFT_OUT(why) { .restore = RESTORE_NEVER, .reason = (why) }
 #define SECRET { .restore = RESTORE_MISSING, .is_saved = true, .is_of_storage = true }
@@ -68,7 +68,10 @@ BackupRule backup_get_rule(const char *file)
         if (kind) {
                 rule.restore = kind->restore;
                 rule.is_saved =
-                        /* The records of moves are saved, too, because they reveal outdated guests. */
+                        /*
+                         * Back up the move states of volumes although they are never restored, because they show which
+                         * guest configurations are outdated.
+                         */
                         rule.restore != RESTORE_NEVER || kind == &volume_move_state_record_kind;
                 rule.is_of_storage = rule.restore == RESTORE_WITH_STORAGE;
                 rule.reason = TRANSIENT;
@@ -248,7 +251,8 @@ static const char *get_value(const StorageConfig *s, const char *key)
                         return s->pairs[i].value;
         if (!p || p->type != STORAGED_PROPERTY_BOOLEAN)
                 return p ? p->dflt : NULL;
-        return p->dflt && parse_bool(p->dflt, &is_on) >= 0 && is_on ? "1" : "0"; /* a default may be "yes" */
+        /* Normalize the default to "1" or "0", because it may be spelled "yes". */
+        return p->dflt && parse_bool(p->dflt, &is_on) >= 0 && is_on ? "1" : "0";
 }
 
 static bool is_harmless(const StorageConfig *now, const StorageConfig *then, const char *key)

@@ -27,14 +27,17 @@ typedef struct BackupRule {
 BackupRule backup_get_rule(const char *file);
 /* Returns the file's mode as on pmxcfs: 0600 for secrets, and 0640 otherwise. */
 unsigned backup_get_mode(const char *file);
-/* The cluster lock under which others change the file; false if there is none. */
+/*
+ * Writes to `ret` the name of the cluster lock that protects changes to the file. Returns false if the file has no such
+ * lock.
+ */
 bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX]);
 
 /* Returns false if the path leads out of the cluster directory, or has a control character. */
 bool backup_is_valid_path(const char *file);
 /*
- * Makes the names relative to the cluster directory and sorts them, storage.cfg last. -EBADMSG: one leads out of that
- * directory, two collide, or it is an archive of something else.
+ * Makes the archive's file names relative to the cluster directory, and sorts them with storage.cfg last. Returns
+ * -EBADMSG if a name leads out of that directory, two names collide, or the archive is not a backup of that directory.
  */
 int backup_check_archive(Tar *t, struct storaged_error *err);
 /* Finds a file in an archive that has passed backup_check_archive(). Returns NULL if it is missing. */
@@ -55,11 +58,15 @@ typedef struct RestoreFacts {
 /* Decides what a restore does with one file. Sets *ret_reason if the result is RESTORE_KEEP or RESTORE_SKIP. */
 enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *facts, const char **ret_reason);
 /*
- * Returns "type", or the name of a property that differs and may harm a storage in use, or NULL. `content` is left to
- * the caller. A broken definition may get the properties that it lacks.
+ * Compares a storage's current definition `now` with the backup's, `then`. Returns "type" or the name of a property if
+ * the difference may harm a storage in use, and otherwise NULL. The caller must check the property `content` itself.
+ * Adding missing properties to a broken definition counts as harmless.
  */
 const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then);
-/* Whether the backup's definition has another rule for deleting backups, other than to keep all. */
+/*
+ * Returns whether restoring the definition `then` would change the storage's rule for pruning backups. A change to
+ * keeping all backups does not count.
+ */
 bool restore_changes_retention(const StorageConfig *now, const StorageConfig *then);
 /* The content type that a storage must allow for the guest to start. */
 uint32_t restore_get_needed_content(const Guest *g, const DiskRef *n);
@@ -71,9 +78,13 @@ typedef struct GuestObjections {
 
 void guest_objections_deinit(GuestObjections *d);
 /*
- * Whether a guest of the backup, which has no configuration now, runs on another node or with other disks, or another
- * guest has one of its disks. If so, it appends the evidence. `places` are those of the backup's storages.
+ * Checks a guest that is in the backup but has no configuration now. Returns true, and appends the evidence, if the
+ * guest runs on another node or with other disks, or if another guest has one of its disks. `places` says where the
+ * backup's storages keep their volumes.
  */
 bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestObjections *ret);
-/* Appends a guest's configuration without the lock of a migration or a backup, which has ended long ago. */
+/*
+ * Appends a guest's configuration to *ret. A lock that a migration or backup had set in it is left out, because that
+ * operation ended long ago.
+ */
 void restore_unlock_guest(const char *text, size_t len, StrBuf *ret);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* /nodes/{node}/storage/{storage}/drain: empties a storage for maintenance, and opens it again. */
+/*
+ * Implements /nodes/{node}/storage/{storage}/drain, which empties a storage for maintenance, and returns it to service
+ * afterwards.
+ */
 #include <errno.h>
 
 #include "access/access.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A drain works in rounds: it plans for what is on the storage now, and tries each move once. It ends when a plan is
- * empty. So a resumed drain, a failed move and a volume that arrived late all take the same path.
+ * Drains a storage, which means moving all volumes off it. The work is done in rounds. Each round plans the moves for
+ * the volumes that are on the storage now, and tries each move once. The drain ends when a plan is empty. So resuming a
+ * drain, retrying a failed move and moving a volume that arrived late need no special code.
  */
 #include "base/alloc.h"
 #include "base/fault.h"
@@ -75,12 +76,16 @@ static int run_round(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *e
                 TRY(drain_finish(j, d, err));
                 return DRAIN_E_COMPLETE;
         }
-        TRY(drain_check_owner(j, d, err)); /* check again, because planning may take long */
+        /* Check again that this task still owns the drain, because planning may take long. */
+        TRY(drain_check_owner(j, d, err));
         delete_old(j, d, plan);
         return drain_run_moves(j, d, plan, err);
 }
 
-/* Returns true if the round was held up by a problem that ends without the administrator, and describes it in `why`. */
+/*
+ * Returns true if the planned moves are blocked by a problem that will end without the administrator's help, and
+ * describes it in `why`.
+ */
 static bool has_to_wait(const Core *c, const DrainPlan *plan, struct storaged_error *why)
 {
         const DrainObstacle *o = drain_find_transient_obstacle(plan);
@@ -103,8 +108,8 @@ static int give_up(const Job *j, const Drain *d, const DrainPlan *plan, struct s
 }
 
 /*
- * Runs rounds until the drain is complete or gives up. `plan` is the plan for the first round, or zeroed. Each round
- * replaces the plan.
+ * Repeatedly plans and runs moves, until the drain is complete or gives up. `plan` is the first plan, or zeroed. Each
+ * repetition replaces it.
  */
 static int run_rounds(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *err)
 {
@@ -178,8 +183,9 @@ static int open_limit(Job *j, Drain *d, struct storaged_error *err)
 }
 
 /*
- * Returns true if the task in the record is known to run. A drain whose node does not answer may be taken over, because
- * a drain checks the record before each move.
+ * Returns true if the task in the drain's record is known to be running. If its node does not answer, another task may
+ * take the drain over. That is safe, because a drain checks before each move that the record still names it as the
+ * owner.
  */
 static bool is_running(Job *j, const DrainRecord *record)
 {
@@ -194,7 +200,10 @@ static bool is_running(Job *j, const DrainRecord *record)
 static int check_plan(const Job *j, const Drain *d, const DrainPlan *plan, struct storaged_error *err)
 {
         log_blocked(j, plan);
-        /* Refuse old volumes of earlier moves: later the drain would mistake them for its own, and delete them. */
+        /*
+         * Refuse to start while the storage has old copies that earlier moves have kept. The drain would later mistake
+         * them for leftovers of its own moves, and delete them.
+         */
         if (drain_find_obstacle(plan, CAUSE_MOVED))
                 return error_set(err, -EBUSY,
                                  "storage '%s' has old volumes that earlier moves have kept: remove them first; "
@@ -226,7 +235,10 @@ static int begin_run(Job *j, void *data, json_object **ret, struct storaged_erro
         TRY(check_plan(j, d, &plan, err));
         TRY(drain_claim(j, d, previous.upid, err));
         (void) fault_point("drain.recorded");
-        /* Discard a plan without moves: the storage could still get new volumes when the plan was made. */
+        /*
+         * If the plan has no moves, plan again. It was made before the drain's record blocked new volumes, so it does
+         * not prove that the storage is empty.
+         */
         if (plan.moves.n == 0)
                 drain_plan_deinit(&plan);
         return run_drain(j, d, &plan, ret, err);
@@ -241,7 +253,7 @@ static int resume_run(Job *j, void *data, json_object **ret, struct storaged_err
 
         job_log(j, "resuming the drain of task %s", previous);
         TRY(r);
-        /* Retry the claim, because there may be no quorum yet after a reboot. */
+        /* Keep trying to make this task the drain's owner, because there may be no quorum yet after a reboot. */
         while ((r = drain_claim(j, d, previous, err)) < 0) {
                 if (r == -ESRCH || r == -EBADMSG)
                         return r;
@@ -282,7 +294,7 @@ static int show_run(Job *j, void *data, json_object **ret, struct storaged_error
 
         stored = json_checked(drain_record_to_json(&record));
         JSON_SET(shown, J_STRING("storage", d->storage), J_STRING("state", is_disabled ? "disabled" : "open"));
-        /* If a drain is recorded, its state replaces the state of the storage. */
+        /* If the storage has a drain record, show that record's state instead of the storage's own state. */
         JSON_SET(shown, J_COPY("state", stored), J_COPY("node", stored), J_COPY("upid", stored),
                  J_COPY("error", stored));
         *ret = TAKE(shown);

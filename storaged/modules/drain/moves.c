@@ -102,7 +102,8 @@ static void poll_move(Job *j, Round *round, DrainMove *m)
                 note_result(j, round, m, &status);
                 return;
         }
-        if (!round->has_phase) /* show the phase of the first running move, which may have none yet */
+        /* Show the phase of the first running move, or "copying" if it has not reported a phase yet. */
+        if (!round->has_phase)
                 task_set_phase(job_get_task(j), status.phase[0] ? status.phase : "copying");
         round->has_phase = true;
         /* Keep the highest value, because the progress of a move restarts at 0 in each phase. */
@@ -156,8 +157,8 @@ static void stop_all(Job *j, const Round *round)
 }
 
 /*
- * Returns the total size for the progress. Blocked volumes count too: they may move in a later round, and the total
- * must not grow then.
+ * Returns the total number of bytes for the drain's progress. Blocked volumes count too, because they may become
+ * movable later, and the total must not grow then.
  */
 static uint64_t count_bytes(const DrainPlan *plan)
 {

@@ -8,7 +8,10 @@
 #include "modules/move/move.h"
 
 enum drain_state {
-        /* The drain is only a request so far, or has a state of a newer release, which is kept in `rest`. */
+        /*
+         * The drain has not been recorded yet, or a newer release has recorded an unknown state. That state is
+         * preserved in DrainRecord.rest.
+         */
         DRAIN_UNRECORDED,
         DRAIN_RUNNING, /* the drain is resumed after a restart */
         DRAIN_STOPPED, /* the drain has failed or was stopped, and is not resumed */
@@ -74,7 +77,10 @@ int drain_reopen(Job *j, const Drain *d, struct storaged_error *err);
 int drain_plan(Job *j, const Drain *d, DrainPlan *ret, struct storaged_error *err);
 
 /* --- finding files that guests need and that no move would take along (stranded.c) */
-/* Adds an obstacle to the plan for everything that guests need from the storage on `node`, and no move would take. */
+/*
+ * Finds what guests need from the storage on `node` that no move would take along, and adds each such item to the plan
+ * as an obstacle.
+ */
 int drain_find_stranded(Job *j, const Drain *d, DrainScan *scan, const char *node, const DrainVolumes *listed,
                         DrainPlan *plan, struct storaged_error *err);
 
@@ -93,7 +99,7 @@ int drain_try_move(Job *j, const Drain *d, DrainScan *scan, const DrainVolume *v
                    struct storaged_error *err);
 /* Starts the move's task with the bandwidth limit m->kib, and sets m->upid. */
 int drain_start_move(Job *j, const Drain *d, DrainMove *m, struct storaged_error *err);
-/* Deletes a volume that a move has kept. */
+/* Deletes the old copy of a volume that a finished move has left on the storage. */
 int drain_delete_old(Job *j, const Drain *d, const DrainVolume *v, struct storaged_error *err);
 /* Reads the status of a task like job_task_status(), but fails at once if the task's node is offline. */
 int drain_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err);

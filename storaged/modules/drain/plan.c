@@ -35,7 +35,10 @@ static const char *const links[] = { [LINK_KEPT] = "kept", [LINK_FLATTENED] = "f
         JSON_STRING(T, in template, "template"),                      \
         JSON_STRING(T, in base, "base")
 
-/* The JSON fields of a refusal. "code" is also read as a string, so that a code without an enum value is passed on. */
+/*
+ * The JSON fields that say why a volume can't move. "code" is also read as a string, so that a code without an enum
+ * value can still be passed on.
+ */
 #define REFUSAL_FIELDS(T)                                             \
         JSON_ENUM(T, refusal.cause, "code", causes, JSON_LENIENT),    \
         JSON_STRING(T, refusal.code, "code"),                         \

@@ -75,7 +75,10 @@ typedef struct DrainMove {
 } DrainMove;
 
 typedef struct DrainObstacle {
-        /* The blocked volume. Without a volid: something else that `guest` needs, or all volumes of the node. */
+        /*
+         * The volume that can't move. If it has no volid, the obstacle concerns something else that `guest` needs, or
+         * all volumes of the node.
+         */
         DrainVolume volume;
         char *guest;
         DrainRefusal refusal;
@@ -115,9 +118,9 @@ int drain_plan_write(const DrainPlan *plan, json_object *answer);
 /* Sorts templates before their clones, and then large volumes first, so that they find the most free space. */
 void drain_sort(DrainVolumes *volumes);
 /*
- * Adds the volume to the plan: as a move to the best offer, as an old volume, or as blocked. A symbolic link is left
- * out. The plan takes ownership of strings in `volume` and `offers`. If `is_begun` is set, old volumes come from this
- * drain's moves, and may be deleted. Returns 0.
+ * Adds the volume to the plan: as a move to the best of the targets in `offers`, as an old copy of a moved volume, or
+ * as blocked. A symbolic link is left out. If `is_begun` is set, old copies come from this drain's own moves, and may
+ * be deleted. The plan takes ownership of strings in `volume` and `offers`. Returns 0.
  */
 int drain_place(DrainPlan *plan, DrainVolume *volume, DrainOffers *offers, bool is_begun);
 
@@ -142,14 +145,17 @@ uint64_t drain_share_rate(uint64_t rate, size_t n_left, size_t parallel);
 
 enum drain_round {
         ROUND_ADVANCED, /* a volume has moved or was deleted */
-        ROUND_HELD_UP,  /* the round was blocked by a problem that ends by itself */
+        ROUND_HELD_UP,  /* the moves were blocked by a problem that ends by itself */
         ROUND_NO_PROGRESS,
 };
 
-/* Counts consecutive rounds without progress. Initialize it with zeroes. */
+/* Counts how often in a row the drain has planned and tried its moves without progress. Initialize it with zeroes. */
 typedef struct DrainBackoff {
         unsigned n_without_progress, n_held_up;
 } DrainBackoff;
 
-/* Counts a round. Returns the seconds until the next round, or -1 if the drain should give up. */
+/*
+ * Records the outcome of one round of planning and moving. Returns the seconds until the next round, or -1 if the drain
+ * should give up.
+ */
 int drain_next_pause(DrainBackoff *p, enum drain_round round);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Gathers the facts for a plan: the volumes on the storage, and what each target offers for each volume. An offer comes
- * from the node that would move the volume. rules.c chooses among the offers.
+ * Gathers the facts for a drain's plan. It lists the volumes on the storage, and gets an "offer" for each volume and
+ * target storage, which says whether and how the volume could move there. An offer comes from the node that would move
+ * the volume. rules.c chooses among the offers.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -140,8 +141,8 @@ static int ask_node(Job *j, Planner *p, const DrainVolume *v, const char *target
 }
 
 /*
- * Gets the target's offer for a volume, and sets v->node to the node that would move the volume. Any node that has both
- * storages can move a shared volume, unless another node uses the volume.
+ * Finds out whether and how the volume could move to `target`, and sets v->node to the node that would move it. Any
+ * node that has both storages can move a shared volume, unless another node uses the volume.
  */
 static int try_target(Job *j, Planner *p, DrainVolume *v, const char *target, DrainOffer *ret,
                       struct storaged_error *err)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The record of a drain has the request and the task that owns it, but no progress: what is left to do is what is
- * still on the storage, and each move has a journal of its own.
+ * Reads and writes the record of a drain, which holds the request and the task that owns the drain. Progress need not
+ * be stored: the volumes that are still on the storage are the remaining work, and each move records its own progress.
  */
 #include <assert.h>
 

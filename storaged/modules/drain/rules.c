@@ -28,7 +28,7 @@ void drain_sort(DrainVolumes *volumes)
 
 /* --- choosing the target storage for a volume */
 
-/* Returns the free space that the moves planned so far leave on the offer's target. */
+/* Returns the free space that the moves planned so far leave on the target storage of `o`. */
 static uint64_t get_space_left(const DrainPlan *plan, const DrainOffer *o)
 {
         uint64_t left = o->has_avail ? o->avail : INT64_MAX;
@@ -50,8 +50,8 @@ static bool joins_template(const DrainPlan *plan, const DrainVolume *v, const Dr
 }
 
 /*
- * Scores an offer by what the volume keeps on the target: first its snapshots, then its nodes, then the link to its
- * template. A higher score is better.
+ * Scores a target storage by what the volume would keep there. Its snapshots matter most, then the nodes that can use
+ * it, and then the link to its template. A higher score is better.
  */
 static int score_offer(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o)
 {
@@ -65,7 +65,7 @@ static bool is_better(const DrainPlan *plan, const DrainVolume *v, const DrainOf
         return order != 0 ? order > 0 : get_space_left(plan, o) > get_space_left(plan, best);
 }
 
-/* Refuses an offer that a single move would accept, but a drain must not. */
+/* Marks a target storage as refused if a single move would accept it, but a drain must not. */
 static void review_offer(const DrainPlan *plan, DrainOffer *o)
 {
         char text[STORAGED_ERROR_TEXT];
@@ -106,8 +106,8 @@ static void add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
 }
 
 /*
- * Scores how useful the remedy of a refusal is. A target for other content scores lowest, and a problem of the volume
- * itself scores highest.
+ * Scores a target's reason for refusing a volume by how useful its suggested remedy is. A target that does not allow
+ * the volume's content type scores lowest, and a problem of the volume itself scores highest.
  */
 static int score_refusal(const DrainRefusal *why)
 {
@@ -141,7 +141,10 @@ static void add_refused(DrainPlan *plan, DrainVolume *volume, const DrainOffers 
                         bool is_begun)
 {
         assert(why);
-        /* A symbolic link holds no data. drain_find_stranded() reports the links that guests need. */
+        /*
+         * Leave a symbolic link out of the plan, because it holds no data. drain_find_stranded() reports the links that
+         * guests need.
+         */
         if (why->cause == CAUSE_LINK)
                 return;
         if (why->cause != CAUSE_MOVED || !is_begun) {

@@ -18,8 +18,9 @@ static bool is_on(const StorageConfig *s, const char *volid)
 }
 
 /*
- * Returns true if `n` is a template on the storage that backs a disk outside the storage. A move accepts a template
- * because its clones follow, but an overlay elsewhere never follows.
+ * Returns true if `n` is a template on the drained storage that backs a disk outside that storage. Moving a template is
+ * normally safe, because its linked clones move after it. An overlay elsewhere is never moved, and would lose its
+ * backing file.
  */
 static bool is_foreign_base(const StorageConfig *s, const Guest *g, const DiskRef *n)
 {
@@ -42,8 +43,9 @@ static bool is_listed(const DrainVolumes *listed, const char *volid)
 }
 
 /*
- * Returns true if an unlisted volume has a non-ASCII name. A guest's configuration in Latin-1 is converted to UTF-8,
- * but the storage does not list a file with a Latin-1 name.
+ * Returns true if the volume is missing from the storage's list and has a non-ASCII name. Such a volume may exist with
+ * a Latin-1 name: a guest's Latin-1 configuration is converted to UTF-8, but the storage does not list a file with a
+ * Latin-1 name.
  */
 static bool may_be_misspelled(const char *volid, const DrainVolumes *listed)
 {
@@ -73,8 +75,8 @@ static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *lis
 }
 
 /*
- * Returns true if the guest's disk is on the storage, but no move would take it. `top` is the storage's directory, or
- * NULL. A disk with aliases stays reachable through another storage.
+ * Returns true if the guest's disk is on the drained storage, but no move would take it. A disk that stays reachable
+ * through another storage id does not count. `top` is the storage's directory, or NULL.
  */
 static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const DiskRef *n)
 {

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node is fenced only once Proxmox VE's HA manager gives it the state `fence`, since the manager forgives a node that
- * returns within a minute. The manager gives guests back to a node that has rebooted, so such a node is unfenced. Every
- * node watches, and the lock of fencing picks the one that acts. pmxcfs reports no change of the manager's status, so
- * the file is polled while a node is offline or fenced.
+ * Fences and unfences nodes automatically on behalf of Proxmox VE's HA.
+ *
+ * A node is fenced only once the HA manager gives it the state `fence`, because the manager takes no action against a
+ * node that returns within a minute. A node that has rebooted is unfenced, because the manager will give guests back to
+ * it.
+ *
+ * Every node watches for these cases, and the one that gets the cluster's fencing lock acts. pmxcfs does not report
+ * changes of the manager's status file, so the file is polled while a node is offline or fenced.
  */
 #include "modules/fencing/auto-fence.h"
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The parts of cutoff.c that fence-node.c uses, too. All need a locked fencing state. */
+/*
+ * The functions of cutoff.c that fence-node.c uses, too. The caller must have loaded the FencingState with
+ * job_fencing_state_lock().
+ */
 #include "modules/fencing/cutoff.h"
 #include "modules/fencing/fencing-state.h"
 
@@ -21,7 +24,10 @@ int cutoff_enter(FencingState *r, const char *node, const char *state, struct st
  * in which case this partition may itself be fenced.
  */
 int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err);
-/* Whether the storage refuses the node's own trial write. Negative: there is no answer. */
+/*
+ * Asks the fenced node to try a write, and returns whether the storage has refused it. Returns a negative value if
+ * there is no answer.
+ */
 int cutoff_is_refused(const Cutoff *x);
 /* Cuts the node off one storage. Saves the result, even a failure, in the storage's row in the record of fences. */
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err);
@@ -35,5 +41,5 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
  * the record.
  */
 int cutoff_revert(const Cutoff *x, struct storaged_error *err);
-/* Like cutoff_revert(), for a fence whose row was lost. */
+/* Like cutoff_revert(), for a fence that is missing from the record of fences. */
 int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err);

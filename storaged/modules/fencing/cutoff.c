@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Cuts one node off one storage. The other nodes register their keys, the storage shuts the node out and confirms it,
- * and then both sides try to write. The record's row is saved before the storage is changed, so that an interrupted
- * attempt can be undone. The row says "fenced" only at the end.
+ * Cuts one node off one storage. First the other nodes register their reservation keys. Then the storage shuts the node
+ * out, and confirms that. Finally, both the remaining cluster and the fenced node try a write, to verify the result.
+ *
+ * The storage's entry in the record of fences is saved before the storage is changed, so that an interrupted attempt
+ * can be undone. The entry says "fenced" only at the end.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -75,14 +77,17 @@ static bool uses_keys(const Cutoff *x)
         return offers_group_step(x, "fence-register");
 }
 
-/* Runs a fencing action on `node`, and adds that node's key to `params`, which may be NULL. */
+/* Runs a fencing action on `node`, and adds that node's reservation key to `params`, which may be NULL. */
 static int act(const Cutoff *x, const char *node, const char *action, json_object *params, json_object **ret,
                struct storaged_error *err)
 {
         AUTO_JSON *all = params ? json_object_get(params) : json_object_new_object();
         char key[FENCING_STATE_KEY_SIZE];
 
-        /* Check that the lock of fencing still holds: the majority breaks it as soon as this node is cut off. */
+        /*
+         * Check that this node still holds the cluster's fencing lock, because the majority breaks that lock as soon as
+         * this node loses contact.
+         */
         if (x->fencing_state->lock && (str_eq(action, "fence") || str_eq(action, "unfence")))
                 TRY(cluster_lock_check(x->fencing_state->lock, err));
         if (json_add_string(all, "key", fencing_state_get_key(x->fencing_state, job_get_core(x->job), node, key)) < 0)
@@ -102,7 +107,7 @@ static void take_proof(json_object *answer, CutoffProof *ret)
 
 /* --- collecting the network addresses and reservation keys for a fence */
 
-/* Adds the words of a list with commas, except those that `to` or `except` has. */
+/* Appends the items of the comma-separated `list` to `to`, except those that are already in `to` or in `except`. */
 static int merge(StrList *to, const char *list, const StrList *except)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
@@ -201,7 +206,10 @@ int cutoff_enter(FencingState *r, const char *node, const char *state, struct st
         return 0;
 }
 
-/* Returns the volume group, or else the storage's id. Storages on one volume group share its reservation. */
+/*
+ * Returns the name of what a fence applies to: the storage's volume group if it has one, and otherwise its id. All
+ * storages on one volume group share that group's reservation.
+ */
 static const char *get_place(const Cutoff *x)
 {
         const StorageConfig *s = find_storage(x);
@@ -211,8 +219,8 @@ static const char *get_place(const Cutoff *x)
 }
 
 /*
- * Saves the storage's row. `method` is NULL if the node is not fenced. `params` is borrowed, and NULL if the storage
- * was not changed.
+ * Saves the storage's entry in the record of fences. `method` is NULL if the node is not fenced. `params` is borrowed,
+ * and NULL if the storage was not changed.
  */
 static int save_row(const Cutoff *x, const char *method, const char *proof, json_object *params,
                     struct storaged_error *err)
@@ -264,15 +272,15 @@ static int register_other(Job *j, size_t i, void *data, struct storaged_error *e
 }
 
 /*
- * Registers the keys of all remaining nodes. That includes nodes without the storage, which may have started the
- * group's locks. The plugin checks the offline nodes.
+ * Registers the reservation keys of all nodes that are not fenced. That includes nodes without the storage, because
+ * they may have joined the volume group's lockspace. Offline nodes are checked by the plugin.
  */
 static int register_others(const Cutoff *x, struct storaged_error *err)
 {
         return job_each(x->job, x->fencing_state->nodes.n, FENCING_STEPS_AT_ONCE, register_other, (void *) x, err);
 }
 
-/* Whether a trial that was refused shows only that the storage is read-only. */
+/* Returns whether a refused test write shows only that the storage is read-only. */
 static bool is_read_only(const Cutoff *x, const CutoffProof *trial)
 {
         const StorageConfig *s = find_storage(x);
@@ -317,8 +325,8 @@ int cutoff_is_refused(const Cutoff *x)
 }
 
 /*
- * Verifies the fence by trial writes from both sides. The node that was cut off need not answer, but its write must not
- * succeed.
+ * Verifies the fence by test writes from the remaining cluster and from the fenced node. The fenced node need not
+ * answer, but its write must not succeed.
  */
 static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_error *err)
 {
@@ -347,8 +355,9 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
 }
 
 /*
- * Proves that an export is read-only anyway, and so needs no hook. A denied permission is not enough: a squashed root
- * may write to other directories. No volume is taken over on this proof, since its row has no parameters.
+ * Verifies that an export is read-only anyway, so that no export hook is needed to fence the node. A "permission
+ * denied" is not enough, because a squashed root may still write to other directories. This result never permits taking
+ * over a volume, because its entry in the record of fences has no "params".
  */
 static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
 {
@@ -413,7 +422,10 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
                 *params = TAKE(ours);
         }
         if (r == -EOPNOTSUPP && !has_keys &&
-            /* only for a fence: a separated node must lose read access, too */
+            /*
+             * A read-only export is enough only for a fence. A node that is being separated from the cluster must lose
+             * read access, too.
+             */
             fenced_has(x->fencing_state->fenced, x->node))
                 return prove_read_only(x, ret, err);
         if (r >= 0)
@@ -516,7 +528,7 @@ static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *
         r = act(x, pick_agent(x), "unfence", params, NULL, &why);
         /*
          * There is nothing to undo if the storage's type can't fence. An interrupted attempt leaves parameters in the
-         * row even for such a type.
+         * record of fences even for such a type.
          */
         if (r == -EOPNOTSUPP && !json_get(row, "method") && !fencing_step_is_offered(find_storage(x), "unfence"))
                 return 0;

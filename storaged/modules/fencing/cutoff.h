@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Cuts a node off shared storages and lets it in again. `storage` is an id of storage.cfg; its `nodes` and `disable`
- * don't matter. All of this can be repeated.
+ * Cuts a node off shared storages, and restores its access. `storage` is an id from storage.cfg, and its properties
+ * `nodes` and `disable` are ignored. All of these functions are safe to repeat.
  */
 #include "base/str.h"
 #include "core/job/job.h"
@@ -19,14 +19,17 @@ enum {
 };
 
 /*
- * Cut `node` off the storage, and undo that. Both run on another node. They return 0 once the storage has confirmed the
- * change, and -EOPNOTSUPP if the storage can't fence.
+ * The first function cuts `node` off the storage, and the second undoes that. Both must be called on a node other than
+ * `node`. They return 0 once the storage has confirmed the change, and -EOPNOTSUPP if the storage can't fence.
  */
 int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned flags, CutoffProof *ret,
                        struct storaged_error *err);
 int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storaged_error *err);
 
-/* Appends the storages whose LUNs are reserved because `node` was separated. `fenced`: core/nodes/fenced.h. */
+/*
+ * Appends the storages whose LUNs are reserved because `node` was separated from the cluster. `fenced` is the record of
+ * fenced nodes (core/nodes/fenced.h).
+ */
 int cutoff_list_reserved(const Core *c, json_object *fenced, const char *node, StrList *ret);
 
 /* Makes `node`, which may be this one, remove its own reservation key. Does nothing for types without keys. */
@@ -37,7 +40,10 @@ enum {
         CUTOFF_E_REFUSED, /* the storage refused the write, or the node does not see the LUN */
 };
 
-/* Makes `node`, which may be this one, try a harmless write, without activating anything. An error proves nothing. */
+/*
+ * Tests whether `node`, which may be this node, can still write to the storage. The test write is harmless, and
+ * activates nothing. An error means that the result is unknown.
+ */
 int job_cutoff_try(Job *j, const char *node, const char *storage, CutoffProof *ret, struct storaged_error *err);
 /*
  * Extends the storage's fences to a new LUN. All nodes register their keys there, and the LUN then refuses the nodes

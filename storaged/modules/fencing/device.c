@@ -115,7 +115,10 @@ static const char *judge_value(enum value_kind kind, const char *value)
         return is_line(value, false) ? NULL : "one line, without blanks at its ends";
 }
 
-/* A line that was mistyped by hand may be a password, so an unknown key is not shown. */
+/*
+ * Validates one property of a fence device. The error message omits an unknown key, because a mistyped line may contain
+ * a password.
+ */
 static int check_pair(const char *key, const char *value, struct storaged_error *err)
 {
         const Property *p = find_property(key);
@@ -216,7 +219,10 @@ static bool is_same_device(json_object *a, json_object *b)
                is_equal(a, b, "systems-uri") && (json_get(b, "ip") || is_equal(a, b, "agent"));
 }
 
-/* Refuses one device for two nodes: switching one node off would count as the proof for the other. */
+/*
+ * Refuses to configure the same fence device for two nodes. Otherwise switching one node off would be taken as evidence
+ * that the other is off.
+ */
 static int check_unique(json_object *devices, json_object *device, struct storaged_error *err)
 {
         json_object_object_foreach (devices, node, other)
@@ -281,7 +287,8 @@ void device_format_input(json_object *device, const char *action, StrBuf *to)
                         continue;
                 for (const char *c = p->name; *c; c++)
                         strbuf_addc(to, *c == '-' ? '_' : *c);
-                quote = *value == '"' ? "\"" : ""; /* an agent removes one pair of quotes */
+                /* Quote a value that begins with a quote, because the fence agent strips one pair of quotes. */
+                quote = *value == '"' ? "\"" : "";
                 strbuf_addf(to, "=%s%s%s\n", quote, value, quote);
         }
         strbuf_addf(to, "action=%s\n", action);

@@ -37,5 +37,8 @@ int device_check(json_object *device, struct storaged_error *err);
 void device_format_input(json_object *device, const char *action, StrBuf *to);
 /* Whether the text contains one of the device's secrets, and so must not be shown. */
 bool device_has_secret_in(json_object *device, const char *text);
-/* A FenceDevice of docs/api.md, without secrets. New reference; NULL: out of memory. */
+/*
+ * Describes the device without its secrets, as a FenceDevice of docs/api.md. Returns a new reference, or NULL if memory
+ * is short.
+ */
 json_object *device_to_json(const char *node, json_object *device);

@@ -45,7 +45,7 @@ static void change(Request *r)
 
         if (n == 0 && work != FENCE_NODE_UNDO_FORCED)
                 n = error_set_param(&err, -EINVAL, "member", "node '%s' is this node: run this on another one", node);
-        if (n >= 0 || n == -ENOENT) /* an unknown node may be a former member */
+        if (n >= 0 || n == -ENOENT) /* accept an unknown node, because it may be a former member */
                 n = node_check_quorum(r->core, NULL, &err);
         if (n < 0)
                 request_fail(r, n, &err);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* /cluster/ha/fence-devices: the power agent of each node. Each request is a job. */
+/*
+ * Implements /cluster/ha/fence-devices, which configures the device that switches each node's power. Each request runs
+ * as a job.
+ */
 #include "api/request.h"
 #include "api/route.h"
 #include "base/macro.h"

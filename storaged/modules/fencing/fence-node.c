@@ -129,8 +129,8 @@ static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *
 }
 
 /*
- * Visits the storages in parallel. Those on one volume group share its reservation, and the hooks of one server may
- * edit the same file, so these take turns.
+ * Calls s->visit for the storages, in parallel. Storages on the same volume group or server are handled one after the
+ * other, because they share the group's reservation, or their export hooks may edit the same file.
  */
 static int sweep(Job *j, Sweep *s, struct storaged_error *err)
 {
@@ -204,8 +204,9 @@ static void release_locks(Job *j, FencingState *fencing_state, const char *node,
 }
 
 /*
- * Breaks the node's cluster locks. After an incomplete fence, only the locks of the proven storages are broken: under
- * the others, the node may still be changing a storage. After a failure, the locks last until they expire.
+ * Breaks the fenced node's cluster locks. After an incomplete fence, this applies only to the storages in `proven`, on
+ * which the fence was verified, because the node may still be changing the others. If breaking a lock fails, it lasts
+ * until it expires.
  */
 static void break_locks(Job *j, const char *node, const StrList *proven, bool is_complete)
 {
@@ -239,8 +240,8 @@ static bool is_shut_out(Job *j, FencingState *fencing_state, const char *node, c
 }
 
 /*
- * Without a majority, fails if a storage refuses this side. The other side may have quorum, too, and its own record of
- * fences, so only the storages can decide.
+ * If this partition of the cluster has no majority, fails if a storage refuses its writes. The other partition may also
+ * have quorum, and its own record of fences, so only the storages can show which partition is fenced.
  */
 static int check_not_shut_out(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
                               struct storaged_error *err)
@@ -298,7 +299,8 @@ static void cut_off_storage(const Cutoff *x, const char *groups)
                 return;
         }
         /*
-         * Mark the storage as not fenced. "fenced" is already set if the fence worked and only saving its proof failed.
+         * Mark the storage as not fenced. The flag may already be set, if the fence worked and only saving the result
+         * failed.
          */
         (void) json_add_bool01(fenced_get_row(x->fencing_state->fenced, x->node, x->storage), "fenced", false);
         job_log(x->job, "%s: NOT FENCED: %s", x->storage, why.text);
@@ -317,7 +319,11 @@ static int filter_proven(const FencingState *fencing_state, const char *node, co
 enum fence_kind {
         FENCE_KIND_NEW,
         FENCE_KIND_AUTOMATIC, /* a new fence that HA makes */
-        FENCE_KIND_RETRY,     /* keeps the existing proofs, because takeovers may be using them */
+        /*
+         * A retry, which keeps the storages that are already verified as fenced, because takeovers of volumes may rely
+         * on them.
+         */
+        FENCE_KIND_RETRY,
 };
 
 static int fence(Job *j, FencingState *fencing_state, const char *node, enum fence_kind kind,
@@ -384,7 +390,10 @@ static int check_rebooted(const FencingState *fencing_state, const char *node, s
                          node);
 }
 
-/* Withdraws the fence's proofs, so that no takeover relies on them any more. */
+/*
+ * Marks the node as "unfencing", so that no other node takes over its volumes any more on the grounds that it is
+ * fenced.
+ */
 static int begin_unfence(Job *j, FencingState *fencing_state, const char *node, StrList *ret,
                          struct storaged_error *err)
 {
@@ -397,7 +406,8 @@ static int begin_unfence(Job *j, FencingState *fencing_state, const char *node, 
         if (!str_eq(node, job_get_core(j)->node))
                 TRY(check_not_shut_out(j, fencing_state, node, ret, err));
         if (fencing_state_has_watchdog(fencing_state, node) && !fencing_state_is_online(job_get_core(j), node)) {
-                json_object_object_del(record, "watchdog"); /* or the node would be fenced again at once */
+                /* Clear the offline node's "watchdog" flag, or it would count as lost and be fenced again at once. */
+                json_object_object_del(record, "watchdog");
                 TRY(job_record_write(j, &fence_node_record_kind, node, record, NULL, err));
         }
         return set_state(j, fencing_state, node, "unfencing", err);
@@ -418,8 +428,9 @@ static int list_unrecorded(Job *j, FencingState *fencing_state, const char *node
 }
 
 /*
- * Removes a fence that has no record: when a split heals, one side's record is dropped, but its fences stay. Returns
- * false if a fence is left. There may never have been a fence, so after a failure the node's own trial write decides.
+ * Removes a fence that is missing from the record of fences. That happens when a split cluster rejoins: one side's
+ * record is dropped, but its fences stay on the storages. Returns false if a fence is left. The removal may fail
+ * because there never was a fence, so after a failure a test write by the node decides.
  */
 static bool revert_unrecorded(const Cutoff *x, bool is_forced)
 {
@@ -458,7 +469,10 @@ static int unfence_unrecorded(Job *j, FencingState *fencing_state, const char *n
         return 0;
 }
 
-/* Lets the node in again. Unless `is_forced`, the caller knows that the node has rebooted. */
+/*
+ * Restores the node's access to the storages. Unless `is_forced` is set, the caller must have verified that the node
+ * has rebooted.
+ */
 static int unfence(Job *j, FencingState *fencing_state, const char *node, bool is_forced, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, others = STRLIST_INIT;
@@ -496,8 +510,8 @@ static int unfence(Job *j, FencingState *fencing_state, const char *node, bool i
 }
 
 /*
- * Lets this node unfence itself. Its guests must be gone, so it has to reboot first, which the boot id in its entry
- * proves.
+ * Lets this node unfence itself. It must have rebooted first, so that its guests are gone. That is checked against the
+ * boot id in the record of fences.
  */
 static int rescue(Job *j, FencingState *fencing_state, struct storaged_error *err)
 {
@@ -651,7 +665,8 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
 /* --- fencing and unfencing on behalf of the HA manager */
 
 /*
- * Locks the fencing state, and checks that the order is still wanted. Returns 0, FENCE_E_UNWANTED or a negative errno.
+ * Takes the fencing lock, loads the state, and checks that the HA manager's request is still wanted. Returns 0,
+ * FENCE_E_UNWANTED or a negative errno.
  */
 static int begin_order(Job *j, const FenceOrder *order, FencingState *ret, struct storaged_error *err)
 {

@@ -29,8 +29,8 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
 typedef struct FenceOrder {
         const char *node;
         /*
-         * Called under the lock of fencing, before anything is changed. Returns 1 to go on, or 0 if the order is no
-         * longer wanted.
+         * Called under the cluster's fencing lock, before anything is changed. Returns 1 to go on, or 0 if the node
+         * should no longer be fenced or unfenced.
          */
         int (*is_wanted)(Job *j, const char *node, void *data, struct storaged_error *err);
         void *data;
@@ -42,7 +42,8 @@ enum {
 
 /*
  * Fences the node, or completes its fence. A new fence counts as automatic (fenced_is_automatic()). Fails with -EBUSY
- * if a storage has not proved the fence; fenced_is_proven() reports each storage as soon as it has.
+ * if the fence could not be verified on some storage. fenced_is_proven() returns true for each storage as soon as the
+ * fence is verified there.
  */
 int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err);
 /*

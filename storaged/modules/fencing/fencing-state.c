@@ -117,7 +117,10 @@ static int load_options(const Paths *p, FencingOptions *o)
 
 static void check_options(Aside *work)
 {
-        /* Only ignored lines are logged here. A caller that needs the options gets the error. */
+        /*
+         * Load the options only to log the lines that are ignored. An error is reported later, to the caller that needs
+         * the options.
+         */
         (void) load_options(&work->core->paths, &(FencingOptions) { 0 });
 }
 
@@ -135,8 +138,8 @@ const BackgroundTask fencing_options_background_task = { .wake_on = WAKE_ON_STAR
 /* --- loading and saving the fencing state in the cluster directory */
 
 /*
- * Loads the records of all present and former members. A damaged record is treated as missing, and its node will
- * replace it.
+ * Loads the records in which present and former members have published their addresses and boot ids. A damaged record
+ * is treated as missing, and its node will replace it.
  */
 static int load_records(const Paths *p, FencingState *r)
 {
@@ -205,7 +208,8 @@ int job_fencing_state_load_as(Job *j, bool has_ha, FencingState *ret, struct sto
         const Member *members = membership_get_members(c->members, &n);
         int r;
 
-        if (c->is_stopping) /* a file system that hangs must not delay the stop */
+        /* Don't read while storaged is stopping, because a hung cluster file system would delay the shutdown. */
+        if (c->is_stopping)
                 return error_set(err, -ECANCELED, "storaged is stopping");
         ret->is_cluster = membership_is_cluster(c->members);
         for (size_t i = 0; ret->is_cluster && i < n; i++)
@@ -341,8 +345,9 @@ int fencing_state_make_record(bool has_watchdog, json_object **ret)
         addresses = strlist_join(&list, ",");
         alloc_check(addresses);
         /*
-         * "volume-locks" and "volume-types" announce abilities to core/nodes/releases.c, core/storage/definition.c and
-         * nodes of 0.4.0. Older releases rewrite this record without them.
+         * The flags "volume-locks" and "volume-types" tell other nodes which features this release supports. They are
+         * read by core/nodes/releases.c, core/storage/definition.c and nodes with release 0.4.0. Older releases rewrite
+         * this record without them.
          */
         *ret = JSON_OBJECT(J_STRING("boot", boot), J_STRING("addresses", addresses), J_STRING("nvme-host", nvme_host),
                            J_BOOL01("watchdog", has_watchdog), J_BOOL01("volume-locks", true),

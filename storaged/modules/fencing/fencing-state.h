@@ -17,23 +17,32 @@ typedef struct FencingOptions {
 } FencingOptions;
 
 typedef struct FencingState {
-        ClusterLock *lock;   /* the lock of fencing, which saving the state needs; or NULL */
+        ClusterLock *lock;   /* the cluster's fencing lock, which is needed to save the state; or NULL */
         bool is_cluster;     /* if false, `nodes` lists the directories in nodes/ */
         StrList nodes;       /* the nodes' names, sorted by node id */
         json_object *fenced; /* the record of fenced nodes (core/nodes/fenced.h) */
-        /* {NODE: {"boot", "addresses", "nvme-host", "watchdog"}}, as each node wrote it; also former members' */
+        /*
+         * The record that each present or former member has published about itself: {NODE: {"boot", "addresses",
+         * "nvme-host", "watchdog"}}.
+         */
         json_object *records;
         RemovedNodes removed;
         json_object *host_ids;
         FencingOptions options;
 } FencingState;
 
-/* Logs what is ignored in cluster.cfg. Nothing else would read that file before it is needed. */
+/*
+ * Logs the lines of cluster.cfg that are ignored. Without this task, a mistake in that file would go unnoticed until
+ * its options are needed.
+ */
 extern const BackgroundTask fencing_options_background_task;
 
 void fencing_state_deinit(FencingState *r);
 int job_fencing_state_load(Job *j, FencingState *ret, struct storaged_error *err);
-/* Loads the state, with the options' defaults as they would be with or without HA resources. */
+/*
+ * Loads the fencing state. The defaults of the options depend on whether the cluster has HA resources, and `has_ha`
+ * says which case to assume.
+ */
 int job_fencing_state_load_as(Job *j, bool has_ha, FencingState *ret, struct storaged_error *err);
 /* Takes the cluster lock of fencing, and loads the state, which then owns the lock. */
 int job_fencing_state_lock(Job *j, FencingState *ret, struct storaged_error *err);

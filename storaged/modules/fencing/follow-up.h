@@ -4,11 +4,12 @@
 #include "modules/fencing/fencing-state.h"
 
 /*
- * Compares two readings of the record. Appends the entries that `self` made without a majority and that are gone to the
- * array *dropped, which it creates if need be. Each gets the member "node".
+ * Finds the fences that the node `self` made without a majority, and that have vanished from the record of fences
+ * between the readings `before` and `after`. Appends their entries to the array *dropped, which is created if
+ * necessary. Each entry gets the member "node".
  */
 int follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
-/* Puts a dropped entry back into the record, if a storage confirms that it still refuses the node. */
+/* Puts a lost entry back into the record of fences, if a storage confirms that it still refuses the node. */
 int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err);
 
 /* Whether this node has to repeat the fence of `node`. */

@@ -28,7 +28,8 @@ int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_
         if (r < 0)
                 return r;
         *ret_timeout_s = (unsigned) json_get_uint(answer, "timeout", 0);
-        if (*ret_timeout_s > c->gone_after_s) /* a driver may round the timeout up */
+        /* Check the timeout that the driver has actually set, because it may have rounded the value up. */
+        if (*ret_timeout_s > c->gone_after_s)
                 return error_set(err, -ERANGE,
                                  "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout", device,
                                  *ret_timeout_s);

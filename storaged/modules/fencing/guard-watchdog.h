@@ -4,10 +4,12 @@
 #include "core/nodes/guard-client.h"
 
 /*
- * Puts the guard in charge of the watchdog, which storaged hands over if it has the device open. A `timeout_s` of 0
- * disarms the watchdog for good. *ret_timeout_s is what the driver has set. Fails with -EAGAIN if the quorum check
- * fails, and with -ERANGE if the timeout does not suit Corosync or --gone-after. The other nodes go by this node's
- * record, so write a longer timeout there first.
+ * Puts storaged-guard in charge of the watchdog. If storaged has the device open, it hands the descriptor over. A
+ * `timeout_s` of 0 disarms the watchdog for good. *ret_timeout_s is the timeout that the driver has set.
+ *
+ * Fails with -EAGAIN if the quorum check fails, and with -ERANGE if the timeout does not suit Corosync or --gone-after.
+ * Before raising the timeout, publish the new value in this node's record, because the other nodes rely on the value
+ * there.
  */
 int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_timeout_s, struct storaged_error *err);
 /* Returns the watchdog to storaged when HA is no longer used. Fails with -EBUSY if the guard still has guests. */

@@ -15,7 +15,10 @@ typedef struct IdleWatchdog {
 
 /* Records that storaged or its guard has given up the device, which may still be running. Logs a failure. */
 void idle_watchdog_record(const Core *c, const char *device);
-/* Stops the recorded device, if there is one, or else starts to feed it. Logs a failure. */
+/*
+ * Stops the watchdog that idle_watchdog_record() has recorded, if there is one. If it can't be stopped, starts to feed
+ * it. Logs a failure.
+ */
 void idle_watchdog_adopt(IdleWatchdog *w, Core *c);
 /* Closes the device and removes the record, because the device is in use again. */
 void idle_watchdog_hand_over(IdleWatchdog *w, const Core *c);

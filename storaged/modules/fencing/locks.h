@@ -12,12 +12,15 @@
  * online.
  */
 int job_locks_list_holders(Job *j, StrList *ret, struct storaged_error *err);
-/* Breaks all locks of the node. The caller has proved that the node does nothing more under them. */
+/*
+ * Breaks all cluster locks of the node. The caller must have verified that the node can no longer do the work that
+ * these locks protect.
+ */
 int job_locks_break(Job *j, const char *node, struct storaged_error *err);
 /* Breaks only the node's locks of a storage that has fenced it, and of that storage's volumes. */
 int job_locks_break_storage(Job *j, const char *node, const char *storage, struct storaged_error *err);
 /*
- * Breaks the locks that a failover needs, of a member whose storaged is silent. The holder checks these locks before
- * each step.
+ * Breaks those cluster locks of a member that would block a failover, when that member's storaged does not respond.
+ * That is safe because the holder checks before each step that it still has these locks.
  */
 int job_locks_break_hung(Job *j, const char *node, struct storaged_error *err);

@@ -4,7 +4,7 @@
 #include "core/module.h"
 
 typedef struct FencingModuleState {
-        struct Fencing *upkeep; /* upkeep.h; NULL in a passive core, which runs no background tasks */
+        struct Fencing *upkeep; /* owned by upkeep.c; NULL in a read-only Core, which runs no background tasks */
 } FencingModuleState;
 
 FencingModuleState *fencing_module_state(const Core *c);

@@ -217,7 +217,10 @@ int job_power_edit(Job *j, const DeviceEdit *edit, struct storaged_error *err)
         return job_edit_file(j, &devices_file, apply_edit, (void *) edit, err);
 }
 
-/* Fails if the device reports an online node as off: the device of another machine would give false proofs. */
+/*
+ * Tests the node's fence device. Fails if the device reports an online node as off, because it may then control another
+ * machine, and would wrongly confirm that the node is off.
+ */
 int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *device = NULL, *o = json_object_new_object();

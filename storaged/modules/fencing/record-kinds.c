@@ -36,7 +36,8 @@ const RecordKind fence_devices_record_kind = {
                        "`storaged-fence-devices`."),
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
-        .restore = RESTORE_NAMED, /* an old address may be another machine's now */
+        /* Restore this file only on request, because an old device address may belong to another machine by now. */
+        .restore = RESTORE_NAMED,
         .lock = "storaged-fence-devices",
 };
 

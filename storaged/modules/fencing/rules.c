@@ -20,11 +20,15 @@
 #define WATCHDOG_S 60u
 #define DELAY_S 20u
 #define HA_WATCHDOG_S 15u
-/* HA fences this long before the watchdog's timeout ends, while its manager waits anyway */
+/*
+ * With HA, fencing starts this many seconds before the lost node's watchdog expires, since the HA manager has to wait
+ * until then anyway.
+ */
 #define HA_FENCE_LEAD_S 2u
 
 /*
- * Returns the shortest safe timeout. The survivors also stall while Corosync drops a node, and with HA the guard acts
+ * Returns the shortest watchdog timeout that can't reset a healthy node. It must allow for the time in which the
+ * surviving nodes stall while Corosync drops a failed node. With HA, it must also allow for storaged-guard, which acts
  * before the watchdog does.
  */
 static unsigned get_least_timeout(bool has_ha, uint64_t stall_usec)

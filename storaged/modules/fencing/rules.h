@@ -24,7 +24,7 @@ typedef struct WatchdogFacts {
         unsigned timeout_s;
         bool is_fenced, is_majority;
         uint64_t quorum_check_age_usec; /* the age of the last round trip through Corosync */
-        uint64_t files_age_usec;        /* since the cluster file system last answered that it has quorum */
+        uint64_t files_age_usec;        /* the time since the cluster file system last reported quorum */
 } WatchdogFacts;
 
 /* How often a node with a watchdog of that timeout checks its cluster file system. */
@@ -33,8 +33,8 @@ uint64_t fencing_get_probe_interval_usec(unsigned timeout_s);
 const char *fencing_judge_watchdog(const WatchdogFacts *f);
 
 /*
- * Whether the record explains why the LUNs of a volume group are reserved. If not, a part of the cluster that this node
- * has not heard from has reserved them, and may have fenced this node.
+ * Returns whether the record of fences explains why the LUNs of a volume group are reserved. If not, a part of the
+ * cluster that this node has not heard from has reserved them, and may have fenced this node.
  */
 bool fencing_explains_reservation(json_object *fenced, const char *vg);
 
@@ -48,8 +48,12 @@ typedef struct AwaitedFacts {
 enum awaited_verdict {
         AWAITED_WAIT,      /* let DLM keep waiting, because the node may still write */
         AWAITED_TELL,      /* tell DLM that the node is fenced, since the node holds no lock */
-        AWAITED_BY_GROUPS, /* tell DLM only if the volume groups confirm the fence, and DLM locks nothing else */
-        AWAITED_IF_UNUSED, /* tell DLM if DLM locks nothing at all */
+        /*
+         * Tell DLM that the node is fenced only if the volume groups confirm the fence, and DLM is used for nothing
+         * else.
+         */
+        AWAITED_BY_GROUPS,
+        AWAITED_IF_UNUSED, /* tell DLM that the node is fenced only if DLM locks nothing at all */
 };
 
 /* What to do about a node for whose fencing DLM waits. */
@@ -80,7 +84,10 @@ typedef struct RescueFacts {
         bool is_named; /* the administrator says that the node is powered off */
 } RescueFacts;
 
-/* The first member that keeps a fenced node from unfencing itself, or `n`. One that is online comes first. */
+/*
+ * Returns the index of the first member that keeps a fenced node from unfencing itself, or `n` if there is none. An
+ * online member is returned in preference to an offline one.
+ */
 size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n);
 
 /* Returns whether a probe's error code shows that the storage can't fence. Other errors may be temporary. */

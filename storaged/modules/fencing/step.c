@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each step gets a worker of its own: the storage's worker may be waiting for a lock of the node that is to be fenced.
+ * Runs the fencing actions of storage plugins. Each action gets a new worker, because the storage's usual worker may be
+ * waiting for a lock of the node that is to be fenced.
  */
 #include "modules/fencing/step.h"
 

@@ -4,7 +4,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 
-#define FENCING_STEPS_AT_ONCE 16 /* the limit on parallel steps, each of which needs a worker process */
+#define FENCING_STEPS_AT_ONCE 16 /* the limit on parallel fencing actions, as each needs a worker process */
 
 typedef struct FencingStep {
         const char *node, *storage, *action;
@@ -15,7 +15,7 @@ typedef struct FencingStep {
 bool fencing_step_is_offered(const StorageConfig *s, const char *action);
 /* Like fencing_step_is_offered(), but also true if this node lacks the plugin, and so can't know. */
 bool fencing_step_may_be_offered(const Core *c, const StorageConfig *s, const char *action);
-/* Runs the step on its node, and waits for the result. `ret` may be NULL. */
+/* Runs a plugin's fencing action on the node that `step` names, and waits for the result. `ret` may be NULL. */
 int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err);
-/* Runs a step on this node at the request of another node. Copies the step. */
+/* Runs a plugin's fencing action on this node, at the request of another node. Copies `step`. */
 void fencing_step_run(Core *c, const FencingStep *step, reply_fn fn, void *userdata);

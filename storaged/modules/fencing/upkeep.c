@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Several background tasks, each a job that events start and that is repeated after a failure. They are separate
- * because each may wait for a long time: a dead SAN must not keep a node from noticing that it is fenced. Without a
- * shared storage that can fence, nothing runs.
+ * The background tasks of fencing. They publish this node's addresses, register its reservation key, manage its
+ * watchdog, and fence lost nodes. Each task is started by events, and is repeated after a failure.
+ *
+ * The tasks are separate because each may wait for a long time. For example, a dead SAN must not keep a node from
+ * noticing that it is fenced. Without a shared storage that can fence, nothing runs.
  */
 #include "modules/fencing/upkeep.h"
 
@@ -58,10 +60,13 @@ typedef struct Fencing {
         bool is_guarded; /* storaged-guard is in charge of the watchdog */
         bool is_guard_armed;
         bool is_watchdog_busy; /* another program has the watchdog open */
-        bool is_recorded;      /* the cluster has this node's present record */
+        bool is_recorded;      /* the record with this node's addresses and boot id is published and current */
         bool has_enabled_keys; /* multipathd was configured to register reservation keys */
         json_object *fenced;   /* the record of fenced nodes, as it was last read */
-        /* entries that this node made without a majority, and that have vanished from the record; or NULL */
+        /*
+         * Fences that this node made without a majority, and that have vanished from the record of fences. NULL if
+         * there are none.
+         */
         json_object *dropped;
         char key[FENCING_STATE_KEY_SIZE];
         Uevents *paths;
@@ -132,7 +137,7 @@ static int keep_key(Job *j, const Fencing *f, const FencingState *fencing_state,
                 return 0;
         r = act(j, f, storage, "fence-register", false, err);
         if (!has_fences(f) || r == -ENOTBLK || r == -EOPNOTSUPP)
-                return 0; /* nothing depends on the key */
+                return 0; /* ignore the result, because no fence depends on the reservation key */
         if (r != -ESHUTDOWN)
                 return r;
         /*
@@ -152,8 +157,8 @@ static int keep_key(Job *j, const Fencing *f, const FencingState *fencing_state,
 }
 
 /*
- * Has multipathd register the key on new paths before it uses them, since on a reserved LUN writes over a path without
- * the key fail. multipathd learns the key from the next registration.
+ * Makes multipathd register this node's reservation key on each new path before using it. On a reserved LUN, writes
+ * over a path without the key would fail. multipathd learns the key from the next registration.
  */
 static void enable_keys(Job *j, Fencing *f)
 {
@@ -215,8 +220,8 @@ static void on_uevent(void *userdata, const Uevent *e)
 }
 
 /*
- * Writes the key to the file from which the LVM plugin registers it when it starts a group's locks. An empty `key`
- * removes the file.
+ * Writes this node's reservation key to a file for the LVM plugin, which registers the key when it starts a volume
+ * group's lockspace. An empty `key` removes the file.
  */
 static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
 {
@@ -249,8 +254,8 @@ static int restore_dropped(Job *j, void *data, struct storaged_error *err)
 }
 
 /*
- * Reacts to the current record of fences. New paths are watched only while a LUN may be reserved, since all nodes
- * register again before a fence.
+ * Reacts to the current record of fences. New paths to LUNs are watched only while a LUN may be reserved. At other
+ * times a path without a reservation key does no harm, because all nodes register their keys again before a fence.
  */
 static int follow_fences(Fencing *f, const FencingState *fencing_state, struct storaged_error *err)
 {
@@ -341,8 +346,8 @@ static void plan_retries(Fencing *f, const FencingState *fencing_state)
 /* --- publishing this node's record, and arming its watchdog */
 
 /*
- * Schedules an update of this node's record, if the node needs one. A cluster member keeps its record even if no
- * storage can fence, because unfencing needs the record as proof of a reboot.
+ * Schedules an update of the record with this node's addresses and boot id, if the node needs such a record. A cluster
+ * member keeps it even if no storage can fence, because unfencing uses the boot id to verify a reboot.
  */
 static void schedule_record_update(Core *c)
 {
@@ -416,12 +421,17 @@ static int probe_files(Core *c, void *data, struct storaged_error *err)
             str_printf(&members, "%s/.members", c->paths.cluster) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = fs_read_file(members, RECORD_SIZE_MAX, &text, &len);
-        if (r == -ENOENT || r == -ENOTDIR) /* a plain directory; or an empty mount point, which has no cluster.cfg */
+        /*
+         * Without the file .members, this is either a plain directory or an empty mount point. Only the plain directory
+         * has cluster.cfg.
+         */
+        if (r == -ENOENT || r == -ENOTDIR)
                 p->is_in_step = fs_exists(options) > 0;
         else
                 p->is_in_step = r >= 0 ? has_quorum(text, len) : r == -EFBIG;
         if (p->is_in_step)
-                (void) fenced_load(&c->paths, &p->fenced, &ignored); /* a damaged record must not reset all nodes */
+                /* Ignore a damaged record of fences, because failing here would make the watchdogs reset all nodes. */
+                (void) fenced_load(&c->paths, &p->fenced, &ignored);
         return 0;
 }
 
@@ -465,7 +475,8 @@ static int follow_guard(Fencing *f, struct storaged_error *err)
                 idle_watchdog_adopt(&f->idle, f->core);
                 return 0;
         }
-        if (f->watchdog) /* the guard learns the device's name only if it arms the device */
+        /* Record the device's name here, because the guard learns that name only if it arms the device itself. */
+        if (f->watchdog)
                 idle_watchdog_record(f->core, f->options.watchdog);
         f->watchdog = watchdog_leave(f->watchdog);
         idle_watchdog_deinit(&f->idle);
@@ -480,7 +491,7 @@ static int arm_watchdog(Fencing *f, struct storaged_error *err)
         if (f->idle.device && !str_eq(f->idle.device, o->watchdog))
                 return error_set(err, -EPERM, "the watchdog %s can't be stopped: reboot this node to use %s",
                                  f->idle.device, o->watchdog);
-        idle_watchdog_deinit(&f->idle); /* a device can be opened only once */
+        idle_watchdog_deinit(&f->idle); /* close the idle watchdog first, because a device can be opened only once */
         r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
         if (r < 0)
                 idle_watchdog_adopt(&f->idle, f->core);
@@ -490,9 +501,14 @@ static int arm_watchdog(Fencing *f, struct storaged_error *err)
 }
 
 /*
- * Arms or disarms the watchdog. It is first armed in a majority, so that a node that boots alone is not reset again and
- * again. A storaged that restarts without quorum arms it all the same if the node's record says so, because the other
- * nodes rely on that record. A cluster that needs all its nodes gets no watchdog, which would only reset the survivor.
+ * Arms or disarms the watchdog.
+ *
+ * It is first armed only once this node is part of a majority, so that a node that boots alone is not reset again and
+ * again. If storaged restarts without quorum, it still arms the watchdog if the node's published record says that it is
+ * armed, because the other nodes rely on that record.
+ *
+ * A cluster that needs all its nodes for quorum gets no watchdog, because after one node fails it would only reset the
+ * survivors.
  */
 static int keep_watchdog(Fencing *f, const FencingState *fencing_state, const char *boot, struct storaged_error *err)
 {
@@ -701,7 +717,10 @@ int fencing_open(Core *c)
         f->core = c;
         f->idle = IDLE_WATCHDOG_INIT;
         fencing_module_state(c)->upkeep = f;
-        /* An idle watchdog must be fed at once. The background task repeats this call, and reports a failure. */
+        /*
+         * Check the watchdog now, because one that is unused but can't be stopped must be fed at once. The background
+         * task repeats this call, and reports a failure.
+         */
         (void) follow_guard(f, NULL);
         return 0;
 }

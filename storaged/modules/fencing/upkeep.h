@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What each node does by itself for fencing: its record, its reservation key, its watchdog, and fencing lost nodes. */
+/*
+ * The background work that each node does for fencing. It publishes its addresses and boot id, registers its
+ * reservation key, manages its watchdog, and fences lost nodes.
+ */
 #include "core/job/background-task.h"
 
-/* Updates this node's record, arms or disarms its watchdog, and wakes the other background tasks of upkeep.c. */
+/*
+ * Publishes this node's addresses and boot id, arms or disarms its watchdog, and wakes the other background tasks of
+ * upkeep.c.
+ */
 extern const BackgroundTask fencing_background_task;
 
 /* Creates the module's state. Returns 0 or -ENOMEM. */
@@ -14,7 +20,10 @@ void fencing_close(Core *c);
 bool fencing_is_automatic(const Core *c);
 /* The watchdog, if storaged has armed it; else -EBADF. Borrowed. */
 int fencing_get_watchdog_fd(const Core *c);
-/* Returns the armed watchdog's descriptor, or else that of the idle watchdog that storaged feeds. */
+/*
+ * Returns the descriptor of the armed watchdog, or else that of an unused watchdog that storaged feeds because it can't
+ * be stopped.
+ */
 int fencing_get_fd_for_guard(const Core *c);
 /* Reads the guard's state again, because storaged-guard may have taken the watchdog or given it back. */
 void fencing_follow_guard(Core *c);

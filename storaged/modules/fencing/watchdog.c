@@ -74,7 +74,8 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
         r = watchdog_timeout_set(w->fd, path, &timeout_s, err);
         if (r < 0)
                 return r;
-        if (timeout_s > c->gone_after_s) /* a driver may round the timeout up */
+        /* Check the timeout that the driver has actually set, because it may have rounded the value up. */
+        if (timeout_s > c->gone_after_s)
                 return error_set(err, -ERANGE,
                                  "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout", path,
                                  timeout_s);

@@ -17,7 +17,7 @@
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
-#define TIMEOUT_USEC (90 * USEC_PER_SEC) /* longer than the agents' own timeouts */
+#define TIMEOUT_USEC (90 * USEC_PER_SEC) /* longer than the helper programs' own timeouts */
 #define IDLE_USEC (3 * USEC_PER_SEC)
 
 struct GuestAgents {
@@ -53,7 +53,10 @@ void guest_agents_end(Core *c)
         free(TAKE(guest_module_state(c)->agents));
 }
 
-/* Adds the guest to a call, without its disk references: they may be many, and the helpers know them best. */
+/*
+ * Adds the guest's description to a call to a helper program. Its disk references are left out, because they may be
+ * many, and the helpers can find them out themselves.
+ */
 static int add_guest(json_object *call, const Guest *guest)
 {
         Guest bare = *guest;

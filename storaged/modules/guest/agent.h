@@ -8,8 +8,8 @@
 enum guest_agent { AGENT_QEMU, AGENT_LIBVIRT, AGENT_MAX };
 
 /*
- * Keeps one connection to a monitor across several commands, so that no other client gets in between. A monitor serves
- * one client at a time: hold it only for a moment. Zeroed is closed.
+ * Keeps one connection to a QEMU monitor open across several commands, so that no other client gets in between. Hold it
+ * only briefly, because a monitor serves one client at a time. A zeroed struct has no connection.
  */
 typedef struct QmpHold {
         Worker *worker;
@@ -31,7 +31,10 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest
 /* Like job_agent(), in a process that `hold` keeps for the next call. */
 int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest, json_object *args,
                    json_object **ret, struct storaged_error *err);
-/* Runs an operation in the helper that suits the guest's owner. Takes `args`. `hold` and `ret` may be NULL. */
+/*
+ * Runs an operation in storaged-libvirt or storaged-guest, depending on what manages the guest. Takes ownership of
+ * `args`. `hold` and `ret` may be NULL.
+ */
 int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret,
                     struct storaged_error *err);
 /* Runs an operation of storaged-guest that may hang with a storage. Returns -ETIMEDOUT after the timeout. */

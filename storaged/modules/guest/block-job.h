@@ -7,7 +7,10 @@ typedef struct BlockJob {
         const Guest *guest;
         QmpHold *monitor; /* optional: a connection to the monitor that stays open */
         const char *id;   /* the job's id in QEMU */
-        /* libvirt names a job only by its disk. The target tells this job from another that has replaced it. */
+        /*
+         * The job's disk, by which alone libvirt identifies a job. The target below distinguishes this job from a later
+         * job on the same disk.
+         */
         const char *disk;
         const char *target_path, *target_volid; /* the job's target, given either as a path or as a volume id */
 } BlockJob;
@@ -43,7 +46,10 @@ static inline bool block_job_has_ended(const BlockJobStatus *s)
 int job_block_job_read(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err);
 /* Limits the job to `speed` bytes a second; 0 removes the limit. A job that is ending refuses. */
 int job_block_job_set_speed(Job *j, const BlockJob *b, uint64_t speed, BlockJobStatus *ret, struct storaged_error *err);
-/* Tells a ready or almost ready job to switch to its target. `is_refused` stays set if the job has ended or is full. */
+/*
+ * Tells a ready or almost ready job to switch to its target. ret->is_refused stays set if the job has ended, or if its
+ * target has no free space.
+ */
 int job_block_job_pivot(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err);
 /* Takes one step towards the job's end: cancels the job, or dismisses it if it has concluded. */
 int job_block_job_abort(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err);

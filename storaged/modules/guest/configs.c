@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Caches the guests' configuration files in memory. pmxcfs and clusterfs count changes in .version, and give each guest
- * a version in .vmlist, so only changed files are read. That happens in small batches, because leases wait for the same
- * thread. A text is at least as new as its version, since the list is read first.
+ * Caches the guests' configuration files in memory. pmxcfs and clusterfs count changes in the file .version, and list a
+ * version for each guest in .vmlist, so only changed files are read.
+ *
+ * The files are read in small batches, because operations on leases wait for the same I/O thread. .vmlist is read
+ * before the files, so a cached text is never older than the version that is stored with it.
  */
 #include "modules/guest/configs.h"
 

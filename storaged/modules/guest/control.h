@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Pauses and resumes guests. Whoever pauses a guest holds a lock, its turn, until the guest is resumed, so nobody else
- * in this daemon resumes the guest in between. The caller's journal remembers the pause across a crash.
+ * Pauses and resumes guests. Whoever pauses a guest holds that guest's pause lock, also called its "turn", until the
+ * guest is resumed. So nobody else in this daemon resumes the guest in between. To survive a crash, the caller must
+ * record the pause in its own on-disk journal.
  */
 #include "modules/guest/agent.h"
 
@@ -39,7 +40,10 @@ void guest_control_deinit(GuestControl *c);
 int job_guest_await_turn(Job *j, GuestControl *c, struct storaged_error *err);
 /* Returns the guest's enum run_state, or an error. */
 int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *err);
-/* If the guest runs, calls `note` and pauses it. `note` may be NULL; it records that the caller has to resume it. */
+/*
+ * Pauses the guest if it is running. Before that, calls the optional callback `note`, in which the caller can record
+ * that it must resume the guest.
+ */
 int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct storaged_error *err);
 /*
  * Resumes the guest, and releases its pause lock. Returns -EALREADY if the guest is not paused for the reason given in

@@ -48,7 +48,8 @@ typedef struct Followed {
 typedef struct Follower {
         sd_event_source *watch;
         VEC(Followed) guests;  /* only the background task's job changes this list */
-        bool needs_full_check; /* leases may be gone, or paths may have become volumes */
+        /* Recheck all guests, because leases may have vanished, or a disk's path may now belong to a storage. */
+        bool needs_full_check;
 } Follower;
 
 static void drop(Follower *all, size_t i)
@@ -79,8 +80,8 @@ int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_e
 }
 
 /*
- * Changes only the lease. With a `pid`, ties the lease to that process or unties it. With 0, takes or releases the
- * lease.
+ * Changes the volume's lease without touching its device. With a `pid`, records that process in the lease or removes it
+ * from there, depending on `op`. With 0, takes or releases the lease.
  */
 static int follow_volume(Job *j, enum volume_op op, const char *volid, pid_t pid, struct storaged_error *err)
 {
@@ -171,8 +172,9 @@ static int read_status(Job *j, const char *name, Guest *ret, struct storaged_err
 }
 
 /*
- * Whether the guest's state allows new leases. A migration decides its own leases. After an I/O error, a new lease
- * would hide that another node has written.
+ * Returns whether new leases may be taken for the guest in its present state. They may not during a migration, which
+ * manages the leases itself. Nor may they after an I/O error, because a new lease would hide that another node has
+ * written to the disk meanwhile.
  */
 static bool may_take_leases(const Guest *g)
 {
@@ -327,7 +329,8 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        if (!domain_has_hook(c)) /* without libvirt's hook, the leases would never be released */
+        /* Take no leases if storaged's libvirt hook is not installed, because they would never be released. */
+        if (!domain_has_hook(c))
                 return 0;
         guest_module_state(c)->follower = guest_module_state(c)->follower ?: calloc(1, sizeof(Follower));
         r = guest_module_state(c)->follower ? update_guests(c) : -ENOMEM;
@@ -411,7 +414,11 @@ int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error 
 
         if (g->owner == GUEST_NONE || (g->owner == GUEST_LIBVIRT && domain_has_hook(job_get_core(j))))
                 return 0;
-        view.is_running = !g->is_container; /* only its configuration says what a container has open */
+        /*
+         * Treat a container as stopped, so that its disks are taken from its configuration: nothing else shows which
+         * volumes a container has open.
+         */
+        view.is_running = !g->is_container;
         TRY(job_guest_choose_volumes(j, g, err));
         TRY(job_guest_volumes(j, &view, &volumes, err));
         VEC_EACH (v, &volumes) {
@@ -442,8 +449,8 @@ static bool is_needed(const Inventory *running, const char *volid)
 }
 
 /*
- * Whether a guest may use a volume whose storage is not usable on this node. The general inventory does not recognize
- * the open files of such a storage, so this asks for the volume itself.
+ * Returns whether a guest may be using a volume whose storage is not usable on this node. A scan of all guests does not
+ * recognize open files on such a storage, so this function scans for the specific volume.
  */
 static bool may_be_needed_unseen(Job *j, const char *volid)
 {
@@ -461,7 +468,10 @@ static bool may_be_needed_unseen(Job *j, const char *volid)
                is_needed(&running, volid);
 }
 
-/* A lease that can't be released now is given up when another node asks for it. */
+/*
+ * Releases the leases that no running guest needs any more. A lease that can't be released now is given up when another
+ * node asks for it.
+ */
 int job_follow_ends(Job *j, const Inventory *running, json_object *volids, StrList *ret_kept,
                     struct storaged_error *err)
 {

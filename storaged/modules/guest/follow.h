@@ -12,7 +12,10 @@
 extern const BackgroundTask follow_background_task;
 
 void follow_end(Core *c);
-/* Reports the guests that have a disk which another node holds. libvirt asks nobody before a hot plug. */
+/*
+ * Reports the guests that have a disk whose lease another node holds. storaged can't prevent that, because libvirt
+ * calls no hook before it hot-plugs a disk.
+ */
 void follow_report_conflicts(Problems *list);
 /*
  * Takes the lock for changing the guest's leases. Without the lock, a lease could be taken just after the guest has
@@ -21,8 +24,9 @@ void follow_report_conflicts(Problems *list);
 int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err);
 
 /*
- * Checks a running guest that has no hook. Returns 1 if the guest lacked a lease, else 0. Unless `followed` is NULL,
- * takes the free leases, and appends their volumes to that list.
+ * Checks the leases of a running guest whose start no hook has reported to storaged. Returns 1 if the guest lacked a
+ * lease, else 0. Unless `followed` is NULL, takes the missing leases that are free, and appends their volumes to that
+ * list.
  */
 int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error *err);
 /* Releases the leases of the `volids` that no guest uses any more, and appends the others to *ret_kept. */

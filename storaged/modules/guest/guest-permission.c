@@ -61,8 +61,9 @@ static void on_guests(void *userdata, const Reply *reply, const struct storaged_
         (void) reply;
         if (!err && g && require(s->request, s->any, g->id, access_get_uuid(g), &why) >= 0) {
                 /*
-                 * Pass the id, since the name may soon mean another guest. The cluster's routes keep the name: they
-                 * only read, and report name conflicts.
+                 * Give the handler the guest's id, because the name may refer to another guest by the time it is used.
+                 * Cluster-wide routes get the name instead, because they only read, and they report guests that share a
+                 * name.
                  */
                 s->handler(s->request, s->is_local && g->vmid > 0 ? g->id : name);
                 return;

@@ -29,7 +29,8 @@ static bool needs_storage(const Guest *g, const char *storage)
 int guests_add_users(const Inventory *v, const char *storage, const char *node, json_object *rows)
 {
         size_t n_before = json_count_rows(rows);
-        uint64_t last = 0; /* a guest may be seen on two nodes while it migrates */
+        /* The last VMID that was added. It avoids duplicates, because a migrating guest may be listed on two nodes. */
+        uint64_t last = 0;
 
         INVENTORY_EACH (g, v) {
                 bool is_wanted = storage && (g->vmid > 0 ? g->vmid != last : !json_find_row(rows, "guest", g->id)) &&
@@ -107,8 +108,8 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
 /* --- finding the guest that uses a volume */
 
 /*
- * Adds the formats that all of the guest's references to the volume accept. A disk may also be the TPM state of a
- * snapshot.
+ * Adds to `use` the image formats that all of the guest's references to the volume accept. There can be several
+ * references: for example, a disk may also be the TPM state of a snapshot.
  */
 static int add_formats(const Guest *g, const char *volid, json_object *use)
 {

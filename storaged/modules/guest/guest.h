@@ -10,11 +10,16 @@
 void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata);
 
 /*
- * Who uses the volume, on any node. *ret is a "use": the guest, with "disk" instead of its lists, and with the
- * "formats" that it accepts besides the present one, "needs_file"?, "no_chains"?, "is_in_snapshot"?, and
- * "followers"?: the uses of other guests of its node that share a snippet or an ISO image; or
- * {"owner": "none", "running": 0}. "running" is 1 only if the guest has the volume attached. Unused disks and those of
- * snapshots have no "disk". -EBUSY: several guests use it, or the in-use check refuses to move it.
+ * Finds the guest that uses the volume, on any node. Returns -EBUSY if several guests use it, or if the in-use check
+ * refuses to move it.
+ *
+ * *ret is a JSON object called a "use". If no guest uses the volume, it is {"owner": "none", "running": 0}. Otherwise
+ * it describes the guest, with the one "disk" instead of the guest's lists of disks. Unused disks and those of
+ * snapshots have no "disk". "running" is 1 only if the guest has the volume attached.
+ *
+ * "formats" lists the formats that the guest accepts besides the present one. Optional members are "needs_file",
+ * "no_chains", "is_in_snapshot" and "followers". "followers" has the uses of other guests on the same node that share
+ * the snippet or ISO image.
  */
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err);
 /*
@@ -23,8 +28,8 @@ int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged
 int job_guests_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err);
 
 /*
- * All guests of the cluster by their records, without asking a node or libvirtd: first libvirt's, then those with a
- * <vmid>.conf, by VMID. After an error, *ret has what was read.
+ * Lists all guests of the cluster from stored files, without asking other nodes or libvirtd. libvirt's guests come
+ * first, and then those with a <vmid>.conf, sorted by VMID. After an error, *ret has the guests that were read so far.
  */
 int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err);
 

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The volumes of HA resources. The cluster will start these guests, even if no node that answers has them now. */
+/*
+ * Finds the volumes of HA resources. They count as needed even if no reachable node has their guest now, because the
+ * cluster will start that guest.
+ */
 #include "modules/guest/in-use.h"
 
 /* Appends the volumes that the query selects to v->ha_volumes. Without HA it reads nothing. */

@@ -3,8 +3,8 @@
 /* Which of this node's disks a guest's path leads to. */
 
 /*
- * Sets *name to the kernel's name of the disk that a path in /dev is, or lies on as a partition or a map. It stays as
- * it is if there is no such device. 0 or -ENOMEM.
+ * Sets *name to the kernel's name of the disk behind a path in /dev. The path may be the disk itself, a partition, or a
+ * device-mapper device on it. *name stays unchanged if there is no such device. Returns 0 or -ENOMEM.
  */
 int host_disk_find(const char *root, const char *path, char **name);
 /*

@@ -73,7 +73,10 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
 
 #define AS_DISK "attach the volume as an ordinary disk"
 
-/* Whether the volume would lose its activation at boot. LVs that were named by hand keep their autoactivation. */
+/*
+ * Returns whether the volume would no longer be activated at boot. LVs with non-standard names are not affected,
+ * because they keep their autoactivation.
+ */
 static bool is_activated_on_demand(const DiskRef *n, const char *storage)
 {
         struct storaged_volname name;

@@ -38,7 +38,7 @@ typedef struct Checked {
         VEC(int) locks;
         json_object *result; /* the operation's result; after a rename, the volume's new id */
         bool is_harmless;    /* guests can't be harmed, so only the size in their configurations matters */
-        bool is_noted;       /* the rename has a record (renamed.h) */
+        bool is_noted;       /* the rename has been recorded on disk; see renamed.h */
 } Checked;
 
 static void checked_free(void *data)
@@ -118,8 +118,8 @@ static void warn_of_stale_size(const Checked *g, const struct storaged_error *wh
 }
 
 /*
- * Fails or warns if a configuration can't get the new size. Scripts resize from any node, and with the storage's
- * privileges alone, so they only get a warning.
+ * Handles a resize whose new size can't be written into a guest's configuration, by failing or warning. Scripts get
+ * only a warning, because they resize from any node, and may have privileges only on the storage.
  */
 static int judge_stale_size(const Checked *g, const struct storaged_error *why, struct storaged_error *err)
 {
@@ -267,8 +267,8 @@ static int check_upload(Job *j, const Checked *g, struct storaged_error *err)
 }
 
 /*
- * Reads the first part of the inventory, for one request of a storage at a time. Otherwise a script that frees hundreds
- * of volumes would start a process for each.
+ * Reads the part of the list of guests that is gathered before the volume's lock is taken. Only one request per storage
+ * does so at a time. Otherwise a script that frees hundreds of volumes would start a helper process for each.
  */
 static int preview_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -281,8 +281,9 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
 
         (void) ret;
         /*
-         * Trust the configurations of silent nodes when Proxmox VE calls, since it can't undo its earlier steps. On a
-         * managed storage, each of its guests has a lease.
+         * For a request from Proxmox VE, rely on the guest configurations of nodes that don't answer, because Proxmox
+         * VE could not undo its earlier steps after a refusal. That is safe on a managed storage, where each of its
+         * guests has a lease.
          */
         if (r >= 0 && json_get_bool(g->request->args, "reclaim", false))
                 r = job_managed_get(j, g->request->storage, err);
@@ -293,8 +294,8 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
 }
 
 /*
- * Refuses to read a volume while a guest writes to one of its snapshot files, which then has newer data. Silent nodes
- * are ignored, since they must not prevent a backup.
+ * Refuses to read a volume while a guest writes to one of its snapshot files, which then has newer data. Nodes that
+ * don't answer are ignored, since they must not prevent a backup.
  */
 static int check_source_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -380,7 +381,10 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
 
         if (!volume_is_free(records) || records->is_shared_disk)
                 return 0;
-        /* On a managed storage, each running guest with a <vmid>.conf has its leases. */
+        /*
+         * Read the <vmid>.conf files only if the storage is not managed. On a managed storage, each such guest that
+         * runs has leases, which protect it already.
+         */
         if (TRY(job_managed_get(j, g->request->storage, err)) == 0)
                 TRY(job_inventory_of_configs(j, g->volid, &confs, err));
         TRY(job_running_find_nodes(j, g->volid, &nodes, err));
@@ -465,7 +469,11 @@ static int follow_size_run(Job *j, void *data, json_object **ret, struct storage
 
                 r = job_guest_switch_locked(j, guest, &pair, 1, &why);
         }
-        if (r < 0) /* only warn: after a failure, the caller would grow the volume once more */
+        /*
+         * Only warn, because the resize has succeeded, and an error would make the caller grow the volume a second
+         * time.
+         */
+        if (r < 0)
                 warn_of_stale_size(g, &why);
         return 0;
 }
@@ -521,7 +529,8 @@ static void on_changed(void *userdata, const Reply *reply, const struct storaged
         Checked *g = userdata;
         bool is_rename = !get_size_rule(g->request);
 
-        g->request->lock = cluster_lock_release(g->request->lock); /* libvirt's hook may be waiting for the lock */
+        /* Release the volume's lock first, because libvirt's hook may be waiting for it. */
+        g->request->lock = cluster_lock_release(g->request->lock);
         g->result = json_object_get(reply->data);
         if (err || (is_rename && !g->result))
                 on_followed(g, NULL, err);
@@ -560,7 +569,7 @@ static bool is_harmless(const VolumeJob *request, const StorageConfig *s)
 
         if (volname_parse(s->type->naming, request->volname, &name, NULL) < 0)
                 return false;
-        /* no guest runs on a backup, and backups are pruned by the thousand */
+        /* Skip the check for backups: no guest runs on one, and thousands may be pruned at once. */
         if (name.content == STORAGED_CONTENT_BACKUP)
                 return true;
         return intent_of(request) == IN_USE_CHANGE && s->type->naming != STORAGED_NAMING_FILE &&

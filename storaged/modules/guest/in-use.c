@@ -126,7 +126,10 @@ static enum in_use_verdict judge_move(const Guest *g, const DiskRef *n, const ch
         return judge_switch(g, n, volid, err);
 }
 
-/* Judges a process or mount that is not a guest. A move may copy a volume that such a user only reads. */
+/*
+ * Decides whether the operation is allowed while a mount, or a process that is not a guest, uses the volume. A move may
+ * copy a volume that such a user only reads.
+ */
 static enum in_use_verdict judge_other(const Guest *g, const DiskRef *n, const char *volid, enum in_use_intent intent,
                                        struct storaged_error *err)
 {
@@ -141,8 +144,8 @@ static enum in_use_verdict judge_other(const Guest *g, const DiskRef *n, const c
 }
 
 /*
- * Judges a guest whose drive is a snapshot's file. Once that file is written to, the layers above it are outdated: a
- * copy or a merge would mix old and new data.
+ * Decides whether the operation is allowed when a guest uses one of the volume's snapshot files as its drive. Once that
+ * file is written to, the layers above it are outdated, so a copy or a merge would mix old and new data.
  */
 static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const DiskRef *n, const char *volid,
                                                    enum in_use_intent intent, struct storaged_error *err)
@@ -172,7 +175,10 @@ static enum in_use_verdict judge_disk_ref(const Guest *g, const DiskRef *n, cons
                 return judge_snapshot_as_drive(g, n, volid, intent, err);
         if (intent == IN_USE_MOVE)
                 return judge_move(g, n, volid, err);
-        /* Guests that only read a volume need no lease, and share it. */
+        /*
+         * A guest that only reads the volume does not block its release, because readers share a volume without a
+         * lease.
+         */
         const bool only_reads = (n->is_readonly && !disk_ref_is_below_overlay(g, n)) || is_snippet(n);
         if (intent == IN_USE_RELEASE && only_reads)
                 return IN_USE_PASS;
@@ -187,13 +193,14 @@ static enum in_use_verdict judge_disk_ref(const Guest *g, const DiskRef *n, cons
         switch (intent) {
         case IN_USE_REWRITE:
                 why = is_layer(n) ? why_it_must_stay(n) : NULL;
-                if (!n->is_readonly && str_eq(g->pinned, GUEST_SAVED)) /* saved memory has caches of the disk */
+                /* The guest's saved memory contains cached data of the disk, so the disk must not change. */
+                if (!n->is_readonly && str_eq(g->pinned, GUEST_SAVED))
                         why = "its saved memory would no longer match the disk: run `virsh managedsave-remove` first";
                 return why ? refuse(g, n, volid, why, err) : IN_USE_PASS;
         case IN_USE_FREE:
                 /*
-                 * A configuration may still name a linked clone that is gone. While the clone exists, the storage
-                 * itself protects the template.
+                 * Don't refuse to free a template only because a configuration names a linked clone of it, since that
+                 * clone may be gone. While the clone exists, the storage itself protects the template.
                  */
                 why = n->role == DISK_REF_BACKING && n->is_configured && g->vmid > 0 ? NULL : why_it_must_stay(n);
                 return why ? refuse(g, n, volid, why, err) : IN_USE_WARN;
@@ -252,8 +259,9 @@ static bool is_sibling(const char *a, const char *b)
 }
 
 /*
- * Refuses a volume that no guest is known to have, if its name suggests a guest on a silent node. libvirt attaches a
- * disk without asking storaged, so what that node has published may lack the newest disks.
+ * Refuses the operation on a volume that no known guest uses, if the volume's name suggests a guest on a node that does
+ * not answer. libvirt attaches a disk without asking storaged, so the list that its node has last published may lack
+ * the newest disks.
  */
 static int check_unpublished(const Inventory *v, const char *volid, struct storaged_error *err)
 {
@@ -274,7 +282,10 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
         const DiskRef *overlay = intent > IN_USE_CHANGE && intent != IN_USE_MOVE ? overlays_get(v, volid) : NULL;
         bool is_mirrored = false;
 
-        /* Check the guests first: their messages explain what their swtpm or loop device has open. */
+        /*
+         * Check the guests before other processes. If a guest's swtpm or loop device has the volume open, the error
+         * about the guest is the more helpful one.
+         */
         INVENTORY_EACH (g, v) {
                 const DiskRef *n = NULL;
 
@@ -296,8 +307,8 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
 }
 
 /*
- * Whether `n` is the backing file through which a foreign overlay enters the volume's chain. The storage relinks the
- * files of its own chain, but not that overlay.
+ * Returns whether `n` is a file of the volume's snapshot chain that directly backs an overlay outside that chain. When
+ * the chain changes, the storage updates the backing file names in its own files, but not in that overlay.
  */
 static bool enters_chain(const Guest *g, const DiskRef *n, const char *volid)
 {
@@ -363,7 +374,10 @@ int in_use_check_paths(const Inventory *v, const char *volid, const char *path, 
         return 0;
 }
 
-/* Adds the overlays of the volume. Only a move searches all storages, since a script may free thousands of volumes. */
+/*
+ * Adds to `v` the images that use the volume as a backing file. Only a move searches all storages for them, because
+ * that would be too slow for a script that frees thousands of volumes.
+ */
 static int add_overlays(Job *j, const char *volid, enum in_use_intent intent, Inventory *v, struct storaged_error *err)
 {
         char storage[STORAGE_ID_MAX];

@@ -25,13 +25,14 @@ enum in_use_verdict {
 };
 
 /*
- * Returns the gravest verdict on any of the guest's disk references, and that reference in *ret_disk_ref (may be NULL).
+ * Judges the operation against each of the guest's references to the volume, and returns the strictest verdict. Stores
+ * the deciding reference in *ret_disk_ref, unless that pointer is NULL.
  */
 enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_intent intent,
                                  const DiskRef **ret_disk_ref, struct storaged_error *err);
 /*
- * Fails with -EBUSY if a guest forbids the operation, or an overlay would break. The plan of a move reports overlays
- * itself.
+ * Fails with -EBUSY if a guest's use of the volume forbids the operation, or if the operation would break an overlay.
+ * For a move, overlays are left to the move's planning, which reports them itself.
  */
 int in_use_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err);
 /*
@@ -39,7 +40,10 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
  * or NULL.
  */
 int in_use_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err);
-/* Fails with -EBUSY if the volume's snapshot is part of a snapshot that libvirt has made, and would go on listing. */
+/*
+ * Fails with -EBUSY if the volume's snapshot `name` belongs to a guest snapshot that libvirt has made. libvirt would
+ * keep listing that snapshot after its data was gone.
+ */
 int in_use_check_snapshot(const Inventory *v, const char *volid, const char *name, struct storaged_error *err);
 /*
  * Returns -EBUSY if a guest opens the volume by a path other than `path`, because QEMU would look for the volume's
@@ -54,13 +58,16 @@ int job_check_in_use(Job *j, const char *volid, const char *node, enum in_use_in
                      struct storaged_error *err);
 InventoryQuery in_use_get_query(const char *volid, enum in_use_intent intent);
 /*
- * Reads the second part of the inventory (enum inventory_part), adds it to the first part in `v`, and checks all
- * guests.
+ * Completes the in-use check under the volume's lock. `v` has the guests that were read before the lock was taken (enum
+ * inventory_part). This function adds the rest, and checks them all.
  */
 int job_check_in_use_locked(Job *j, const InventoryQuery *query, enum in_use_intent intent, Inventory *v,
                             struct storaged_error *err);
 
-/* in-use-storage.c: -EBUSY if a guest would lose a volume by the storage's new pool, namespace or directory. */
+/*
+ * Returns -EBUSY if a guest would lose a volume because the storage's new definition `next` has another pool, namespace
+ * or directory. Defined in in-use-storage.c.
+ */
 int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_error *err);
 /* -EBUSY if a guest would not start unless its host activated a volume of that storage at boot. */
 int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err);

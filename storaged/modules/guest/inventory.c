@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The inventory of the cluster. Every node that can reach the storage is asked, because a guest need not have a lease.
+ * Builds the inventory, the list of the cluster's guests and their disks. Every node that can reach the storage is
+ * asked, because a guest may use a volume without a lease.
  */
 #include "modules/guest/inventory.h"
 
@@ -241,8 +242,8 @@ static int skip_late_nodes(Job *j, Asking *a, struct storaged_error *err)
 }
 
 /*
- * Returns 1 if the node's published records can replace its missing answer. Configurations alone are not enough for an
- * online node, which may run guests that have none.
+ * Returns 1 if the lists of guests that the node has published can replace its missing answer. For an online node, the
+ * guests' configuration files alone are not enough, because it may run guests without such a file.
  */
 static int do_records_count(Job *j, Asking *a, const char *node, int error)
 {
@@ -285,8 +286,8 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
 }
 
 /*
- * Asks the nodes without a working cluster file system for their processes. For stopped guests, these nodes count as
- * silent.
+ * Asks the nodes without a working cluster file system for their running guests. They can't report their stopped
+ * guests, so for those they are treated like nodes that don't answer.
  */
 static int ask_unsure_nodes(Job *j, Asking *a, struct storaged_error *err)
 {
@@ -330,8 +331,8 @@ static bool is_silent(const Asking *a, const char *node)
 }
 
 /*
- * Adds the published libvirt guests of silent members. Unlike a <vmid>.conf, a definition leaves the cluster with its
- * node.
+ * Adds the published libvirt guests of members that don't answer. Former members are left out because, unlike a
+ * <vmid>.conf, a libvirt definition leaves the cluster with its node.
  */
 static int add_silent_domains(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
 {
@@ -391,7 +392,8 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         TRY(ask_nodes(j, &a, path.data, ret, err));
         TRY(ask_unsure_nodes(j, &a, err));
         TRY(add_silent_nodes(j, &a, &others, err));
-        if (others.guests.n > 0) /* silent nodes have not reported the backing files of their disks */
+        /* Read the backing files of these guests' disks here, because their nodes have not answered. */
+        if (others.guests.n > 0)
                 TRY(job_add_foreign_layers(j, q, &others, err));
         INVENTORY_EACH (g, &others)
                 alloc_check(inventory_add(ret, g) >= 0);

@@ -40,8 +40,8 @@ static uint64_t read_target_end(virDomain *domain, const char *disk)
 }
 
 /*
- * Whether the job writes to args["target"]. `copy` is the location of the disk's <mirror>, and is empty for a stream or
- * a merge below the top.
+ * Returns whether the block job writes to args["target"]. `copy` is the location of the disk's <mirror>. It is empty
+ * for a block-stream job or a merge below the top layer, which have no <mirror>.
  */
 static bool has_target(json_object *args, json_object *copy)
 {

@@ -53,8 +53,8 @@ int ceph_check_storage(virConnect *connection, json_object *args, struct storage
                                  "storage '%s' has a bare key: pass %s as --keyring, which converts it for libvirt", id,
                                  json_get_string(options, "keyfile"));
         /*
-         * libvirt passes a Ceph user to QEMU only together with a secret. Without a secret, QEMU looks for the key of
-         * client.admin.
+         * Check for a login that can't work without a key of the storage's own. libvirt passes a Ceph user to QEMU only
+         * together with a secret, and without a secret QEMU looks for the key of client.admin.
          */
         if (!has_own_login && (uid != 0 || !str_eq(user, "admin")))
                 return error_set(err, -EOPNOTSUPP,

@@ -7,8 +7,8 @@
 #include "wire/json-build.h"
 
 /*
- * Waits for an abandoned suspend request that may still be blocked on a disk. The domain's state does not show such a
- * request, but any other job of libvirt queues behind it.
+ * Waits for an earlier suspend request whose caller has given up, and which may still be blocked on a disk. The
+ * domain's state does not show such a request. But any other libvirt job queues behind it, so running one waits for it.
  */
 static int await_suspension(virDomain *domain, struct storaged_error *err)
 {

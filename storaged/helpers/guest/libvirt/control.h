@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The operations of helpers/guest/control.h for libvirt. A state also has "arrived", which means that the guest is
- * active, and neither starting nor being migrated.
+ * Pauses and resumes libvirt's guests, with the operations of helpers/guest/control.h. The answer to "state" also has
+ * "arrived", which means that the guest is active, and neither starting nor being migrated.
  */
 #include "helpers/guest/libvirt/domain.h"
 

@@ -60,7 +60,8 @@ static json_object *find_same(const Walk *w, json_object *disk_ref)
                 json_object *known = json_get_row(w->disk_refs, i);
                 bool is_same = !json_get(known, "snapshot") == !w->snapshot;
 
-                if (str_eq(w->role, "disk")) /* a disk is listed for each snapshot that it may contain */
+                /* Keep a separate reference to a disk for each snapshot that the disk may contain. */
+                if (str_eq(w->role, "disk"))
                         is_same &= str_eq(json_get_string(known, "section") ?: "", w->snapshot ?: "");
                 for (size_t k = 0; k < sizeof(members) / sizeof(members[0]); k++)
                         is_same &= str_eq(json_get_string(known, members[k]), json_get_string(disk_ref, members[k]));
@@ -147,7 +148,8 @@ static int walk(Walk w, const xmlNode *node)
                 w.key = xml_get(xml_child(node, "target"), "dev") ?: name;
         if (is_disk_source(node))
                 r = add_source(&w, node);
-        else if (!str_eq(name, "mirror")) /* a mirror's <source> repeats its file attribute */
+        /* Skip the attributes of a <mirror>, because its <source> repeats the file name. */
+        else if (!str_eq(name, "mirror"))
                 for (const xmlAttr *a = node->properties; r >= 0 && a; a = a->next)
                         r = a->children ? walk(w, a->children) : 0;
         for (const xmlNode *child = node->children; r >= 0 && child; child = child->next)
@@ -180,7 +182,8 @@ static int add_snapshots(const Walk *w, virDomain *domain, struct storaged_error
 }
 
 /*
- * Adds the files of a running backup, which the domain's XML lacks. If a scratch file fails, so do the guest's writes.
+ * Adds references to the files of a running backup, which the domain's XML lacks. The guest depends on them: if writing
+ * to a scratch file fails, the guest's own writes fail.
  */
 static int add_backup(Walk w, virDomain *domain, json_object *guest)
 {

@@ -225,7 +225,11 @@ int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *targ
                 (void) xmlAddChild(source, label);
         }
         xml_remove(old);
-        if (format && !str_eq(format, "qcow2")) /* libvirt starts no guest with a cache size on other formats */
+        /*
+         * Remove the metadata cache size, because libvirt refuses to start a guest that sets it on a format other than
+         * qcow2.
+         */
+        if (format && !str_eq(format, "qcow2"))
                 xml_remove(xml_child(driver, "metadata_cache"));
         xml_remove(xml_child(disk, "auth"));
         xml_remove(xml_child(disk, "backingStore")); /* libvirt reads the new chain from the image */

@@ -40,7 +40,10 @@ int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_o
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);
 /* Returns the XML of a new <disk>. `args` is a target for disk_xml_set_source(), with "disk" (vda) and "size". */
 int disk_xml_describe_new(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);
-/* Replaces the <host> elements. `monitors`: mon_host of QEMU's URI, or NULL. */
+/*
+ * Replaces the <host> elements with the addresses of Ceph's monitors. `monitors` is the value of mon_host in QEMU's
+ * URI, or NULL.
+ */
 int disk_xml_set_monitors(xmlNode *source, const char *monitors);
 /* Lets QEMU cache all tables of a qcow2 <driver> or <format>, unless that has a limit of its own (decision 0076). */
 bool disk_xml_cache_tables(xmlNode *format, uint64_t disk_bytes);

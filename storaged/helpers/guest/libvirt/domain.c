@@ -40,9 +40,11 @@ static const xmlNode *get_slice(const xmlNode *disk)
 }
 
 /*
- * Returns the reason why the disk can't be moved, such as a setting that a copy would drop, or NULL. A running guest
- * may have a slice from an earlier move, which hides that the target was rounded up. Such a slice is not in the stored
- * definition, and the move's plan judges it by its size.
+ * Returns the reason why the disk can't be moved, such as a setting that a copy would drop, or NULL.
+ *
+ * A running guest's disk may have a <slice> from an earlier move, which hides from the guest that the target's size was
+ * rounded up. Such a slice is not in the stored definition. It is accepted here, and the code that plans the move
+ * checks its size.
  */
 static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
 {
@@ -277,7 +279,10 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
         return 0;
 }
 
-/* Returns 1 if the path leads to the pair's old volume. Sets *is_found if it leads to either volume. */
+/*
+ * Returns 1 if the path leads to the old volume in `pair`, which names a volume and its replacement. Sets *is_found if
+ * the path leads to either volume.
+ */
 static int is_old_file(json_object *places, const char *path, json_object *pair, bool *is_found)
 {
         AUTO_JSON *file = json_object_new_object();
@@ -363,7 +368,10 @@ int domain_switch(virDomain *domain, json_object *places, json_object *pairs, st
         TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err));
         for (size_t i = 0; i < json_count_rows(pairs); i++)
                 TRY(switch_volume(connection, doc, places, json_get_row(pairs, i), err));
-        /* Store even an unchanged definition: after a pivot, libvirt ignores a failure to write its file. */
+        /*
+         * Store the definition even if it is unchanged. Its file may be outdated, because libvirt ignores a failure to
+         * write that file after a pivot.
+         */
         return domain_store(connection, doc, err);
 }
 

@@ -17,7 +17,7 @@ int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct stor
  */
 int domain_run_qmp(virDomain *domain, const char *command, json_object *args, json_object **ret,
                    struct storaged_error *err);
-/* Lists the guest's block nodes. *ret is QEMU's answer to query-named-block-nodes. */
+/* Lists the block nodes of the guest's QEMU. *ret is the answer to query-named-block-nodes. */
 int domain_list_nodes(virDomain *domain, json_object **ret, struct storaged_error *err);
 /* Flushes the guest's qcow2 images, whether the guest is running or paused. */
 int domain_flush(virDomain *domain, struct storaged_error *err);

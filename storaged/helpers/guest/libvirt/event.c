@@ -19,8 +19,8 @@ static const char *get_target(const xmlNode *disk)
 }
 
 /*
- * Replaces a link to a layer by the volume's path, because a link is valid only for the QEMU that it was made for.
- * Returns 1 if the disk had a link.
+ * If the disk's source is one of storaged's symbolic links to a single layer, replaces it by the volume's path. Such a
+ * link is valid only for the QEMU process that it was made for. Returns 1 if the disk had a link.
  */
 static int replace_link(xmlNode *disk)
 {
@@ -49,7 +49,10 @@ static bool has_last_layer(const xmlNode *layer)
         return !xml_child(layer, "source");
 }
 
-/* Replaces the disk's links, and flattens the disk on request. Returns 1 if the disk has changed. */
+/*
+ * Replaces storaged's links to single layers in a <disk>, and removes its <backingStore> if args["flatten"] asks for
+ * that. Returns 1 if the disk has changed.
+ */
 static int rewrite_disk(xmlNode *disk, json_object *args, json_object *answer)
 {
         int r = replace_link(disk);
@@ -78,7 +81,10 @@ int event_read(const char *root, json_object *args, json_object **ret, struct st
         DISK_EACH (disk, doc) {
                 is_changed |= TRY(rewrite_disk(disk, args, answer)) > 0;
                 if (json_get_bool(args, "protect", false))
-                        /* A failure is ignored, so that the guest still gets the leases on its volumes. */
+                        /*
+                         * Make the disk's snapshots read-only. A failure is only a warning, so that the guest still
+                         * gets the leases on its volumes.
+                         */
                         (void) stack_protect(disk, &unprotected);
         }
         if (is_changed && !(xml = xml_to_text(doc)))

@@ -26,7 +26,8 @@
 #define SCRATCH "/var/lib/libvirt/images"
 #define OURS "storaged-export"
 #define PARTIAL ".partial"
-#define RESERVE_BYTES (UINT64_C(1) << 30) /* more than a guest writes between two checks */
+/* The free space to keep for a backup's scratch files. It is more than a guest writes between two checks. */
+#define RESERVE_BYTES (UINT64_C(1) << 30)
 #define STATE_MAX (128u << 20)
 
 typedef struct Export {
@@ -239,7 +240,8 @@ static bool describe_disk(const Export *x, const char *target, xmlNode *list)
 
         if (str_printf(&path, "%s" SCRATCH "/" OURS "-%s-%s.qcow2", x->root, x->uuid, target) < 0)
                 return false;
-        (void) unlink(path); /* a power cut leaves the scratch file, and libvirt refuses an existing file */
+        /* Remove a scratch file that a power cut may have left, because libvirt refuses an existing file. */
+        (void) unlink(path);
         return xml_set(disk, "name", target) && xml_set(disk, "type", "file") &&
                xml_set(xml_add(disk, "scratch"), "file", path);
 }
@@ -256,7 +258,10 @@ static int name_socket(const Export *x, char **ret)
                         virDomainGetID(x->domain));
         if (glob(pattern, 0, NULL, &found) != 0)
                 return error_set(x->err, -ENOENT, "can't read %s: %s", pattern, strerror(ENOENT));
-        /* Take the newest directory: a crash of the host leaves the directories of other guests with this id. */
+        /*
+         * Take the newest directory, because a crash of the host leaves behind the directories of other guests that had
+         * the same domain id.
+         */
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 FsSeen seen = { 0 };
 

@@ -35,8 +35,8 @@ static bool is_free(virDomain *domain)
 }
 
 /*
- * Protects a disk's snapshots, and reports its error policy and format. This runs once for each disk, because no hook
- * has seen a hot-plugged disk.
+ * Makes a disk's snapshots read-only, and adds its error policy and format to `row`. This runs once for each disk,
+ * because a hot-plugged disk has not passed through storaged's libvirt hook.
  */
 static int admit_disk(virDomain *domain, const char *slot, json_object *row)
 {
@@ -61,9 +61,9 @@ static uint64_t get_number(const virDomainStatsRecord *stats, unsigned i, const 
 }
 
 /*
- * Estimates how much data an overlay holds. For a file this is its length: the allocated size omits the holes in
- * clusters, and QEMU knows only the end of its own writes. A preallocated file is the exception, as its length says
- * nothing.
+ * Estimates how much data an overlay holds. For a file, the estimate is its length. The alternatives would be too low:
+ * the allocated size omits the holes in clusters, and QEMU knows only the end of its own writes. A preallocated file is
+ * the exception, because its length does not depend on its data.
  */
 static uint64_t measure_overlay(const virDomainStatsRecord *stats, unsigned i)
 {

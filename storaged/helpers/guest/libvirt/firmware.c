@@ -71,7 +71,8 @@ static bool is_shared(const char *path)
 
         (void) snprintf(above, sizeof(above), "%s", path);
         while (statfs(above, &fs) < 0) {
-                if (lstat(above, &st) == 0) /* a link into a file system that is not mounted yet */
+                /* A dangling link counts as shared, because it leads into a file system that is not mounted yet. */
+                if (lstat(above, &st) == 0)
                         return true;
                 if (!strchr(above, '/'))
                         return false;

@@ -21,6 +21,9 @@ int packed_decode(const char *text, char **ret, size_t *ret_len);
 int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err);
 /* Creates the missing files. With args["replace"] it also replaces those that differ, and keeps them as *.replaced. */
 int firmware_write(const char *root, json_object *args, struct storaged_error *err);
-/* Copies the stopped guest's file args["path"] to libvirt's directory → {"path"}; nothing if there is no such file. */
+/*
+ * Copies the UEFI variables of a stopped guest from args["path"] to libvirt's directory. Returns {"path"} of the copy,
+ * or nothing if there is no such file.
+ */
 int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, json_object **ret,
                         struct storaged_error *err);

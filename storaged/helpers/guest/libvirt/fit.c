@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Checks a guest's requirements early. libvirt finds most of these problems only after a second node has got access to
- * the disks, and some not at all.
+ * Checks whether a node meets a guest's requirements, before the guest is moved there. libvirt itself finds most of
+ * these problems only after the second node has got access to the disks, and some not at all.
  */
 #include "helpers/guest/libvirt/fit.h"
 
@@ -443,7 +443,10 @@ static int check_device(const Host *h, const xmlNode *device, struct storaged_er
         return 0;
 }
 
-/* Checks that the first processor of each pinned set exists. libvirt sorts a set, and one processor is enough. */
+/*
+ * Checks that each CPU set to which the guest is pinned has a processor that exists here. Checking the first one is
+ * enough, because libvirt sorts each set, and needs only one of its processors.
+ */
 static int check_pins(const xmlNode *domain, struct storaged_error *err)
 {
         const char *set = xml_get(xml_child(domain, "vcpu"), "cpuset");

@@ -70,8 +70,8 @@ static int find_user(virConnect *connection, const xmlNode *domain, User *ret, s
 }
 
 /*
- * Gives the file to `user`, and returns whether that grants access. With `is_trial` the old owner is restored, because
- * libvirt changes the owner itself at each start.
+ * Makes `user` the file's owner, and returns whether that grants access. With `is_trial`, this is only a test and the
+ * old owner is restored, because libvirt changes the owner itself at each start.
  */
 static bool give_file(const char *path, const struct stat *st, User user, bool writes, bool is_trial)
 {

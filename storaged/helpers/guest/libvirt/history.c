@@ -116,7 +116,10 @@ static int prune_one(virDomain *domain, virDomainCheckpoint *checkpoint, struct 
         return 1;
 }
 
-/* Removes inconsistent bitmaps. A failover may lose the newest checkpoints, whose bitmaps would block their names. */
+/*
+ * Removes inconsistent dirty bitmaps. A failover may lose libvirt's records of the newest checkpoints. Their leftover
+ * bitmaps would then prevent new checkpoints with the same names.
+ */
 static void drop_broken_bitmaps(virDomain *domain)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -168,7 +171,10 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
 
 /* --- reading and replacing libvirt's snapshot records */
 
-/* Adds a compressed copy of a long list of snapshots. Each snapshot repeats the guest's definition once or twice. */
+/*
+ * Adds a compressed copy of a long list of snapshots. The list gets large because each snapshot repeats the guest's
+ * definition once or twice.
+ */
 static int pack_snapshots(json_object *o)
 {
         const char *text = json_text(json_get(o, "snapshots")) ?: "";

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each action succeeds if the domain is already in the wanted state, because storaged repeats actions after a crash. */
+/*
+ * Defines, starts and stops libvirt's domains. Each action succeeds if the domain is already in the wanted state,
+ * because storaged repeats actions after a crash.
+ */
 #include "helpers/guest/libvirt/lifecycle.h"
 
 #include <libvirt/virterror.h>
@@ -61,8 +64,8 @@ static int describe(virDomain *domain, bool with_xml, json_object **ret, struct 
 }
 
 /*
- * Whether libvirt's last error was caused by a disk lock of QEMU, virtlockd or sanlock. For an error in QEMU's process,
- * libvirt passes on only the text.
+ * Returns whether libvirt's last error was caused by a disk lock of QEMU, virtlockd or sanlock. The message is examined
+ * because libvirt passes on only the text of an error in QEMU's process.
  */
 static bool is_disk_locked(void)
 {
@@ -134,8 +137,8 @@ static int define(virConnect *connection, json_object *args, struct storaged_err
 }
 
 /*
- * Makes libvirt write the definition that it has in memory, by removing metadata that no guest has. Defining the guest
- * again could undo a change.
+ * Makes libvirt write its in-memory definition to disk. The trigger is a request to remove metadata that no guest has,
+ * which changes nothing else. Defining the guest again instead could undo a concurrent change.
  */
 static bool try_to_save(virDomain *domain)
 {
@@ -144,8 +147,8 @@ static bool try_to_save(virDomain *domain)
 }
 
 /*
- * Saves the definition, and shrinks the file `reserve` until that succeeds. The steps are small, because whatever has
- * filled the disk takes any free space.
+ * Saves the definition on a full disk, by shrinking the placeholder file `reserve` until the write succeeds. The file
+ * shrinks in small steps, because whatever has filled the disk would take any extra space.
  */
 static int save(virDomain *domain, const char *reserve, struct storaged_error *err)
 {

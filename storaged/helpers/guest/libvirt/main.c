@@ -62,7 +62,10 @@ static int op_copy(const Call *c, struct storaged_error *err)
         virDomainBlockInfo info;
         int r = doc ? 0 : -ENOMEM;
 
-        /* QEMU needs equal sizes, but a storage may have rounded the target up. */
+        /*
+         * Compare the sizes, because QEMU needs a target of exactly the disk's size, but a storage may have rounded the
+         * size up.
+         */
         if (virDomainGetBlockInfo(c->domain, c->disk, &info, 0) < 0)
                 return domain_fail("read the size of the disk", err);
         if (r >= 0 && json_get_uint(c->args, "size", 0) > info.capacity)

@@ -35,7 +35,10 @@
 #define FLAGS \
         (VIR_MIGRATE_PEER2PEER | VIR_MIGRATE_LIVE | VIR_MIGRATE_AUTO_CONVERGE | VIR_MIGRATE_PAUSED | VIR_MIGRATE_UNSAFE)
 
-/* The migration that this process runs. Until the thread is joined, it owns all members but `state` and `thread`. */
+/*
+ * The migration that this process runs. Until the migration's thread is joined, that thread owns all members except
+ * `state` and `thread`.
+ */
 static struct {
         const char *state; /* NULL, "running", "succeeded" or "failed" */
         pthread_t thread;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt's QEMU can't read our keyrings: it gets the key from one of libvirt's secrets. A running or saved guest keeps
- * the user that it was started with, so each user has a secret. The description of a secret names its user.
+ * Stores Ceph keys in libvirt's secrets, because a QEMU that libvirt starts can't read our keyring files. Each Ceph
+ * user has its own secret, since a running or saved guest keeps the user that it was started with. The description of a
+ * secret names its user.
  */
 #include "helpers/guest/libvirt/secret.h"
 
@@ -118,8 +119,8 @@ static int list_secrets_of(virConnect *connection, const char *storage, Secrets 
 }
 
 /*
- * Whether the secret holds the key of `user`. A secret from version 0.4.0 names no user; it belongs to the user that
- * the storage has when 0.5.0 first starts.
+ * Returns whether the secret holds the key of the Ceph user `user`. A secret that storaged 0.4.0 created names no user.
+ * It is assigned to the user that the storage has when 0.5.0 first starts.
  */
 static bool belongs_to(virSecret *secret, const char *user)
 {

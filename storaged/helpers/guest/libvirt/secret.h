@@ -7,7 +7,8 @@
 #include <storaged/error.h>
 
 /*
- * Sets for the current request whether all users of a storage share one secret name, as nodes of version 0.4.0 expect.
+ * Sets, for the current request, whether all Ceph users of a storage share one libvirt secret name, as nodes with
+ * storaged 0.4.0 expect.
  */
 void secrets_share_names(bool is_shared);
 /* Returns the name of the secret for this storage and user, which the caller frees, or NULL if memory is short. */

@@ -3,15 +3,17 @@
  * Changes the stack of images below a disk of a libvirt guest.
  *
  * libvirt grants access to images by the paths in its live XML, so those paths must stay valid when LVs are renamed.
- * libvirt has no call that changes a path, but the target of a shallow copy may name its own layers. So the paused
- * guest is parked on an empty overlay. That overlay is copied to a second overlay, which names the layers by stable
- * links, and the copy is committed. No data moves.
+ * The guest therefore has to open its layers through stable symbolic links. libvirt has no call that changes a path,
+ * but the target of a shallow block copy may name its own backing layers.
+ *
+ * So the paused guest is first "parked", which means switched to an empty overlay. That overlay is copied to a second
+ * overlay, which names the layers by their links. Then the second overlay is committed. No data moves.
  *
  * libvirt also applies each step to the stored definition, if the definition has the same path. To prevent that, the
- * definition meanwhile spells the path with a DETOUR, which still leads to the same disk.
+ * definition meanwhile has DETOUR inserted into its path, which is then a different string for the same disk.
  *
- * When a change ends, the guest returns from the links to the paths by the same steps. Otherwise libvirt would leave
- * its users' own overlays and copies out of the definition.
+ * When a change ends, the same steps return the guest from the links to the original paths. Otherwise libvirt would not
+ * record in the definition the overlays and copies that its users make later.
  */
 #include "helpers/guest/libvirt/stack.h"
 
@@ -188,8 +190,8 @@ static const char *get_zero_detection(const xmlNode *disk)
 }
 
 /*
- * Reopens the qcow2 node of s->top, a <backingStore> or the <mirror> with zero detection, for which libvirt has no
- * call.
+ * Reopens a layer's qcow2 node with zero detection. This uses QMP, because libvirt has no call for it. `layer` is
+ * s->top, a <backingStore> or the <mirror>.
  */
 static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
 {
@@ -232,7 +234,8 @@ static int raise_bitmap(const Stack *s, const char *name)
 /*
  * Moves the dirty bitmaps from a new snapshot up into its overlay. libvirt continues each bitmap in the overlay, and
  * leaves the older part in the snapshot. The snapshot is about to become read-only, and then no checkpoint could be
- * deleted. A bitmap with still older parts stays, because libvirt accepts no gap.
+ * deleted. A bitmap that also has parts in lower layers is not moved, because libvirt requires the parts to be in
+ * consecutive layers.
  */
 static int raise_bitmaps(const Stack *s)
 {
@@ -241,7 +244,7 @@ static int raise_bitmaps(const Stack *s)
 
         if (domain_list_nodes(s->domain, &nodes, s->err) < 0 || !get_bitmaps(nodes, below) ||
             reopen_node(s, below, false) < 0)
-                return 0; /* the volume's next activation gathers the bitmaps */
+                return 0; /* not an error: the volume's next activation moves the bitmaps */
         JSON_EACH (bitmap, get_bitmaps(nodes, below)) {
                 const char *name = json_get_string(bitmap, "name");
 
@@ -251,7 +254,10 @@ static int raise_bitmaps(const Stack *s)
         return reopen_node(s, below, true);
 }
 
-/* The options of a raw node above the layer's storage. The node keeps its slice. */
+/*
+ * Fills `node` with the QEMU options for a raw format node on top of the layer's storage node. If the layer has a
+ * <slice>, its size is kept.
+ */
 static int describe_raw_node(const xmlNode *layer, const char *name, json_object *node)
 {
         const char *size = xml_get(xml_child(xml_child(xml_child(layer, "source"), "slices"), "slice"), "size");
@@ -366,7 +372,10 @@ static int push(Stack *s, json_object *overlays, bool are_devices)
                 if (path && are_devices &&
                     !disk_xml_cache_tables(xml_child(row, "driver"), read_size(s, get_target(disk))))
                         return -ENOMEM;
-                /* The new device may reuse the number of a former layer, which AppArmor still protects from writes. */
+                /*
+                 * Remove AppArmor's denial of writes, because the new device may reuse the device number of a former
+                 * backing layer that is still protected.
+                 */
                 if (path && are_devices && apparmor_remove_denial(s->domain, s->root, path, s->err) < 0)
                         return s->err->code;
         }
@@ -445,8 +454,8 @@ static int prepare_base(Stack *s)
 }
 
 /*
- * Removes AppArmor's denials for the layers that are open by links, so that a merge can write to its base and to the
- * header above. A template has no link, and stays protected.
+ * Removes AppArmor's write denials for the layers that the guest has opened through storaged's links. A merge must
+ * write to its base, and to the header of the layer above. A template has no such link, and stays protected.
  */
 static int remove_denials_of_links(Stack *s)
 {
@@ -457,7 +466,10 @@ static int remove_denials_of_links(Stack *s)
         return 0;
 }
 
-/* Starts a merge. libvirt always writes the base's path into the header above, and the operation "pin" corrects it. */
+/*
+ * Starts a merge. libvirt always writes its own path for the base into the header of the layer above. The operation
+ * "pin" corrects that backing file name afterwards.
+ */
 static int op_commit(Stack *s)
 {
         unsigned flags =
@@ -520,7 +532,10 @@ static bool is_snapshot(const xmlNode *layer)
         return xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(get_path(layer)), "snap_vm-");
 }
 
-/* Makes the disk's snapshots read-only, or makes the layers that are open by links writable, as a change may need. */
+/*
+ * With `is_read_only`, makes the block devices of the disk's snapshots read-only. Otherwise makes those layers writable
+ * that are open through storaged's links, because changing the stack may write to them.
+ */
 static int set_read_only(const xmlNode *disk, bool is_read_only, struct storaged_error *err)
 {
         LAYER_EACH (layer, xml_child(disk, "backingStore")) {
@@ -539,7 +554,10 @@ int stack_protect(const xmlNode *disk, struct storaged_error *err)
         return set_read_only(disk, true, err);
 }
 
-/* Commits the parking overlay into the disk. If the guest was resumed meanwhile, this also saves its writes. */
+/*
+ * Commits the temporary, empty overlay on which the guest was parked into the disk. If the guest was resumed meanwhile,
+ * this also saves its writes.
+ */
 static int unpark(Stack *s)
 {
         const unsigned flags = VIR_DOMAIN_BLOCK_COMMIT_ACTIVE | VIR_DOMAIN_BLOCK_COMMIT_SHALLOW;
@@ -589,7 +607,8 @@ static int copy_onto_links(Stack *s)
 }
 
 /*
- * Rewrites the backing file in an image's header. This is safe: the parked guest only reads the image, and reopens it.
+ * Rewrites the backing file name in an image's header. This is safe because the guest has been switched to a temporary
+ * overlay, so it only reads the image, and reopens it afterwards.
  */
 static int set_backing(const Stack *s, const char *path, const char *backing)
 {
@@ -619,7 +638,10 @@ static int reopen_layers(Stack *s)
 
         if (r >= 0 || !strstr(s->err->text, "\"write\" lock"))
                 return r;
-        /* Skip the first backing layer: it is the disk's top, which parking has made read-only. */
+        /*
+         * Skip the first backing layer. It is the disk's real top layer, which became read-only when the temporary
+         * overlay was added.
+         */
         LAYER_EACH (layer, xml_child(xml_child(s->top, "backingStore"), "backingStore"))
                 if (is_link(layer) || is_snapshot(layer))
                         (void) reopen_node(s, layer, true); /* a failure shows in the second attempt */
@@ -638,7 +660,10 @@ static int op_pin(Stack *s)
         TRY(fault_point("snap.parked"));
         TRY(reopen_layers(s));
         TRY(unpark(s));
-        /* Restore the zero detection of the top, which libvirt has opened as a lower layer. */
+        /*
+         * Restore the zero detection of the disk's top layer, which was lost because libvirt opened that layer as a
+         * backing file.
+         */
         if (!str_eq(get_zero_detection(s->top), "off"))
                 (void) reopen_node(s, s->top, false);
         return 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The operations of helpers/guest/stack.h for libvirt. */
+/* Changes the stack of images below a libvirt guest's disk, with the operations of helpers/guest/stack.h. */
 #include "helpers/guest/libvirt/domain.h"
 
 int stack_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,

@@ -18,7 +18,8 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-#define SAVE_HEADER_SIZE 92 /* of a memory image; the definition follows, and ends with a NUL */
+/* The header size of libvirt's saved memory image. The guest's definition follows the header, and ends with a NUL. */
+#define SAVE_HEADER_SIZE 92
 #define SAVE_XML_MAX (1u << 20)
 
 static const char *get_text(const xmlNode *parent, const char *name)
@@ -141,7 +142,10 @@ int stored_describe(const char *root, xmlDoc *doc, const char *name, json_object
         return describe(&(Reading) { root, places }, doc, name, "configured", guest);
 }
 
-/* Adds the disks in the guest's managed save, which may differ. A damaged save is ignored: libvirt can't restore it. */
+/*
+ * Adds the disks in the guest's managed save, which may differ from those in its definition. A damaged save is ignored,
+ * because libvirt can't restore it.
+ */
 static int add_saved(const Reading *rd, const char *name, json_object *guest)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
@@ -185,7 +189,10 @@ static const char *read_state(const xmlNode *status)
 
         if (str_skip(xml_get(xml_child(status, "job"), "async") ?: "", "migration"))
                 return NULL;
-        /* A guest that was restored in the paused state keeps the reason "migration". */
+        /*
+         * Accept the reason "migration" like a pause by the user, because a guest that was restored in the paused state
+         * keeps that reason.
+         */
         return !str_eq(state, "paused") || str_eq(reason, "user") || str_eq(reason, "migration") ? state : NULL;
 }
 

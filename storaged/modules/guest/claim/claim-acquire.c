@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Acquires a volume that is blocked, for example by another node's lease or by a migration's ticket. Each round clears
- * one obstacle (claim_next()) and then reads the volume's records again, so a round that is interrupted, or overtaken
- * by another node, does no harm.
+ * Acquires a volume that is blocked, for example by another node's lease or by a migration ticket. A loop clears one
+ * obstacle at a time (claim_next()), and then reads the volume's records again. So it does no harm if an iteration is
+ * interrupted, or if another node changes the records meanwhile.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -30,8 +30,9 @@
 #define SETTLE_WAIT_USEC (10 * USEC_PER_SEC)
 #define BOOT_WAIT_USEC (30 * USEC_PER_SEC)
 #define UNFENCE_WAIT_USEC (90 * USEC_PER_SEC)
-#define RETRY_USEC (30 * USEC_PER_SEC) /* the longest pause between attempts at a takeover */
-#define CLEARINGS_MAX 8                /* limits the rounds, as another node may take the volume again and again */
+#define RETRY_USEC (30 * USEC_PER_SEC) /* the longest pause between attempts to take over a lost node's lease */
+/* Limits how many obstacles are cleared, because another node may take the volume again and again. */
+#define CLEARINGS_MAX 8
 
 /* The result of one attempt to acquire the volume: it has succeeded, cleared an obstacle, or only waited. */
 enum { ROUND_DONE, ROUND_CLEARED, ROUND_WAITED };
@@ -56,8 +57,8 @@ static int wait_round(Job *j, struct storaged_error *err)
 }
 
 /*
- * Asks the holder to release the volume. Waits for a holder that has just rebooted, and whose storaged is still
- * starting.
+ * Asks the node that holds the volume's lease to release it. If that node has just rebooted, waits until its storaged
+ * has started.
  */
 static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
 {
@@ -76,8 +77,8 @@ static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_erro
 }
 
 /*
- * Returns whether another attempt at the takeover could end differently. The check only reads, so that guests that wait
- * to start cause no writes to the cluster directory.
+ * Returns whether another attempt to take the lease from the node `holder` could end differently. The check only reads,
+ * so that guests that wait to start cause no writes to the cluster directory.
  */
 static bool is_worth_retrying(Job *j, const Claim *c, const char *holder)
 {
@@ -112,7 +113,7 @@ static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error
                 return error_oom(err);
         r = claim_run(j, c, v, VOLUME_ACTIVATE, args, err);
         if (r >= 0)
-                return ROUND_DONE; /* the new lease has made any ticket void */
+                return ROUND_DONE; /* the new lease has invalidated any migration ticket */
         if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC)
                 return r;
         v->lock = cluster_lock_release(v->lock);
@@ -188,7 +189,11 @@ static int release_elsewhere(Job *j, const Claim *c, struct storaged_error *err)
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 r = claim_ask(j, c, nodes.items[i], "release", NULL, &why);
-                if (r < 0) /* that node may not have the volume active; the next activation will tell */
+                /*
+                 * Only log a failure, because that node may not have the volume active. The next attempt to activate
+                 * the volume will show that.
+                 */
+                if (r < 0)
                         log_info("%s", why.text);
         }
         return job_check_stop(j, err);
@@ -225,8 +230,8 @@ static bool is_about_to_be_unfenced(Job *j, const char *node)
 }
 
 /*
- * Waits until this rebooted node is unfenced, because Proxmox VE tries each guest only once, as soon as there is
- * quorum.
+ * Waits until this node, which has rebooted after a fence, is unfenced. Failing instead would leave the guest stopped,
+ * because Proxmox VE tries to start each guest only once, as soon as there is quorum.
  */
 static int await_unfence(Job *j, const Claim *c, struct storaged_error *err)
 {
@@ -367,8 +372,8 @@ int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storage
 }
 
 /*
- * Returns whether the volume can be taken over from an offline second holder while the guest runs. That is possible
- * only on a storage whose takeover sets no fence.
+ * Returns whether an offline node that shares the lease with this node can be removed from it while the guest runs.
+ * That is possible only on a storage where taking over a volume does not fence it.
  */
 static bool may_drop_partner(Job *j, const Claim *c, const VolumeRecords *v)
 {

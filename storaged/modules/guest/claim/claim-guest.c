@@ -58,7 +58,10 @@ static int check_conflicts(Job *j, const Claim *c, const StrList *conflicts, str
         const char *user = NULL;
         int r = 0;
 
-        /* Starting tasks are checked before processes, because a task that ends in between has left a process. */
+        /*
+         * Check for tasks that are starting a guest before checking for running guests. In this order, a start that
+         * finishes between the two checks is not missed.
+         */
         VEC_EACH (other, conflicts)
                 if (claim_is_starting(c, strtoull(*other, NULL, 10)))
                         user = *other;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Uses Proxmox VE's HA as proof that a node is gone (claim_judge_ha()), and passes that proof to DLM. DLM grants no
- * lock until it is told that the node was fenced, and HA does not tell it. DLM must be told before a guest's volumes
- * are activated: until then the storage is unresponsive, and Proxmox VE never reaches the activation.
+ * Tells the lock manager DLM when Proxmox VE's HA has fenced a node, as claim_judge_ha() determines. After a node is
+ * lost, DLM grants no lock until it is told that the node was fenced, and HA does not tell it.
+ *
+ * This can't wait until a guest's volumes are activated. The storage is unresponsive until DLM is told, so Proxmox VE
+ * would never get as far as the activation.
  */
 #include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"

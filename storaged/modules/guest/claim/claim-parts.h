@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Internal declarations for the claim-*.c files. A claim is a request to acquire or release a volume for a guest. Its
- * view is the state that it has read while it holds the volume's lock.
+ * Internal declarations for the claim-*.c files. A Claim is a request to acquire or release a volume for a guest. A
+ * ClaimView is the volume's state as the request has read it while holding the volume's lock.
  */
 #include "base/clock.h"
 #include "core/volume/records.h"
@@ -10,15 +10,16 @@
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/inventory.h"
 
-#define CLAIM_WAIT_USEC (180 * USEC_PER_SEC) /* how long a claim waits in all for a dead node and its locks */
+/* The total time for which a request to acquire a volume waits for a dead node and its locks. */
+#define CLAIM_WAIT_USEC (180 * USEC_PER_SEC)
 
 typedef struct Claim {
         Core *core;
-        VolumeCall call; /* the requested call; the claim owns its strings and arguments */
+        VolumeCall call; /* the requested call; this struct owns its strings and arguments */
         ClaimOptions options;
         char *storage, *volid, *user, *peer;
         bool is_shared;   /* the volume's storage is shared */
-        bool is_unleased; /* the volume takes no lease, because it is a template or no disk */
+        bool is_unleased; /* the volume needs no lease, because it is a template or is not a disk */
         uint64_t begin_usec;
         struct storaged_error refusal; /* the error of the first attempt, if there was one */
         reply_fn fn;
@@ -50,7 +51,10 @@ int claim_ask(Job *j, const Claim *c, const char *node, const char *verb, const 
 /* -EBUSY if a guest on `node` is running on the volume. */
 int claim_check_unused(Job *j, const Claim *c, const char *node, struct storaged_error *err);
 enum ticket_guest claim_locate(const Inventory *configs, const Ticket *t);
-/* Commits or aborts the prepared ticket, unless a guest is running on the node that would have to leave. */
+/*
+ * Commits or aborts the volume's undecided migration ticket, unless a guest is running on the node that would have to
+ * give up the volume.
+ */
 int claim_decide_ticket(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err);
 
 /* --- acquiring a volume (claim-acquire.c); `data` is the Claim */
@@ -61,18 +65,21 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
 
 /* --- keeping two guests of one node off the same disk (claim-guest.c) */
 
-/* -EBUSY if another guest than the one that the claim names is running on the volume on this node. */
+/* Returns -EBUSY if a guest other than the requesting one is running on the volume on this node. */
 int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
 /* --- tracking recent activations (claim-recent.c). "The caller" below is the process in the claim's argument "pid". */
 
-/* Notes that the caller is about to open the volume. 0 or -ENOMEM. */
+/* Records that the requesting process is about to open the volume. Returns 0 or -ENOMEM. */
 int claim_note_activation(const Claim *c);
-/* Forgets the caller's recent activations of the volume, because the caller no longer needs it. */
+/* Forgets the requesting process's recent activations of the volume, because that process no longer needs it. */
 void claim_forget_activations(const Claim *c);
-/* Whether another process than the caller is starting that guest on the volume. */
+/* Returns whether a process other than the requesting one is starting `guest` on the volume. */
 bool claim_is_starting(const Claim *c, uint64_t guest);
-/* Whether the deactivation has to wait, because another process than the caller is about to open the volume. */
+/*
+ * Returns whether the deactivation has to wait, because a process other than the requesting one is about to open the
+ * volume.
+ */
 bool claim_must_postpone(const Claim *c);
 /* Deactivates the volume once no process is about to open it any more. 0 or -ENOMEM. */
 int claim_postpone_deactivation(const Claim *c);
@@ -80,7 +87,7 @@ int claim_postpone_deactivation(const Claim *c);
 /* --- releasing a volume (claim-release.c) */
 
 int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err);
-/* Deactivates a volume in a claim of its own, and waits for the result. */
+/* Starts a separate request (a Claim) to deactivate a volume, and waits for the result. */
 int job_claim_deactivate(Job *j, const char *volid, const ClaimOptions *options, struct storaged_error *err);
 int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
@@ -88,5 +95,8 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
 int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_unshare(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
-/* claim-ha.c: tells whether Proxmox VE's HA has fenced the node. An unreadable file proves nothing. */
+/*
+ * Tells whether Proxmox VE's HA has fenced the node (claim-ha.c). An unreadable status file does not count as evidence
+ * of a fence.
+ */
 enum ha_verdict job_claim_judge_ha(Job *j, const char *node);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Remembers which processes have just activated a volume on this node.
+ * Remembers which processes have just activated a volume on this node. Until the volume is opened, nothing else shows
+ * that it is needed. Meanwhile another task of Proxmox VE may deactivate it, for example to clean up after a refused
+ * start.
  *
- * Until the volume is opened, nothing else shows that it is needed. Meanwhile another task of Proxmox VE may deactivate
- * it, for example to clean up after a refused start. Such a deactivation succeeds, but is postponed until these
- * processes have ended or have had time to open the volume. The time is limited because a backup may run for hours
- * after the guest was stopped.
+ * Such a deactivation reports success, but is postponed until these processes have ended or have had time to open the
+ * volume. Waiting only for their end could take too long, because a backup process may run for hours after the guest
+ * was stopped.
  */
 #include "base/alloc.h"
 #include "modules/guest/claim/claim-parts.h"
@@ -20,7 +21,7 @@
 #include "wire/volname.h"
 
 #define START_USEC (120 * USEC_PER_SEC) /* the time that a starting guest gets to open its disks */
-#define OPEN_USEC (15 * USEC_PER_SEC)   /* the time that other work gets, such as a copy */
+#define OPEN_USEC (15 * USEC_PER_SEC)   /* the time that other work, such as a copy, gets to open the volume */
 #define RECHECK_USEC (500 * USEC_PER_MSEC)
 
 typedef struct Activation {

@@ -62,7 +62,7 @@ static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, stru
         t = &v.records->ticket;
         if (!volume_is_migrating(v.records) || !(str_eq(t->source, here) || str_eq(t->target, here))) {
                 r = claim_run(j, c, &v, VOLUME_DEACTIVATE, c->call.args, err);
-                /* another guest on this node still uses the shared disk */
+                /* For a shared disk, -EBUSY counts as success: another guest on this node still uses the disk. */
                 return r == -EBUSY && v.records->is_shared_disk ? 0 : r;
         }
         *patience_usec = MIGRATION_WAIT_USEC;
@@ -139,14 +139,21 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
                 TRY(check_lapsed(c, v.records, err));
         else if (volume_is_held_by(v.records, here))
                 TRY(saved_check_none(c->core, v.records, false, err));
-        /* Check the activating process before the guests, or a starting guest is missed. */
+        /*
+         * Check the process that activated the volume before listing the guests. In the other order, a guest that
+         * finishes starting in between would be missed.
+         */
         facts.pid = volume_find_activator(v.records, here);
         /* libvirt must not be asked, because its hook may be waiting for the lock that this job holds. */
         TRY(job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err));
         user = inventory_find_user(&guests, c->volid, here);
         configured = inventory_find_configured(&v.configs, c->volid, here);
         if (configured && c->options.if_lapsed && configured->owner != GUEST_PVE)
-                configured = NULL; /* only a guest of Proxmox VE is bound to the node of its configuration */
+                /*
+                 * Ignore this configuration, because only a guest of Proxmox VE must run on the node that has its
+                 * configuration.
+                 */
+                configured = NULL;
         if (c->options.even_if_configured)
                 configured = NULL;
         facts.user = user ? user->id : NULL;

@@ -3,10 +3,14 @@
 
 #include <errno.h>
 
-#define HA_STATUS_AGE_S 60 /* an agent writes its status every 10 s, and Corosync needs some time to miss a node */
 /*
- * The lifetime of an HA agent's lock after the agent's last status. The lock lasts 120 s from its last renewal, which
- * may be up to one of the agent's rounds before that status.
+ * The maximum age of an HA agent's last status when its node is lost. An agent writes its status every 10 s, and
+ * Corosync needs some time to notice that a node is gone.
+ */
+#define HA_STATUS_AGE_S 60
+/*
+ * How long the lock of a Proxmox VE HA agent is certain to last after the agent has written its last status. The lock
+ * lasts 120 s from its last renewal, but that renewal may precede the status by one iteration of the agent's loop.
  */
 #define HA_LOCK_LIFE_S 100
 
@@ -48,11 +52,13 @@ bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion)
 }
 
 /*
- * Tells whether Proxmox VE's HA has fenced a node, from the agent's status, the agent's lock and the manager's status.
+ * Tells whether Proxmox VE's HA has fenced a node. This combines three facts, because none is enough alone: the status
+ * of the node's HA agent, the agent's lock, and the HA manager's status.
+ *
  * An agent feeds the watchdog only while it renews its lock. The manager takes that lock when it has expired, long
- * after the watchdog has reset the node. But the manager gets the lock at once from an agent that was idle or shutting
- * down, and had closed its watchdog. The node's state is "unknown" both before and after. So no single one of the three
- * facts is enough.
+ * after the watchdog has reset the node. But the manager also gets the lock at once from an agent that was idle or
+ * shutting down, and had closed its watchdog. And the manager lists the node as "unknown" both before and after fencing
+ * it.
  */
 enum ha_verdict claim_judge_ha(const HaFacts *f)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Decides when a volume may be released, and whether HA has fenced a node. These functions do no I/O. The other
- * decisions of a claim are in obstacles.h.
+ * Decides when a volume may be released, and whether Proxmox VE's HA has fenced a node. These functions do no I/O.
+ * obstacles.h decides how to clear the leases and migration tickets that block a guest.
  */
 #include "core/volume/obstacles.h"
 #include "wire/json.h"
@@ -23,7 +23,7 @@ int claim_check_release(const ReleaseFacts *f, const char *volid, const char *he
 
 enum idle_occasion {
         IDLE_ROUTINE,
-        IDLE_STOP,     /* storaged stops, for a restart or with its node */
+        IDLE_STOP,     /* storaged stops, either to restart or because its node shuts down */
         IDLE_SHUTDOWN, /* the node shuts down */
 };
 
@@ -46,7 +46,7 @@ typedef struct HaFacts {
 } HaFacts;
 
 enum ha_verdict {
-        HA_UNARMED, /* nothing shows that the node's watchdog was armed, so HA will prove nothing */
+        HA_UNARMED, /* nothing shows that the node's watchdog was armed, so HA can't prove that it was reset */
         HA_PENDING,
         HA_FENCED,
 };

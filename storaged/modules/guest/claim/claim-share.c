@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Turning a volume into a shared disk (core/volume/shared-disk.h) and back, with its guest running. The node that has
- * the volume does it, because the storage's own lock changes there.
+ * Turns a volume into a shared disk (core/volume/shared-disk.h) and back, even while its guest runs. The node that has
+ * the volume active does the work, because the storage's own lock on the volume must be changed on that node.
  */
 #include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
@@ -27,7 +27,10 @@ int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *er
         TRY(job_read_records(j, c->volid, &records, err));
         if (volume_get_place(records, c->core->node) == HELD_ELSEWHERE)
                 return claim_ask(j, c, volume_get_holder(records), "share", NULL, err);
-        /* Check that the volume exists, unless it was named by hand: no plugin examines such a disk. */
+        /*
+         * Check that the volume exists. Skip that for a disk with a non-standard name, for which storaged keeps only a
+         * lease, and which no plugin examines.
+         */
         if (!volume_is_lease_only(c->core, c->volid))
                 TRY(claim_run(j, c, NULL, VOLUME_STAT, NULL, err));
         return claim_run_step(j, c, NULL, "share", err);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Runs one round of a claim: takes the volume's lock, reads its state, decides, and passes the lock on to the call that
- * carries the decision out. While a node holds the lock, it never asks another node for a change, because the other
- * node would need the same lock.
+ * Runs one step of acquiring or releasing a volume for a guest. A step takes the volume's lock, reads the volume's
+ * state, and decides what to do. It then passes the lock on to the call that carries the decision out. While a node
+ * holds the lock, it never asks another node for a change, because the other node would need the same lock.
  */
 #include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"

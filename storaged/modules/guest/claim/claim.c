@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Starts and ends a claim. An activation or deactivation is first tried directly: usually nothing is in the way, and
- * then no job runs and no guest is examined. A change may answer with its task at once, so its obstacles are cleared
- * first.
+ * Starts and ends claims, which are requests that clear the stale leases and migration tickets that block a volume.
+ *
+ * An activation or deactivation is first tried directly. Usually nothing blocks it, and then no job runs and no guest
+ * is examined. That does not work for a change to the volume, which may reply with a task id before its outcome is
+ * known. So for a change, the obstacles are cleared first.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -77,15 +79,16 @@ static void on_first_attempt(void *userdata, const Reply *reply, const struct st
         c->refusal = *err;
         if (c->call.op == VOLUME_ACTIVATE)
                 begin_job(c, "activate", claim_activate, on_end);
-        else if (c->is_unleased) /* other guests on this node still read the volume */
+        /* Report success: the volume has no lease to release, and other guests on this node still read it. */
+        else if (c->is_unleased)
                 on_end(c, &(Reply) { 0 }, NULL);
         else
                 begin_job(c, "deactivate", claim_deactivate, on_end);
 }
 
 /*
- * Runs the requested change after the blocking leases and tickets were cleared. If one is left, the change itself
- * fails.
+ * Runs the requested change after the blocking leases and migration tickets were cleared. If one is left, the change
+ * itself fails.
  */
 static void on_cleared(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
@@ -164,7 +167,7 @@ static bool should_clear_before_change(const Claim *c)
         return c->is_shared && (c->options.reclaim || (!c->is_unleased && guard_get_silence_usec() == 0));
 }
 
-/* Starts the claim's work. After a success, that work ends and frees the claim. */
+/* Starts the requested work on the volume. If starting succeeds, `c` is freed when that work ends. */
 static int begin(Claim *c)
 {
         static const struct {

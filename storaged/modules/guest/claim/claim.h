@@ -12,8 +12,12 @@
 
 enum claim_kind {
         CLAIM_CALL,    /* run the VolumeCall's own operation, which the other kinds ignore */
-        CLAIM_RELEASE, /* deactivate for another node, unless this one needs the volume */
-        CLAIM_HANDOFF, /* on the source of a migration: get the volume, and write a ticket for `peer` */
+        CLAIM_RELEASE, /* deactivate the volume at another node's request, unless this node needs it */
+        /*
+         * On the source node of a migration: acquire the volume, and write a migration ticket for the target node
+         * `peer`.
+         */
+        CLAIM_HANDOFF,
         CLAIM_SHARE,   /* the volume becomes a shared disk */
         CLAIM_UNSHARE,
         CLAIM_PREPARE_ROLLBACK, /* clear or report what would prevent a rollback, while the guest still runs */
@@ -21,15 +25,19 @@ enum claim_kind {
 
 typedef struct ClaimOptions {
         enum claim_kind kind;
-        bool reclaim;            /* clear leases that are in the way; templates and other content take none */
-        bool if_lapsed;          /* for CLAIM_RELEASE: only if the holder may no longer need the lease */
+        /* Clear the leases that block the volume. Templates and content other than disks then get no lease. */
+        bool reclaim;
+        bool if_lapsed;          /* for CLAIM_RELEASE: release only a lease that this node may no longer need */
         bool even_if_configured; /* CLAIM_RELEASE: also if a stopped guest of this node has the volume */
         bool settle;             /* for VOLUME_DEACTIVATE: first commit or abort the migration's ticket */
         const char *peer;        /* VOLUME_ACTIVATE: the source of the guest's migration; or NULL */
         uint64_t guest; /* VOLUME_ACTIVATE: the VMID that is about to use the volume; 0: not known to be a start */
 } ClaimOptions;
 
-/* Like volume_call(), but first clears what is in the way of the volume. Copies all arguments. */
+/*
+ * Like volume_call(), but first clears the stale leases and migration tickets that block the volume. Copies all
+ * arguments.
+ */
 void claim_call(Core *c, const VolumeCall *call, const ClaimOptions *options, reply_fn fn, void *userdata);
 /* Lists the shared disks of a storage. The reply is [{"volume"}]. */
 void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata);

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Records which guests already shared a disk at the upgrade. A node's record is {"version": 1, "volumes": {VOLID:
- * [VMID, ...]}}. It is written once, and is valid on all nodes, so that the guests may migrate. It also covers the
- * nodes that have no record yet, because they may still run the older release. If a guest's configuration no longer
- * names the disk, any node removes the guest from the record, because its VMID may be reused.
+ * Records which guests already shared a disk when their node was upgraded from release 0.4.0 or older. These guests may
+ * still run at the same time.
+ *
+ * A node's record is {"version": 1, "volumes": {VOLID: [VMID, ...]}}. It is written once, and is valid on all nodes, so
+ * that the guests may migrate. It also covers the nodes that have no record yet, because they may still run the older
+ * release.
+ *
+ * If a guest's configuration no longer names the disk, any node removes the guest from the record, because its VMID may
+ * be reused.
  */
 #include "modules/guest/claim/double-use.h"
 
@@ -94,7 +99,10 @@ static bool has_volume(const Inventory *configs, const char *guest, const char *
         return false;
 }
 
-/* Copies to `kept` the volumes that two of their recorded guests still have, with those guests. 0 or -ENOMEM. */
+/*
+ * Copies to `kept` each entry of `volumes` that at least two of its recorded guests still have in their configurations,
+ * and lists only those guests. Returns 0 or -ENOMEM.
+ */
 static int keep_current(json_object *volumes, const Inventory *configs, json_object *kept)
 {
         json_object_object_foreach (volumes, volid, ids) {
@@ -114,7 +122,10 @@ static int keep_current(json_object *volumes, const Inventory *configs, json_obj
         return 0;
 }
 
-/* Adds the guests' configurations to `configs`. 1: some of `volumes` are outdated, and *ret is the new record. */
+/*
+ * Reads the guests' configurations into `configs`, and compares `volumes`, the recorded disks that several guests
+ * share, with them. If some entries are outdated, returns 1 and sets *ret to the updated record.
+ */
 static int find_outdated(Job *j, json_object *volumes, Inventory *configs, json_object **ret,
                          struct storaged_error *err)
 {
@@ -206,7 +217,11 @@ int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, con
                                struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
-        int r = write_record_once(j, err); /* the first start after the upgrade may come before the background task */
+        /*
+         * Write this node's record now if it is missing, because the first guest may start after the upgrade before the
+         * background task has run.
+         */
+        int r = write_record_once(j, err);
 
         if (r >= 0)
                 r = job_record_list(j, &double_use_record_kind, &records, err);

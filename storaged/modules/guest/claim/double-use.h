@@ -14,8 +14,11 @@ extern const BackgroundTask double_use_background_task;
  * reference.
  */
 bool double_use_conflicts(const DiskRef *a, const DiskRef *b);
-/* The next guest after `g` on the same node that has this drive of `g`, too. Borrowed, or NULL. Pure. */
+/*
+ * Returns the next guest after `g` that is on the same node and also uses the volume of `drive`, or NULL. The result is
+ * borrowed. Does no I/O.
+ */
 const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const DiskRef *drive);
-/* 1 if the two guests already had the volume at the upgrade, else 0. */
+/* Returns 1 if the two guests already shared the volume when storaged was upgraded from 0.4.0 or older, else 0. */
 int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, const char *other,
                                struct storaged_error *err);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node's record is {"guests": […]}, in the JSON form of wire/guest.h, without what changes while a guest runs. */
+/*
+ * Publishes which volumes this node's libvirt guests use, and reads what other nodes have published. A node's record is
+ * {"guests": […]}, in the JSON form of wire/guest.h, without the members that change while a guest runs.
+ */
 #include "modules/guest/domain/definitions.h"
 
 #include <glob.h>
@@ -115,7 +118,10 @@ static int recall(Guest *g, size_t index, const Guest *old)
         return is_known;
 }
 
-/* Tells whether two volumes are on one storage. A change reads the headers of all images on its own storage anyway. */
+/*
+ * Tells whether two volumes are on the same storage. Published backing files are not needed then, because a change to a
+ * volume reads the headers of all images on its storage anyway.
+ */
 static bool is_on_same_storage(const char *volid, const char *other)
 {
         return volid && !volid_is_loose(volid) && strncmp(volid, other, strcspn(other, ":") + 1) == 0;
@@ -127,7 +133,10 @@ static bool may_be_built_on(const Guest *g, const DiskRef *ref, const char *voli
                !is_on_same_storage(ref->volid, volid);
 }
 
-/* Completes a guest's unresolved disks. `doomed` is the volume that is about to lose its data, or NULL. */
+/*
+ * Fills in those of a guest's disks that could not be examined, from what this node has published earlier. `doomed` is
+ * the volume that is about to lose its data, or NULL.
+ */
 static int recall_guest(Guest *g, const Inventory *published, const char *doomed, struct storaged_error *err)
 {
         const Guest *old = g->is_persistent && g->uuid ? inventory_find_named(published, g->uuid) : NULL;
@@ -169,7 +178,10 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
 static int on_change(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source;
-        /* Publish at once: if this node dies first, nothing protects the new disks. */
+        /*
+         * Publish a changed definition at once. If this node died before that, the other nodes would not know that its
+         * new disks are in use.
+         */
         if (event->len == 0 || (event->mask & IN_ISDIR) || str_ends_with(event->name, ".xml"))
                 background_task_schedule(core, &definitions_background_task, 0);
         return 0;
@@ -226,7 +238,10 @@ static void note_unleased_guests(const Core *c, const Inventory *v)
 
 static int publish(Job *j, void *data, struct storaged_error *err)
 {
-        /* The record includes the layers, because no other node can read what lies below a local image. */
+        /*
+         * Include the backing files in the published record, because no other node can read the header of a local
+         * image.
+         */
         const InventoryQuery query = { INVENTORY_ALL, .with_layers = true, .part = INVENTORY_BEFORE_LOCK };
         AUTO_JSON *record = json_object_new_object(), *old = NULL;
         json_object *rows = json_ensure(record, "guests", json_object_new_array);
@@ -365,7 +380,8 @@ int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged
 
 int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* after a failure, this node's published record counts */
+        /* If libvirt's files can't be read, the guests that this node has published are used instead. */
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *args = NULL, *own = NULL;
         const Core *c = job_get_core(j);
         char file[DEFINITION_PATH_SIZE];

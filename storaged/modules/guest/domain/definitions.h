@@ -13,13 +13,15 @@ extern const BackgroundTask definitions_background_task;
  * count, nor those that a removed libvirt has left.
  */
 bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE]);
-/* Appends the guests that the `silent` nodes have published, except those of HA: ha-volumes.h follows them to their
- * next node. */
+/*
+ * Appends the guests that the `silent` nodes, which don't answer, have published. HA guests are left out, because
+ * ha-volumes.h tracks them on whichever node they run next.
+ */
 int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err);
 /*
- * Completes this node's guests from what it has published, because a storage that does not answer hides where links
- * lead and what lies below images. Returns -EBUSY if an image that was never published may be built on the volume of
- * the query.
+ * Fills in missing link targets and backing files of this node's guests, from the list that this node has published
+ * earlier. They can't be read while their storage does not answer. Returns -EBUSY if an image that was never published
+ * may be built on the volume of the query.
  */
 int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);
 /*
@@ -27,7 +29,9 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
  * even with thousands of guests.
  */
 int job_keep_nodes_that_define(Job *j, const char *uuid, StrList *nodes, struct storaged_error *err);
-/* Appends the domains that the other members have published, and `with_own` also those that this node has. */
+/*
+ * Appends the libvirt domains that the other members have published. With `with_own`, this node's domains are included.
+ */
 int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged_error *err);
 /* Appends the domains of all members: ours from libvirt's files, the others as their nodes have published them. */
 int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err);

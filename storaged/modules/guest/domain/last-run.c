@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Stores the record of a guest's last run. The record is first written when the guest starts, so its file already has a
- * block and can be updated when the disk is full.
+ * Stores the record of a libvirt guest's last run on this node. The record is first written when the guest starts, so
+ * its file already has disk space allocated, and can be updated when the disk is full.
  */
 #include "modules/guest/domain/last-run.h"
 

@@ -34,7 +34,10 @@ static const BackgroundTask silence_background_task = {
         .retry_max_usec = 10 * USEC_PER_SEC,
 };
 
-/* Finds out whether a libvirtd that was late really hangs. Lateness alone is no problem. */
+/*
+ * Finds out whether a libvirtd that has missed a timeout really hangs. A slow answer alone is not reported as a
+ * problem.
+ */
 static int await_answer(Job *j, void *data, struct storaged_error *err)
 {
         (void) data;

@@ -7,6 +7,7 @@
 #include "wire/guest.h"
 
 /*
- * Whether both definitions write to the same data: one's disk is the other's disk, or a layer or overlay of it. Pure.
+ * Returns whether two guests write to the same data: a disk of one is also a disk of the other, or a backing file or
+ * overlay of such a disk. Does no I/O.
  */
 bool lineage_is_shared(const Guest *a, const Guest *b);

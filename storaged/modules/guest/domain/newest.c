@@ -35,13 +35,16 @@ static bool is_until_end(const KnownLayers *known, json_object *found)
         return MAX(known->published_s, json_get_uint(found, "written", 0)) + PUBLISH_S >= known->lost_s;
 }
 
-/* Whether an image that a quick search has missed can't matter. */
+/*
+ * Returns whether a quick search for newer images is enough. It is if the guest was not taking a snapshot, and its node
+ * kept publishing changes or writing the disk until it was lost.
+ */
 static bool is_accounted_for(const KnownLayers *known, json_object *found)
 {
         return !known->was_taking_snapshot && is_until_end(known, found);
 }
 
-/* The image to which the disk may have been switched. Borrowed, or NULL. */
+/* Returns the target of the disk's block job, to which the guest may have switched, or NULL. The result is borrowed. */
 static const char *find_mirror(const KnownLayers *known, const DiskRef *disk)
 {
         for (size_t i = 0; i + 1 < known->mirrors->n; i += 2)
@@ -112,7 +115,10 @@ static bool may_have_unknown_copy(const KnownLayers *known)
         return known->lost_s > 0 && !(known->has_guards_note && known->published_s + PUBLISH_S >= known->lost_s);
 }
 
-/* Searches for a newer image of one disk. A quick search will do if the guest's node was publishing until its end. */
+/*
+ * Searches for a newer image of one disk. A quick search is enough if the guest's node published every change of the
+ * definition until the node was lost.
+ */
 static int find_newer(Job *j, const DiskRef *disk, const KnownLayers *known, json_object **ret,
                       struct storaged_error *err)
 {
@@ -129,7 +135,10 @@ static int find_newer(Job *j, const DiskRef *disk, const KnownLayers *known, jso
         TRY(search(j, args, ret, err));
         if (is_accounted_for(known, *ret))
                 return 0;
-        json_object_object_del(args, "born-after"); /* the file may have been made in advance */
+        /*
+         * Drop the limit on the creation time, because the newer image may have been created well before it was used.
+         */
+        json_object_object_del(args, "born-after");
         JSON_SET(args, J_BOOL01("patient", true));
         /*
          * Search for copies of a device by size only if a time limits the search. Otherwise each backup of the device
@@ -146,7 +155,7 @@ static bool has_file(const Guest *g, const char *path, const char *volid)
         return guest_find_drive(g, path) || (volid && guest_find_disk_ref(g, volid));
 }
 
-/* Returns 1 if some guest has the file, under the path of any mount. */
+/* Returns 1 if some guest uses the file, even through another mount of its file system. */
 static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *file, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
@@ -182,7 +191,10 @@ static bool is_among_backups(const Core *c, const char *file)
         return (contents & STORAGED_CONTENT_BACKUP) && !(contents & STORAGED_CONTENT_IMAGES);
 }
 
-/* Drops backups and other guests' disks from answer["copies"]. During a move, the move state decides instead. */
+/*
+ * Removes backups and other guests' disks from the suspected copies of the disk in answer["copies"]. If storaged is
+ * moving the volume, its recorded move state decides which copy is current instead.
+ */
 static int drop_foreign_copies(Job *j, const Guest *g, const DiskRef *disk, json_object *answer,
                                struct storaged_error *err)
 {
@@ -286,7 +298,8 @@ static int check_beside(Job *j, const DiskRef *disk, const KnownLayers *known, s
         TRY(job_agent_within(j, PATIENT_USEC, "newer-overlay", args, &found, err));
         if (json_get_bool(found, "certain", false))
                 return refuse_overlay(json_get_string(found, "overlay"), disk->slot, job_get_core(j)->node, err);
-        json_object_object_del(found, "overlay"); /* an interrupted backup also leaves an overlay */
+        /* Ignore an uncertain overlay, because an interrupted backup also leaves one behind. */
+        json_object_object_del(found, "overlay");
         return newest_judge(disk, known, found, job_get_core(j)->node, err);
 }
 

@@ -15,7 +15,10 @@
 
 /* --- checking whether a definition names an outdated image */
 
-/* The current version of a disk for which `xml` names the outdated image. Borrowed, or NULL. */
+/*
+ * If `xml` names an image that `run` records as outdated, returns the current version of that disk, and otherwise NULL.
+ * The result is borrowed.
+ */
 static const DomainDisk *find_newer_disk(const LastRun *run, const char *xml)
 {
         AUTO(domain_disks_deinit) DomainDisks disks = { 0 };
@@ -102,7 +105,11 @@ static int restore_definition(Job *j, void *name, struct storaged_error *err)
         AUTO(domain_deinit) Domain d = { 0 };
         int r = job_outdated_read_checked(j, name, &d, err);
 
-        if (r == -ESRCH || r == -ENOTUNIQ) /* the next start tells the administrator what to do */
+        /*
+         * Don't retry if the guest is gone or still names an outdated image. Its next start tells the administrator
+         * what to do.
+         */
+        if (r == -ESRCH || r == -ENOTUNIQ)
                 return 0;
         return r;
 }
@@ -121,7 +128,8 @@ static void restore_soon(Core *c, const char *name)
         char *copy = background_task_has(c, &restore_background_task, name) ? NULL : strdup(name);
 
         if (copy)
-                (void) background_task_add(c, &restore_background_task, name, copy); /* the next refusal tries again */
+                /* If scheduling fails, it is tried again when the next start is refused. */
+                (void) background_task_add(c, &restore_background_task, name, copy);
 }
 
 int outdated_check_start(Core *c, const StartAttempt *start, struct storaged_error *err)
@@ -190,15 +198,16 @@ void outdated_note_refusal(Core *c, const StartAttempt *start, const char *store
                 return;
         last_run_load(c, start->uuid, &run);
         /*
-         * Keep the earlier record if it has caused this refusal, or if it says that the stored definition is the
-         * outdated one.
+         * Keep the earlier record of outdated images if it is why this start was refused, or if it says that the stored
+         * definition is the outdated one.
          */
         if (find_newer_disk(&run, start->xml) || find_newer_disk(&run, stored))
                 return;
         if (set_images(&run, start->xml, stored) < 0 || !is_in_snapshot(c, start->name, &run))
                 return;
         run.revert = start->clock;
-        if (run.suspected_ns == 0) /* restoring the definition renews the time of its file */
+        /* Save the mtime of the definition's file now, because restoring the definition will change it. */
+        if (run.suspected_ns == 0)
                 run.suspected_ns = domain_query(c, "etc", start->name).mtime_ns;
         store(c, start->uuid, &run);
         restore_soon(c, start->name);

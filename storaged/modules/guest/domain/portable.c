@@ -198,7 +198,8 @@ static bool is_writable_local_drive(const DiskRef *n)
 }
 
 /*
- * Names local data whose absence would not stop a start on another node, which would use wrong data. May return NULL.
+ * Returns the name of node-local data without which the guest would still start on another node, but with wrong data.
+ * Returns NULL if there is none.
  */
 static const char *find_local_data(const Portable *p)
 {
@@ -239,7 +240,7 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
 
         TRY(add_storages(p, false, &ret->storages));
         ret->is_known = ret->can_migrate = true;
-        /* Huge pages are not counted here, because each node checks its own pool. */
+        /* A guest on huge pages needs no ordinary memory here, because each node checks its free huge pages itself. */
         ret->memory = strstr(p->domain.xml ?: "", "<hugepages") ? 0 : p->domain.memory;
         GUEST_EACH_DISK_REF (n, &p->guest)
                 if (n->volid && n->is_configured && disk_ref_is_current(n))
@@ -293,7 +294,10 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
         return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
 }
 
-/* Tells whether the guard of the guest's last node has seen a newer state than storaged has published there. */
+/*
+ * Tells whether the disk list that storaged-guard sent from the guest's last node is newer than what storaged has
+ * published from that node.
+ */
 static bool is_news(const Core *c, const GuardNote *note, const HaLastRun *last)
 {
         return note->status_ns > last->status_ns && (last->status_ns > 0 || releases_are_announced(c));
@@ -339,8 +343,8 @@ static int replace_definition(Job *j, const char *id, const char *name, const ch
 }
 
 /*
- * Defines a running guest again, which a script has undefined for a block job. This waits until a snapshot or copy has
- * ended, because a definition during a snapshot may crash libvirtd.
+ * Defines a running guest again after a script has undefined it to run a block job. This is put off until a snapshot or
+ * copy has ended, because defining a guest during a snapshot may crash libvirtd.
  */
 static int define_running(Job *j, const char *name, const char *copy, struct storaged_error *err)
 {
@@ -461,8 +465,8 @@ int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, ui
 }
 
 /*
- * Notes that a disk, or `from`, may switch to `to`. storaged's own moves and merges are skipped: they record their
- * pivot.
+ * Adds to `mirrors` that a block job may switch the disk, or its layer `from`, to the image `to`. storaged's own moves
+ * and merges are skipped, because they record their switch themselves.
  */
 static int note_mirror(Job *j, const DiskRef *disk, const char *from, const char *to, StrList *mirrors,
                        struct storaged_error *err)
@@ -483,8 +487,8 @@ static int note_mirror(Job *j, const DiskRef *disk, const char *from, const char
 }
 
 /*
- * Records the guest's running backups and block jobs, so that the next owner can tell their files from a change that
- * was not published.
+ * Records the guest's running backups and block jobs. The node that runs the guest next can then tell their files from
+ * images to which the guest switched without publishing it.
  */
 static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun *before, HaLastRun *ret,
                      struct storaged_error *err)
@@ -545,8 +549,8 @@ static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct s
 }
 
 /*
- * Updates the notes of a stopped guest without confirming its definition, which a new owner may have rewritten
- * unchecked.
+ * Updates what the HA profile of a stopped guest says about its last run. The definition is not marked as confirmed,
+ * because a node that has taken the guest over may have rewritten it without checking the images.
  */
 static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed, HaProfile *stored,
                      struct storaged_error *err)
@@ -561,9 +565,10 @@ static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed,
 }
 
 /*
- * Writes the guest's HA profile and the cluster's copy of its definition. The profile is written first, because the
- * proofs of a fence must cover every storage that the copy names. But the profile's data on the last run, such as a job
- * that was about to pivot, must stay for as long as the old copy does.
+ * Writes the guest's HA profile, which lists the storages that it needs, and the cluster's copy of its definition. The
+ * profile is written first, because a failover must verify the fence on every storage that the copy names. But the
+ * profile's data on the last run, such as a block job that was about to pivot, must stay for as long as the old copy
+ * does.
  */
 static int write_copy(Job *j, const char *id, const Portable *p, bool is_changed, const HaProfile *profile,
                       const HaLastRun *before, struct storaged_error *err)
@@ -619,7 +624,8 @@ static int lock_definition(Job *j, const char *id, ClusterLock **ret, struct sto
 }
 
 /*
- * 1 if the local definition is unchanged since this node last had the guest, so that the cluster's can only be newer.
+ * Returns 1 if the local definition is unchanged since this node last owned the guest. The cluster's copy is then at
+ * least as new.
  */
 static int is_leftover(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
@@ -696,6 +702,6 @@ int job_definition_check_takeover(Job *j, const char *id, const char *name, stru
 
 void definition_forget(const Core *c, const char *id)
 {
-        /* a record that stays only costs space */
+        /* Ignore a failure, because a leftover record only wastes space. */
         (void) record_remove(&c->paths, &ha_synced_record_kind, id, NULL, NULL);
 }

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Whether a libvirt domain could start on another node, and the copy of its definition that it would start from. */
+/*
+ * Checks whether a libvirt domain could start on another node, and maintains the cluster's copy of its definition, from
+ * which it would start there.
+ */
 #include "modules/guest/domain/domain.h"
 #include "modules/ha-state/report.h"
 #include "wire/guest.h"
@@ -24,18 +27,22 @@ bool portable_is_interchangeable(const char *volid);
 int portable_check(const Portable *p, struct storaged_error *err);
 /* Changes the domain's definition so that the guest starts on a node that lacks its local ISO images. */
 int job_portable_make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err);
-/* Describes the domain for HA's placement, in a zeroed profile. */
+/* Fills a zeroed HaProfile with the domain's storages, memory and other needs, from which HA chooses a node for it. */
 int portable_make_profile(const Portable *p, HaProfile *ret);
 
 /*
- * Synchronizes the definition of the HA resource `id`, on its owner. If another node has changed the cluster's copy
- * since this node last saw it, the domain is defined from that copy, unless `is_authority`. Then the local definition
- * is copied to the cluster.
+ * Synchronizes the local definition of the HA resource `id` with the cluster's copy. Call this on the node that owns
+ * the resource. If another node has changed the copy since this node last saw it, the domain is first redefined from
+ * that copy, unless `is_authority` says that the local definition wins. Then the local definition is copied to the
+ * cluster.
  */
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err);
 /* After storaged has changed a domain: copies it to the cluster if it is an HA resource of this node. */
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err);
-/* When the guest is last known to have run with the cluster's copy, in seconds since 1970; 0: there is no copy. */
+/*
+ * Gets the last time at which the guest is known to have run with the cluster's copy of its definition, in seconds
+ * since 1970. The result is 0 if there is no such copy.
+ */
 int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret,
                             struct storaged_error *err);
 /*
@@ -56,5 +63,8 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
 int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err);
 /* Forgets the last synchronized definition, when this node no longer has the resource. */
 void definition_forget(const Core *c, const char *id);
-/* Before a former owner drops its definition: reports a switch of images that the cluster has never learned of. */
+/*
+ * Reports an incident if the local definition shows that the guest switched to another image without the cluster
+ * learning of it. Call this before a node that has lost the HA resource deletes its definition.
+ */
 int job_definition_check_takeover(Job *j, const char *id, const char *name, struct storaged_error *err);

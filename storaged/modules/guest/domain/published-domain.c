@@ -34,7 +34,8 @@
  */
 #define RECORD_BYTES_MAX (900u << 10)
 #define CLUSTER_BYTES_MAX (48u << 20)
-#define HA_BYTES_MAX (96u << 20) /* the total size of all records up to which HA guests' records may grow */
+/* An HA guest's published record may grow only while all guests' records together stay below this size. */
+#define HA_BYTES_MAX (96u << 20)
 #define GROWTH_STEP (8u << 10)
 #define ARRIVAL_USEC (2 * USEC_PER_SEC)
 /* A periodic check is needed, because libvirt does not touch the definition for a snapshot or a checkpoint. */
@@ -76,7 +77,7 @@ static int add_migrating_snapshots(const Core *c, const char *uuid, json_object 
 
         if (json_get(record, "snapshots"))
                 return 0;
-        /* `doctor` reports unreadable journals */
+        /* Ignore unreadable migration journals, because the `doctor` command reports them. */
         (void) record_list(&c->paths, &migration_record_kind, &journals, NULL);
         VEC_EACH (journal, &journals)
                 if (str_eq(json_get_string(journal->data, "uuid"), uuid))
@@ -110,8 +111,8 @@ static bool is_ours(Job *j, json_object *record)
 }
 
 /*
- * Copies the firmware's state into a record, if need be at the cost of the history: a guest may not boot without that
- * state.
+ * Copies the UEFI variables and TPM state into the guest's published record. If they don't fit, the snapshots and
+ * checkpoints are dropped, because a guest may not boot without its firmware state.
  */
 static int set_firmware(json_object *record, json_object *from, struct storaged_error *err)
 {
@@ -133,8 +134,9 @@ static bool is_outdated(Job *j, const char *uuid, json_object *record)
 }
 
 /*
- * Remembers a published firmware state that this node has failed to update. This node's files are newer than that copy,
- * even after the guest has been elsewhere. A NULL `record` says that the cluster is up to date.
+ * Remembers that the firmware state in the published `record` is outdated, because this node has failed to update it.
+ * This node's files then count as newer than that copy, even after the guest has been on another node. Pass NULL for
+ * `record` once the published state is up to date.
  */
 static void note_outdated(Job *j, const char *uuid, json_object *record)
 {
@@ -211,7 +213,10 @@ static int check_total_size(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
-/* Checks the total size of all records, but only when this record has grown by a step, because the check is slow. */
+/*
+ * Checks that all guests' published records together still fit into the cluster file system. The check is slow, so it
+ * runs only when this record has grown by a fixed increment.
+ */
 static int check_growth(Job *j, size_t old_size, json_object *record, struct storaged_error *err)
 {
         return get_size(record) / GROWTH_STEP > old_size / GROWTH_STEP
@@ -225,7 +230,8 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
         int r = record ? read_firmware(j, record, &answer, err) : error_oom(err);
 
         if (r < 0)
-                return r == -EAGAIN ? 0 : r; /* the guest is writing its firmware's state just now */
+                /* Accept -EAGAIN, which only means that the guest is writing its firmware files right now. */
+                return r == -EAGAIN ? 0 : r;
         return json_get(answer, "firmware") ? check_growth(j, 0, answer, err) : 0;
 }
 
@@ -299,7 +305,8 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
 
         TRY(job_list_ha_domains(j, &under_ha, err));
         TRY(job_record_read(j, &domain_record_kind, uuid, &record, err));
-        if (strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* an HA guest's next owner needs the record */
+        /* Keep a record that another node has published, and that of an HA guest, which the guest's next node needs. */
+        if (strlist_has(&under_ha, uuid) || !is_ours(j, record))
                 return 0;
         return job_record_remove(j, &domain_record_kind, uuid, NULL, err);
 }
@@ -320,7 +327,11 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
                 return 0;
         if (!d.is_active && json_get(record, "firmware"))
                 TRY(write_firmware(j, xml, record, !is_ours(j, record) && !is_outdated(j, d.uuid, record), err));
-        if (!is_ours(j, record)) /* the cluster may lack the space for this node's own version */
+        /*
+         * Mark the other node's record as outdated in advance, because the cluster may lack the space for this node's
+         * own version.
+         */
+        if (!is_ours(j, record))
                 note_outdated(j, d.uuid, record);
         /*
          * Skip the history if it may be stale. A node of an old release publishes only the definition, so the record
@@ -372,7 +383,7 @@ typedef struct Round {
         StrList under_ha;
         StrList uuids; /* the UUIDs of all published records */
         bool has_read_ha;
-        bool awaits_record; /* a guest's last node is about to withdraw its record */
+        bool awaits_record; /* the previous node of a guest is about to remove its published record */
         uint64_t bytes;     /* the total size of this node's records */
 } Round;
 
@@ -406,7 +417,8 @@ static int add_for_recovery(Job *j, json_object *record, json_object *domain, js
                 r = read_firmware(j, record, &answer, err);
         if (json_copy_members(row, answer, (const char *[]) { "paths", NULL }) < 0)
                 return error_oom(err);
-        if (r == -EAGAIN) /* the guest is writing its firmware files; the next round sees that change */
+        /* Skip the firmware files while the guest is writing them. The task's next run sees that change. */
+        if (r == -EAGAIN)
                 return set_firmware(record, is_ours(j, old) ? old : NULL, err);
         if (r >= 0 && get_size(record) + get_size(answer) <= free_bytes)
                 return set_firmware(record, answer, err);
@@ -462,10 +474,13 @@ static int is_restored_copy(Job *j, const char *uuid, const char *owner, struct 
 }
 
 /*
- * Returns 1 if this node may write the guest's record, else 0. Merely defining the guest does not take the record over
- * from another node, because many nodes may define it, including the target of a migration that then fails. Starting
- * the guest does, and so does adding a layer to its disks: libvirt's hook learns from the record which node has changed
- * the disks last. A restored copy of the guest never takes the record over.
+ * Returns 1 if this node may write the guest's published record, else 0.
+ *
+ * Merely defining the guest does not take the record over from another node, because many nodes may define it,
+ * including the target of a migration that then fails. Starting the guest does take it over. So does adding a layer to
+ * its disks, because libvirt's hook learns from the record which node has changed the disks last.
+ *
+ * A copy of the guest that was restored from an export never takes the record over.
  */
 static int may_write(Job *j, const Round *round, json_object *old, json_object *record, json_object *domain,
                      struct storaged_error *err)
@@ -474,8 +489,8 @@ static int may_write(Job *j, const Round *round, json_object *old, json_object *
         int r;
 
         /*
-         * A restored copy must not claim a missing record, which may be missing only because the original guest is
-         * migrating.
+         * Don't create a missing record for a copy that was restored from an export. The record may be missing only
+         * because the original guest, which has the same UUID, is migrating.
          */
         if (is_ours(j, old) || (!old && !json_get(json_get(round->before, name), "restored")))
                 return 1;
@@ -553,7 +568,7 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
                 json_get(known, "uuid") && !strlist_has(&round->uuids, json_get_string(known, "uuid"));
         int bytes = (int) json_get_int(known, "bytes", 0);
         const bool is_active = domain_query(job_get_core(j), "run", name).inode != 0;
-        /* After a start, the record becomes this node's, whichever node had it. */
+        /* Once the guest has started here, this node takes over its published record from any other node. */
         const bool has_started =
                 is_active && json_get(known, "uuid") && (bytes == 0 || !json_get_bool(known, "active", false));
         const bool has_new_files = is_redefined || json_get_uint(known, "beside", 0) != beside;
@@ -562,7 +577,8 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
                 bytes = publish_changed(j, round, name, row, err);
         else if (json_copy_members(row, known, (const char *[]) { "paths", "uuid", "restored", NULL }) < 0)
                 return error_oom(err);
-        if (is_redefined && round->before) /* a snapshot may need volumes of its own */
+        /* Republish the guests' volumes too, because a snapshot may refer to additional volumes. */
+        if (is_redefined && round->before)
                 background_task_schedule(job_get_core(j), &definitions_background_task, 0);
         if (bytes < 0)
                 return bytes;
@@ -603,7 +619,7 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* definitions.c schedules this task whenever a definition has changed. */
+/* Publishes this node's libvirt guests. definitions.c schedules this task whenever a definition has changed. */
 const BackgroundTask publish_domains_background_task = {
         .name = "publish",
         .id = "domains",

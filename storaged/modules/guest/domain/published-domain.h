@@ -20,8 +20,9 @@ int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, st
 /* Removes the published record of a guest that this node no longer has. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
 /*
- * Gives a guest that comes from another node its firmware's state, and the snapshots and checkpoints published with
- * this definition. `is_new`: it was just defined, so it lacks them even if this node was the last to publish them.
+ * Restores the published firmware state of a guest that comes from another node, and the snapshots and checkpoints that
+ * were published with this definition. Set `is_new` if the guest was just defined. It then lacks them even if this node
+ * was the last to publish them.
  */
 int job_domain_restore_history(Job *j, const char *name, const char *xml, bool is_new, struct storaged_error *err);
 /*

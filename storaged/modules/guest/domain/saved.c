@@ -59,7 +59,7 @@ int saved_store(const Core *c, const char *uuid, Saved *s, struct storaged_error
         return r;
 }
 
-/* Returns the id under which the record lists the volume, or NULL. */
+/* Returns the id under which the record of the guest's saved memory lists the volume, or NULL. */
 static const char *find_id(const Saved *s, const VolumeRecords *v)
 {
         if (!json_object_is_type(s->leases, json_type_object))
@@ -74,8 +74,9 @@ static const char *find_id(const Saved *s, const VolumeRecords *v)
 }
 
 /*
- * Whether the volume was written to since the save. A lease time of 0 without a generation means something else:
- * release 0.3.0 recorded a hot-plugged disk that way, for which it took no lease.
+ * Returns whether the volume was written to since the guest's memory was saved, which is recorded as a lease time of 0.
+ * A time of 0 without a lease generation does not count: release 0.3.0 recorded a hot-plugged disk that way, for which
+ * it took no lease.
  */
 static bool is_spoilt(const Saved *s, const char *id)
 {
@@ -96,7 +97,11 @@ static bool is_unchanged(const Saved *s, const VolumeRecords *v, const char *nod
 
         if (now.generation == 0 || (id && json_get_uint(s->leases, id, 0) == 0))
                 return false;
-        if (s->time > 0) /* a generation is the time at which the lease was taken, or later */
+        /*
+         * If only the time of the save is known, check that the lease is older. A lease's generation can be compared
+         * with that time, because it is a timestamp from when the lease was taken, or later.
+         */
+        if (s->time > 0)
                 return s->time_usec > 0 ? now.generation <= s->time_usec : now.since_s <= s->time;
         return id && json_get_uint(s->leases, id, 0) == now.since_s &&
                json_get_uint(s->generations, id, now.generation) == now.generation;
@@ -145,7 +150,10 @@ static int set_tenure(Saved *s, const char *volid, Tenure tenure)
         return json_add_uint(s->generations, volid, tenure.generation);
 }
 
-/* Applies the volume's change to one record. Returns 1 if the record has changed. */
+/*
+ * Updates one guest's record of saved memory after a write, snapshot or rollback of the volume. Returns 1 if the record
+ * has changed.
+ */
 static int apply(Saved *s, const VolumeChange *change)
 {
         const bool is_valid = !s->has_run && !is_spoilt(s, change->volid);
@@ -166,9 +174,13 @@ static int apply(Saved *s, const VolumeChange *change)
         }
         if (is_valid)
                 return 0;
-        if (!change->writes) /* the snapshot's name now stands for later data */
+        /* Forget the snapshot, because its name was reused for data that is newer than the saved memory. */
+        if (!change->writes)
                 s->snapshots.items[i][0] = '\0';
-        else if (s->leases) /* the volume is again as it was saved */
+        /*
+         * Clear the volume's mark as changed, because the rollback has restored the data that matches the saved memory.
+         */
+        else if (s->leases)
                 json_object_object_del(s->leases, change->volid);
         return 1;
 }
@@ -229,8 +241,8 @@ int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node)
 }
 
 /*
- * Records a start. libvirt calls no hook if it rejects a restore after `restore begin`, so the start that follows may
- * be a boot.
+ * Records that the guest has started. The start may be a fresh boot even after the hook call `restore begin`, because
+ * libvirt calls no hook if it then rejects the restore.
  */
 int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted)
 {
@@ -241,8 +253,9 @@ int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted)
         s->has_run = true;
         strlist_deinit(&s->old_save);
         /*
-         * Remember the managed save's time, and its hash only if the save is outdated. A guest that was restored paused
-         * may save the same bytes again.
+         * Remember the managed save's time, so that this save is not taken for a new one. Remember its hash only if the
+         * save is outdated, because a guest that was restored in the paused state may validly save the same bytes
+         * again.
          */
         for (size_t i = 0; i < fingerprint->n && (i == 0 || is_outdated); i++)
                 strlist_append(&s->old_save, fingerprint->items[i]);
@@ -257,7 +270,8 @@ bool saved_keeps(const Saved *s, bool is_managed, const VolumeRecords *v, const 
                 return false;
         if (covers(s, v))
                 return is_unchanged(s, v, node);
-        return is_managed && volume_get_place(v, node) == HELD_HERE; /* the record of the save may have been lost */
+        /* Keep the volume for a managed save even if it is not recorded, because the record may have been lost. */
+        return is_managed && volume_get_place(v, node) == HELD_HERE;
 }
 
 enum saved_verdict saved_judge(const Saved *s, bool is_managed, const VolumeRecords *v, const char *node)

@@ -10,7 +10,7 @@
 typedef struct Saved {
         json_object *leases;      /* {VOLUME: when its lease began} */
         json_object *generations; /* {VOLUME: the generation of its lease}; release 0.3.0 did not record these */
-        StrList snapshots;        /* VOLUME@NAME: taken while the volume matched this memory */
+        StrList snapshots;        /* the snapshots (VOLUME@NAME) taken while their volume matched the saved memory */
         /* The time of the save, if the guest's leases are unknown. The record then applies to every volume. */
         uint64_t time, time_usec;
         bool has_run;       /* the guest has run since the save */
@@ -38,7 +38,10 @@ int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, str
  * under the same lease.
  */
 int saved_note_change(const Core *c, const char *volid, const char *except, struct storaged_error *err);
-/* Updates the records after a snapshot of the volume was taken on this node, or after a rollback to one. */
+/*
+ * Updates the records of guests' saved memory after a snapshot of the volume was taken on this node, or after a
+ * rollback to one.
+ */
 int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, bool is_rollback,
                         struct storaged_error *err);
 
@@ -47,16 +50,22 @@ int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, 
  * save, or is empty if there is no such save.
  */
 
-/* Records a save. `time_usec` is 0 if the caller then calls saved_add_lease() for each volume. */
+/*
+ * Records that the guest's memory was saved. `time_usec` is 0 if the caller then calls saved_add_lease() for each
+ * volume.
+ */
 int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec);
 int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node);
 int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted);
-/* Whether the volume stays on the node when the guest has ended. */
+/*
+ * Returns whether the node keeps the volume's lease after the guest has ended, because the guest's saved memory needs
+ * it.
+ */
 bool saved_keeps(const Saved *s, bool is_managed, const VolumeRecords *v, const char *node);
 
 enum saved_verdict {
         SAVED_VALID,
-        SAVED_ELSEWHERE, /* `virsh save` ran on the volume's holder */
+        SAVED_ELSEWHERE, /* another node holds the volume's lease, so `virsh save` ran there */
         SAVED_STARTED,   /* the guest was started since its managed save */
         SAVED_BOOTED,    /* the guest was booted since it was saved to a file */
         SAVED_RELEASED,

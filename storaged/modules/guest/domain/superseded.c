@@ -40,7 +40,10 @@ static bool applies(const Core *c, json_object *note)
         return file.inode != 0 && file.mtime_ns / 1000 / USEC_PER_SEC <= json_get_uint(note, "time", 0);
 }
 
-/* Whether another node still has the guest: the recovery may have been undone. 1 or 0; -EAGAIN if it is too early. */
+/*
+ * Returns 1 if another node still defines the guest that was recovered from this node, and 0 if that recovery was
+ * undone. Returns -EAGAIN if it is too early to tell.
+ */
 static int has_successor(Job *j, json_object *note, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
@@ -60,7 +63,7 @@ static int has_successor(Job *j, json_object *note, struct storaged_error *err)
 
 int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err)
 {
-        /* if the record can't be read, the guest gets no lease either */
+        /* Ignoring a failed read is safe, because the guest then can't get a lease either, and so won't start. */
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
         AUTO_JSON *note = NULL;

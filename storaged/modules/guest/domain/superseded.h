@@ -12,7 +12,7 @@
  * NULL if it stays stopped.
  */
 int job_superseded_note(Job *j, const Guest *g, const char *xml, struct storaged_error *err);
-/* Fails with -ESTALE if this node's definition of the guest was superseded by a recovery. */
+/* Fails with -ESTALE if this node's definition is outdated because the guest was recovered on another node. */
 int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err);
-/* Undefines the superseded definitions, and keeps a copy of each. */
+/* Undefines the local guests that were recovered on other nodes, and keeps a copy of each definition. */
 extern const BackgroundTask superseded_background_task;

@@ -157,7 +157,8 @@ static void note_run(const Core *c, const char *name, const char *status, const 
         last.has_run = true;
         last.suspected_ns = 0;
         last.commit_ns = commit_ns;
-        (void) last_run_store(c, seen->uuid, &last, NULL); /* after a failure, the next status tries again */
+        /* If this fails, it is repeated when libvirt next updates the guest's status file. */
+        (void) last_run_store(c, seen->uuid, &last, NULL);
 }
 
 int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_error *err)
@@ -166,7 +167,8 @@ int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_e
         AUTO(freep) char *status = domain_read_file(c, "run", name), *stored = domain_read_file(c, "etc", name);
         char *copy;
 
-        if (!status || domain_xml_read_pid(status) <= 0) /* libvirt also writes a status for a start that is refused */
+        /* Require a process id, because libvirt also writes a status file for a start that is refused. */
+        if (!status || domain_xml_read_pid(status) <= 0)
                 return 0;
         domain_xml_read_uuid(status, seen->uuid);
         seen->is_saved = !stored || domain_xml_has_switched(stored, status) == 0;
@@ -188,7 +190,8 @@ void unsaved_note_end(const Core *c, const SeenRun *seen)
                 return;
         last_run_load(c, seen->uuid, &last);
         last.has_run = false;
-        (void) last_run_store(c, seen->uuid, &last, NULL); /* a failure only costs the next start a needless search */
+        /* If this fails, the guest's next start merely searches for newer images without need. */
+        (void) last_run_store(c, seen->uuid, &last, NULL);
 }
 
 int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err)

@@ -17,16 +17,16 @@ typedef struct SeenRun {
 } SeenRun;
 
 /*
- * Has libvirt save a running guest's definition, in the background, if its file lags. Updates *seen, unless the guest
- * has no process.
+ * Checks whether a running guest's definition file still names old images. If so, makes libvirt save the definition, in
+ * the background. Updates *seen, unless the guest has no process.
  */
 int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_error *err);
 /* Notes that the guest has ended. */
 void unsaved_note_end(const Core *c, const SeenRun *seen);
 /*
- * Checks a start that is neither a revert nor a restore from a file. If storaged has not seen the guest end, as after a
- * power cut, searches for newer images beside the disks. Fails with -ENOTUNIQ if the guest has left the images that it
- * is about to open.
+ * Checks a guest's start, other than a snapshot revert or a restore from a memory file. Fails with -ENOTUNIQ if the
+ * guest had already switched away from the images that it is about to open. If storaged has not seen the guest end, as
+ * after a power cut, it searches for newer images beside the disks.
  */
 int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err);
 /* Reports the guests whose definitions libvirt can't save. */
