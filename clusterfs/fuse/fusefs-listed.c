@@ -48,15 +48,15 @@ struct Alias {
         uint64_t ino;
         uint32_t generation;
         uint64_t listed_usec, postponed_usec; /* postponed_usec is 0 if no invalidation is outstanding */
-        uint64_t opened_as;                   /* the file's own node id, if the kernel opened this alias without a name to look up */
-        uint64_t n_lookups;                   /* the kernel's references */
+        uint64_t opened_as; /* the file's own node id, if the kernel opened this alias without a name to look up */
+        uint64_t n_lookups; /* the kernel's references */
         /*
          * The id of the last alias in the latest listing reply that contained this alias. Once the kernel knows that
          * id, it has processed the whole reply.
          */
         uint64_t marker;
-        bool is_known;                        /* for the last alias of a listing reply: the kernel has received this alias */
-        bool is_gone;                         /* the file has lost this name; stays set even if the name returns */
+        bool is_known; /* for the last alias of a listing reply: the kernel has received this alias */
+        bool is_gone;  /* the file has lost this name; stays set even if the name returns */
         char name[];
 };
 

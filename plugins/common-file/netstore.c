@@ -22,7 +22,7 @@
  * daemon's timeout for a status request.
  */
 #define EXPLAIN_MS 500u
-#define BUSY_MS 8000u   /* operations other than status can wait longer for a mount that guests keep busy */
+#define BUSY_MS 8000u /* operations other than status can wait longer for a mount that guests keep busy */
 #define SLOW_MS 1000u
 #define MEASURE_MS 100u
 #define ANSWER_MS 300u

@@ -8,7 +8,8 @@
 #include "base/try.h"
 
 #define PART (UINT64_C(4) << 20) /* the usual size of an object */
-#define WINDOW (64 * PART)       /* how much of an image to search for holes at once, if each object takes a request */
+/* how much of an image to search for holes at once, if each object takes a request */
+#define WINDOW (64 * PART)
 #define FSID_SIZE 37
 
 /* --- reading and writing the image; several threads may do so at once */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Storage type zfspool: the volumes and file systems below a dataset of this node. It never imports or changes a pool.
+/*
+ * Storage type zfspool: the volumes and file systems below a dataset of this node. It never imports or changes a pool.
  */
 #include <inttypes.h>
 

@@ -51,7 +51,7 @@ void job_login_store_sessions(Job *j);
 typedef struct LoginAttempt {
         const char *username, *password, *address;
         const char *realm, *otp, *challenge; /* each may be NULL */
-        const char *path, *privileges;       /* optional: check these privileges on this path, and issue no login ticket */
+        const char *path, *privileges; /* optional: check these privileges on this path, and issue no login ticket */
 } LoginAttempt;
 
 /*

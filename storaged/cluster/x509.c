@@ -19,7 +19,8 @@
 
 #define DAY_SEC (24 * 60 * 60)
 #define VALID_DAYS (20 * 365)
-#define SERVER_DAYS 730                  /* the lifetime of an HTTPS certificate; Apple's systems refuse more than 825 days */
+/* the lifetime of an HTTPS certificate; Apple's systems refuse more than 825 days */
+#define SERVER_DAYS 730
 #define VALID_FROM ((time_t) 1577836800) /* 2020-01-01 */
 #define NOT_BEFORE ((time_t) 1767225600) /* 2026-01-01; a clock that shows an earlier time is wrong */
 #define NO_TIMES (GNUTLS_VERIFY_DISABLE_TIME_CHECKS | GNUTLS_VERIFY_DISABLE_TRUSTED_TIME_CHECKS)

@@ -50,8 +50,8 @@ typedef struct Module {
          * The following hooks are the stages of the daemon's shutdown. In each stage, the modules run in the reverse of
          * their start order. The hooks also run after a failed start.
          */
-        void (*stop)(Core *c);   /* runs after all jobs have ended */
-        void (*close)(Core *c);  /* runs after all calls to other nodes have ended */
+        void (*stop)(Core *c);  /* runs after all jobs have ended */
+        void (*close)(Core *c); /* runs after all calls to other nodes have ended */
         /* Runs after the storages and tasks have been freed, so no callback reaches the module any more. */
         void (*deinit)(Core *c);
 } Module;

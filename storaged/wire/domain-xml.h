@@ -5,7 +5,8 @@
 
 #define DOMAIN_UUID_SIZE 37
 #define DOMAIN_STATUS_MAX (16u << 20)
-#define EXPORT_DEFINITION "domain.xml" /* the file with the domain's definition in the directory of an exported guest */
+/* the file with the domain's definition in the directory of an exported guest */
+#define EXPORT_DEFINITION "domain.xml"
 
 /* One disk of a libvirt domain. Its images are given as paths, or as names of volumes in a pool or on the network. */
 typedef struct DomainDisk {

@@ -7,8 +7,9 @@
 #include "wire/json.h"
 
 #define NVRAM_DIRECTORY "/var/lib/libvirt/qemu/nvram/"
-#define NVRAM_EXPORTED "nvram-"        /* the prefix of the NVRAM file's name in an export */
-#define GUEST_WORD_ENDS " \t:/,;=@'\"" /* the characters that may delimit a volume's name in a guest's configuration */
+#define NVRAM_EXPORTED "nvram-" /* the prefix of the NVRAM file's name in an export */
+/* the characters that may delimit a volume's name in a guest's configuration */
+#define GUEST_WORD_ENDS " \t:/,;=@'\""
 #define GUEST_ATTACHED_TWICE "it is attached twice, and a mirror would switch only one path: stop the guest first"
 #define GUEST_MERGE_JOB "storaged-merge" /* QEMU's id of a merge job; a guest has one at a time */
 #define GUEST_LINKED "it is a symbolic link: give the guest the file itself"

@@ -6,7 +6,7 @@
 #define LINKS_MAX 256
 /* the prefix of a snapshot's tag; its creation time follows, in ms since the epoch */
 #define SNAPSHOT_TAG "storaged-snapshot/"
-#define ROLLBACK_TAG "storaged-rollback"        /* on a volume while its image is recreated */
+#define ROLLBACK_TAG "storaged-rollback" /* on a volume while its image is recreated */
 /* The prefix of a tag that accompanies ROLLBACK_TAG on a thin volume. The name of the target snapshot's LV follows. */
 #define ROLLBACK_TO_TAG "storaged-rollback-to/"
 

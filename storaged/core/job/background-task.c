@@ -34,7 +34,7 @@ typedef struct BackgroundTaskState {
          * past runs ends.
          */
         uint64_t paid_usec;
-        char *logged;       /* the reason in the last warning */
+        char *logged; /* the reason in the last warning */
         bool is_running;
         bool is_refused;    /* the job has not begun, because the node is at its limit of jobs */
         bool is_wanted;     /* the task became due again during this run */

@@ -36,13 +36,13 @@ enum record_restore {
 };
 
 enum {
-        RECORD_OPAQUE = 1 << 0,       /* the file is not JSON, or only its existence counts */
-        RECORD_NEWLINE = 1 << 1,      /* the JSON ends with a newline */
-        RECORD_NESTED = 1 << 2,       /* a name has two parts: DIRECTORY/FILE */
-        RECORD_BY_VOLUME = 1 << 3,    /* a volume's id may be given as the name; it is escaped */
+        RECORD_OPAQUE = 1 << 0,    /* the file is not JSON, or only its existence counts */
+        RECORD_NEWLINE = 1 << 1,   /* the JSON ends with a newline */
+        RECORD_NESTED = 1 << 2,    /* a name has two parts: DIRECTORY/FILE */
+        RECORD_BY_VOLUME = 1 << 3, /* a volume's id may be given as the name; it is escaped */
         /* A record's name may look like that of a temporary file, so listings include temporary files. */
         RECORD_ANY_NAME = 1 << 4,
-        RECORD_DISPOSABLE = 1 << 5,   /* a damaged record counts as missing */
+        RECORD_DISPOSABLE = 1 << 5, /* a damaged record counts as missing */
         /*
          * The record contains messages that may be invalid UTF-8, because earlier releases could cut a text inside a
          * character.

@@ -63,7 +63,7 @@ typedef struct Procedure {
 
 struct StepRun {
         const Procedure *procedure;
-        void *data;       /* passed to each step's `run` and `undo` */
+        void *data; /* passed to each step's `run` and `undo` */
         /*
          * The caller sets this to the step at which to begin. During the run it is the current step, and after a
          * failure the step that has failed.

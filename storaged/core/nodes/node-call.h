@@ -71,7 +71,7 @@ typedef struct TaskFollow {
         const TaskShare *share;
         /* How many seconds the node may delay its answer while the status is unchanged: up to 30, and 10 by default. */
         unsigned wait_s;
-        bool copies_log;    /* copies the task's log into the job's log when the task has ended */
+        bool copies_log; /* copies the task's log into the job's log when the task has ended */
         /* If the job is stopped, it still waits for the task's end, and succeeds if the task has succeeded anyway. */
         bool outlasts_stop;
 } TaskFollow;

@@ -22,11 +22,11 @@ typedef struct ProblemAlarm {
         const char *object; /* defaults to the problem's object, and then to this node */
         const char *detail; /* optional: distinguishes alarms that have the same name and object */
         const char *text;   /* defaults to the problem's summary */
-        bool is_of_node;    /* The alarm is about this node, so there is only one, regardless of the problem's object. */
-        bool is_error;      /* the alarm is an error, even if the problem is a warning */
-        bool is_shared;     /* other nodes may see the very same problem */
-        bool is_immediate;  /* the alarm is raised without the usual delay */
-        bool is_isolated;   /* the problem keeps this node from writing the cluster's list of alarms */
+        bool is_of_node;   /* The alarm is about this node, so there is only one, regardless of the problem's object. */
+        bool is_error;     /* the alarm is an error, even if the problem is a warning */
+        bool is_shared;    /* other nodes may see the very same problem */
+        bool is_immediate; /* the alarm is raised without the usual delay */
+        bool is_isolated;  /* the problem keeps this node from writing the cluster's list of alarms */
 } ProblemAlarm;
 
 typedef struct Problem {
@@ -35,17 +35,17 @@ typedef struct Problem {
         const char *storage, *lun, *member; /* what the problem is about; each may be NULL */
         /* The subject that the `doctor` command shows for the problem. It defaults to the storage, LUN or member. */
         const char *object;
-        const char *remedy;                 /* optional advice, which must be safe to follow as it stands */
-        uint64_t since;                     /* when the problem began, in seconds since 1970; 0 if unknown */
+        const char *remedy; /* optional advice, which must be safe to follow as it stands */
+        uint64_t since;     /* when the problem began, in seconds since 1970; 0 if unknown */
         /* The problem is a cached result of an earlier run of a check that only the `doctor` command runs. */
         bool is_cached;
-        const char *reason;                 /* optional: marks the storage as degraded, with this reason */
+        const char *reason; /* optional: marks the storage as degraded, with this reason */
         ProblemAlarm alarm;
         const char *check, *summary; /* set by problem_add() */
 } Problem;
 
 enum problems_use {
-        PROBLEMS_SHOWN,    /* the list is for users, who see the problems of their storages */
+        PROBLEMS_SHOWN, /* the list is for users, who see the problems of their storages */
         /* The list is for the `doctor` command, which runs its checks anew, so cached results are left out. */
         PROBLEMS_EXAMINED,
         PROBLEMS_ALARMED,

@@ -9,7 +9,7 @@
 #include "core/nodes/everywhere.h"
 
 typedef struct Sharing {
-        bool is_known;         /* at least one node has reached the storage */
+        bool is_known; /* at least one node has reached the storage */
         /* Two nodes report the same id for the storage's data, and are not known to use different LUNs. */
         bool is_reached_twice;
         /*

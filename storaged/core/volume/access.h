@@ -19,8 +19,8 @@ enum volume_intent {
          * cloning a template.
          */
         TO_MANAGE,
-        TO_RESUME,      /* let a paused guest write again */
-        TO_GROW,        /* extend the device below a thin disk */
+        TO_RESUME, /* let a paused guest write again */
+        TO_GROW,   /* extend the device below a thin disk */
         VOLUME_INTENT_MAX,
 };
 

@@ -29,7 +29,7 @@ typedef struct VolumeRecords {
         struct {
                 enum volume_move_phase state;
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
-                int64_t ctime;            /* the move state applies only if the volume has this ctime; 0 accepts any */
+                int64_t ctime; /* the move state applies only if the volume has this ctime; 0 accepts any */
                 /*
                  * The start time of a rollback that storaged will finish by itself after a crash, or 0 if there is
                  * none.

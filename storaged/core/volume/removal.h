@@ -6,7 +6,7 @@
 
 typedef struct Removal {
         char *volume, *snapshot, *user;
-        int64_t bwlimit;  /* the requested bandwidth limit in KiB/s; 0 for none; or LIMIT_UNSET */
+        int64_t bwlimit; /* the requested bandwidth limit in KiB/s; 0 for none; or LIMIT_UNSET */
         /* When the removal began. A snapshot of the same name that was created later is a different snapshot. */
         uint64_t since;
         bool is_live;     /* its guest was running, or has been started since */

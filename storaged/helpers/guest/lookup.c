@@ -36,7 +36,7 @@ typedef struct Attempt {
         Lookup found;
         int result;
         uint64_t begun_usec;
-        atomic_int lock_fd;        /* holds the lock in LOCK_FILE; -EALREADY once the thread has returned */
+        atomic_int lock_fd; /* holds the lock in LOCK_FILE; -EALREADY once the thread has returned */
         /*
          * Set by the lookup's thread or by its caller, whichever finishes first. The other one then frees this struct.
          */

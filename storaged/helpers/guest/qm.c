@@ -26,7 +26,7 @@ static int spawn(char **argv, int log)
         sigset_t all;
         int r;
 
-        (void) signal(SIGCHLD, SIG_IGN);  /* nobody waits for the child */
+        (void) signal(SIGCHLD, SIG_IGN); /* nobody waits for the child */
         /* Otherwise systemd-run would send notifications to systemd as if it were storaged. */
         (void) unsetenv("NOTIFY_SOCKET");
         (void) sigfillset(&all);

@@ -34,8 +34,8 @@ typedef struct Copy {
         CopyContent content;
         size_t grain; /* the unit that is written or skipped as a whole; a power of two up to DISK_CHUNK */
         CopyControl control;
-        uint64_t total;       /* the size to report as progress if the source is DISK_ENDLESS */
-        const char *fault;    /* the name of a fault injection point that follows each request, or NULL */
+        uint64_t total;    /* the size to report as progress if the source is DISK_ENDLESS */
+        const char *fault; /* the name of a fault injection point that follows each request, or NULL */
         /* Zeroes from a non-sparse stream count towards the rate limit only if they are written to the target. */
         bool skips_zeroes;
         bool wants_checksum;  /* compute the source's checksum into `sum` */

@@ -28,8 +28,8 @@ typedef struct Transfer {
         /* The call sets the following options. */
         bool is_local; /* the other end is a worker, and the importer can read the source directly */
         bool wants_read_back;
-        bool locks_source;          /* a source file that the importer reads directly must have no writer */
-        int peer;                   /* borrowed; the transfer stops if this connection ends. -1: none */
+        bool locks_source; /* a source file that the importer reads directly must have no writer */
+        int peer;          /* borrowed; the transfer stops if this connection ends. -1: none */
         /*
          * For an incremental copy: the digest (Offer.layers) of the earlier source whose content the target already
          * has. Otherwise NULL.

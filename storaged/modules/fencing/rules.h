@@ -46,8 +46,8 @@ typedef struct AwaitedFacts {
 } AwaitedFacts;
 
 enum awaited_verdict {
-        AWAITED_WAIT,      /* let DLM keep waiting, because the node may still write */
-        AWAITED_TELL,      /* tell DLM that the node is fenced, since the node holds no lock */
+        AWAITED_WAIT, /* let DLM keep waiting, because the node may still write */
+        AWAITED_TELL, /* tell DLM that the node is fenced, since the node holds no lock */
         /*
          * Tell DLM that the node is fenced only if the volume groups confirm the fence, and DLM is used for nothing
          * else.

@@ -47,7 +47,7 @@ typedef struct Followed {
 
 typedef struct Follower {
         sd_event_source *watch;
-        VEC(Followed) guests;  /* only the background task's job changes this list */
+        VEC(Followed) guests; /* only the background task's job changes this list */
         /* Recheck all guests, because leases may have vanished, or a disk's path may now belong to a storage. */
         bool needs_full_check;
 } Follower;

@@ -44,7 +44,7 @@ enum inventory_depth {
          * is down.
          */
         INVENTORY_VISIBLE,
-        INVENTORY_ALL,       /* lists all guests, and fails if a guest might be missed */
+        INVENTORY_ALL, /* lists all guests, and fails if a guest might be missed */
 };
 
 /*

@@ -48,8 +48,8 @@ typedef struct RunningPublisher {
         char *published; /* the fingerprint of open files that the record was made from; or NULL */
         char *others;    /* the part of the fingerprint for processes that are not guests; or NULL */
         uint64_t others_usec;
-        uint64_t follow_usec;  /* when guests get the leases that they lack; 0 if no lease is missing */
-        StrList leased;        /* "PID VOLUME" for each known lease, which stays while the guest runs */
+        uint64_t follow_usec; /* when guests get the leases that they lack; 0 if no lease is missing */
+        StrList leased;       /* "PID VOLUME" for each known lease, which stays while the guest runs */
         /*
          * Forces a full check, because the published record or leases may be gone, or open paths may have become
          * volumes.

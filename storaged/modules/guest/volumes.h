@@ -25,7 +25,7 @@ int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged
 int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err);
 
 typedef struct GuestVolumeState {
-        bool is_held;      /* this node holds the lease */
+        bool is_held; /* this node holds the lease */
         /* Nodes may compete for the volume: its storage is shared, and it is not marked as a shared disk. */
         bool is_contested;
         bool is_moving, is_migrating;

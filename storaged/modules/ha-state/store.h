@@ -30,9 +30,9 @@ typedef struct HaStore {
         HaConfig config;
         HaPolicy policy; /* points into this struct, which therefore must not move */
         enum ha_mode mode;
-        HaNodeRecord *nodes;   /* one for each of policy.nodes */
-        StrList *can_fence;    /* for each node, the storages that can fence it; stored in the node's record */
-        HaRecord *records;     /* one for each of policy.resources */
+        HaNodeRecord *nodes; /* one for each of policy.nodes */
+        StrList *can_fence;  /* for each node, the storages that can fence it; stored in the node's record */
+        HaRecord *records;   /* one for each of policy.resources */
         /* The records of resources that are no longer configured, and that have yet to be released or deleted. */
         VEC(HaOrphan) orphans;
 } HaStore;

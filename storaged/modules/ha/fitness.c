@@ -17,7 +17,8 @@
 #include "modules/ha/module-state.h"
 
 #define FIT_USEC (300 * USEC_PER_SEC)
-#define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* polling interval; no event reports a hung libvirtd or a missing file */
+/* polling interval; no event reports a hung libvirtd or a missing file */
+#define SPOT_CHECK_USEC (15 * USEC_PER_SEC)
 #define UNFIT_USEC (10 * USEC_PER_SEC)
 #define DOUBLINGS_MAX 3u
 

@@ -79,8 +79,8 @@ typedef struct ResourceFirmware {
 typedef struct ResourceDisks {
         /* Which nodes hold the volumes. This is checked only for a stopped guest that no owner has confirmed yet. */
         enum ha_disks_place place;
-        enum ha_reach reach;       /* whether the running guest reaches its disks */
-        bool has_lost_storage;     /* a storage has failed, and the storage or the disks don't work again yet */
+        enum ha_reach reach;   /* whether the running guest reaches its disks */
+        bool has_lost_storage; /* a storage has failed, and the storage or the disks don't work again yet */
 } ResourceDisks;
 
 /* Whether the guest would start on this node; see fitness.c. */
@@ -89,19 +89,19 @@ typedef struct ResourceFitness {
         uint64_t unfit_until_usec; /* after a failed start, no check clears the obstacle before this time */
         /* The number of failed starts since the guest last ran here. Each doubles the time until unfit_until_usec. */
         unsigned n_unfit_starts;
-        uint64_t due_usec;         /* the time of the next check */
+        uint64_t due_usec; /* the time of the next check */
 } ResourceFitness;
 
 /* The reasons that delay the guest's start. */
 typedef struct ResourceStart {
-        int refusal;             /* the error with which storaged itself has refused the current start, or 0 */
-        uint64_t blocked_usec;   /* since when the start has been blocked by a problem that another node may not have */
-        uint64_t restore_usec;   /* after `virsh save`, the guest is not booted before this time */
+        int refusal;           /* the error with which storaged itself has refused the current start, or 0 */
+        uint64_t blocked_usec; /* since when the start has been blocked by a problem that another node may not have */
+        uint64_t restore_usec; /* after `virsh save`, the guest is not booted before this time */
         /*
          * The node loss (HaRecord.lost_s) after which the guest's disks were already verified to be the newest images.
          */
         uint64_t checked_lost_s;
-        bool is_held_back;       /* the last start was refused because an image may be newer than the guest's disks */
+        bool is_held_back; /* the last start was refused because an image may be newer than the guest's disks */
 } ResourceStart;
 
 /* A migration of the guest from or to this node. */

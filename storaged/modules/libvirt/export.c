@@ -24,9 +24,9 @@
 typedef struct Export {
         const Guest *guest;
         const char *directory;
-        json_object *files, *backup;  /* the helper's answers to the calls "prepare" and "begin" */
-        bool is_over;                 /* the copying has ended */
-        bool is_ended;                /* libvirt's backup has ended, or is left to the background task */
+        json_object *files, *backup; /* the helper's answers to the calls "prepare" and "begin" */
+        bool is_over;                /* the copying has ended */
+        bool is_ended;               /* libvirt's backup has ended, or is left to the background task */
         /*
          * Why the export was aborted. It is kept here, because the resulting error of qemu-img may be reported first.
          */

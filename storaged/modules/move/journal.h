@@ -14,7 +14,7 @@
 
 enum move_state {
         MOVE_COPYING,
-        MOVE_SWITCHING,  /* the switch of the guest to the targets may have begun */
+        MOVE_SWITCHING, /* the switch of the guest to the targets may have begun */
         /* It is known which copy of each disk has the current data. Leases and move states may not be updated yet. */
         MOVE_RECONCILED,
 };
@@ -29,8 +29,8 @@ typedef struct DriverNotes {
         bool has_switched, is_switched;
 
         /* The following members belong to driver-qmp.c. */
-        StrList nodes;       /* the names of the source's block nodes, top down */
-        bool is_added;       /* the target may have been opened with blockdev-add */
+        StrList nodes; /* the names of the source's block nodes, top down */
+        bool is_added; /* the target may have been opened with blockdev-add */
         /* The decision to switch to the target is final. Used if the guest has no configuration to record that. */
         bool is_committed;
         bool is_spoiled;     /* somebody else has resumed the guest during the switch */
@@ -38,7 +38,7 @@ typedef struct DriverNotes {
         uint64_t first_pass; /* the bytes of the mirror's first pass */
         /* The time since which the mirror has had little left to copy, counted only after its first pass. */
         uint64_t close_usec;
-        uint64_t done;       /* the bytes that were copied at the last poll */
+        uint64_t done; /* the bytes that were copied at the last poll */
 
         /* The following members belong to driver-pve.c. */
         bool has_before; /* `before` is filled in, so Proxmox VE's qm may have been started */

@@ -30,7 +30,7 @@
 typedef struct Comparison {
         /* Maps a storage id to the new copy of its settings, or to null if the copy is to be removed. */
         json_object *outdated;
-        json_object *lost;     /* by storage: the command that restores its settings */
+        json_object *lost; /* by storage: the command that restores its settings */
 } Comparison;
 
 static void comparison_deinit(Comparison *comparison)

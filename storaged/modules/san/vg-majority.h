@@ -6,10 +6,10 @@
 /* What one side of a split cluster knows about a node that it can't reach. The side has quorum, but no majority. */
 typedef struct MissingNode {
         bool uses_group;
-        bool is_fenced;       /* a LUN of the volume group has confirmed that it rejects the node's writes */
+        bool is_fenced; /* a LUN of the volume group has confirmed that it rejects the node's writes */
         /* The administrator has declared the node off, with `pvecm expected` or `ha-manager confirm-off`. */
         bool is_declared_off;
-        bool has_stopped;     /* its storaged has recorded a clean stop */
+        bool has_stopped; /* its storaged has recorded a clean stop */
 } MissingNode;
 
 /* What one side of a split cluster knows about itself. The side has quorum, but no majority. */

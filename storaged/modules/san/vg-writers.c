@@ -32,14 +32,14 @@
 typedef struct Writer {
         char name[NAME_MAX + 1];
         const char *node;
-        StrList storages;    /* the storages on the locked volume group */
+        StrList storages; /* the storages on the locked volume group */
         /* The volumes whose leases the lock's node held, before any failover has taken them over. */
         StrList held;
         uint64_t lost_usec;  /* when the node was lost; `held` is valid only for this outage */
         uint64_t fence_usec; /* the earliest time for the next attempt to fence the node */
         /* One of the storages has thin disks. They can't grow while the lock remains, so their guests will pause. */
         bool is_thin;
-        bool was_left;       /* this node's own writer lock was left over, and has just been removed */
+        bool was_left; /* this node's own writer lock was left over, and has just been removed */
         WriterFacts facts;
 } Writer;
 

@@ -5,9 +5,9 @@
 
 typedef struct WriterFacts {
         bool is_online;
-        bool is_fenced;   /* a LUN of the volume group has confirmed that it rejects the node's writes */
-        bool is_removed;  /* the node was removed from the cluster */
-        bool is_off;      /* the node's power agent or the administrator says that it is off */
+        bool is_fenced;  /* a LUN of the volume group has confirmed that it rejects the node's writes */
+        bool is_removed; /* the node was removed from the cluster */
+        bool is_off;     /* the node's power agent or the administrator says that it is off */
         /* Our HA or that of Proxmox VE has shown that the node's watchdog has expired, which resets the node. */
         bool was_reset;
         bool is_physical; /* the node is a physical machine; a virtual machine's watchdog could be paused */

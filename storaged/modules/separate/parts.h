@@ -20,12 +20,12 @@ typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error
 /* --- separate.c: starting jobs, and asking other nodes for their part of a step */
 
 enum separate_work {
-        WORK_READY,      /* fails unless the node can control its services; answers with {"revision"} */
+        WORK_READY, /* fails unless the node can control its services; answers with {"revision"} */
         /*
          * Replies with the node's part of the plan. Takes the target storage's {"storage", "definition"}, or nothing.
          */
         WORK_SCAN,
-        WORK_KEEP,       /* Stores the given journal as the node's copy. Without a journal, removes that copy. */
+        WORK_KEEP, /* Stores the given journal as the node's copy. Without a journal, removes that copy. */
         /* Tests the node's access to a storage. Takes {"storage", "mark", "name"}, and replies with a SeparateProbe. */
         WORK_PROBE,
         WORK_MEDIA,      /* {"from", "to"}: makes the guests use the copy of a file */

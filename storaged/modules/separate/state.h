@@ -20,8 +20,8 @@ typedef struct SeparateVolume {
         bool is_live; /* a running guest has the volume open */
         /* For display only: the VMIDs of the guests that stay in the cluster and use the volume or a clone of it. */
         json_object *shared_with;
-        char *target;           /* the volume's new id, set once it has moved or its copy has begun */
-        char *returned;         /* the volume's id after it has moved back */
+        char *target;   /* the volume's new id, set once it has moved or its copy has begun */
+        char *returned; /* the volume's id after it has moved back */
         /* `is_kept`: the outdated copy of the volume was not deleted. It is valid only if `has_kept` is set. */
         bool has_kept, is_kept;
         json_object *rest;
@@ -252,7 +252,7 @@ typedef struct Separation {
         bool is_alone;                  /* this is the leaving node, so only its own copy of the journal is written */
         /* The command ends here, because the administrator has to run Proxmox VE's commands next. */
         bool awaits_administrator;
-        char found[512];                /* what the running step has found */
+        char found[512]; /* what the running step has found */
 } Separation;
 
 /* --- findings.c: adding blockers and warnings to a plan */

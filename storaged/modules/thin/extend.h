@@ -22,8 +22,8 @@ typedef struct ThinCall {
          * With is_for_guest: the disk still has free space, so the extension must not use the volume group's reserve.
          */
         bool is_early;
-        bool is_outgrown;  /* the image needs more space than the full size that is recorded in LVM */
-        bool has_locks;    /* the storage has its own locks, so the cluster's lock is needed only during a migration */
+        bool is_outgrown; /* the image needs more space than the full size that is recorded in LVM */
+        bool has_locks;   /* the storage has its own locks, so the cluster's lock is needed only during a migration */
 } ThinCall;
 
 /* Runs an action of the plugin on this node. `lock` is the storage's lock if the caller holds it, else NULL. */

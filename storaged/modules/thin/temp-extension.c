@@ -55,7 +55,7 @@ typedef struct TempExtension {
          * paused.
          */
         bool is_surplus;
-        uint64_t cut;           /* where to cut surplus space; see thin_get_cut() */
+        uint64_t cut; /* where to cut surplus space; see thin_get_cut() */
         ClusterLock *lock;
         VolumeRecords *records;
         Worker *worker;

@@ -22,7 +22,8 @@
 #define DISKSTATS "/proc/diskstats"
 #define SECTOR 512
 #define PAGE 4096
-#define FIRST_DELAY_USEC USEC_PER_SEC /* The time that an extension is assumed to take until one has been measured. */
+/* The time that an extension is assumed to take until one has been measured. */
+#define FIRST_DELAY_USEC USEC_PER_SEC
 #define BUSY_USEC (10 * USEC_PER_SEC) /* polling is fast for this long after a disk was written to */
 /* the interval between polls of a guest that sends events, or whose polls fail */
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC)

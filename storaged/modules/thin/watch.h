@@ -34,11 +34,11 @@ typedef struct ThinStorage {
 } ThinStorage;
 
 typedef struct ThinGuest {
-        Guest process;                  /* the guest's process, without its disk references */
-        char *events;                   /* the socket of a monitor that is ours alone; or NULL */
-        uint64_t due_usec;              /* when to poll the guest; 0 if no poll is due */
-        uint64_t asked_usec;            /* when the last poll of the guest began */
-        uint64_t answer_usec;           /* when the guest last answered */
+        Guest process;        /* the guest's process, without its disk references */
+        char *events;         /* the socket of a monitor that is ours alone; or NULL */
+        uint64_t due_usec;    /* when to poll the guest; 0 if no poll is due */
+        uint64_t asked_usec;  /* when the last poll of the guest began */
+        uint64_t answer_usec; /* when the guest last answered */
         /* The bytes that the guest's process had written at the last poll, and when that counter was last read. */
         uint64_t written, counted_usec;
         bool has_disks, is_being_asked, is_heard;

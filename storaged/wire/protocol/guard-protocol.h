@@ -26,10 +26,10 @@
 /* A guest that the guard supervises: either one process, or a whole control group. */
 typedef struct GuardGuest {
         char *id;
-        int pid;            /* 0 if the guest has no process */
-        uint64_t started;   /* the process's start time from /proc/PID/stat; the guard fills it in */
-        char *cgroup;       /* as systemd names it, "/system.slice/web.service"; or NULL */
-        bool is_starting;   /* the guard got GUARD_OP_ADMIT for the guest's start, but no GUARD_OP_NAME since */
+        int pid;          /* 0 if the guest has no process */
+        uint64_t started; /* the process's start time from /proc/PID/stat; the guard fills it in */
+        char *cgroup;     /* as systemd names it, "/system.slice/web.service"; or NULL */
+        bool is_starting; /* the guard got GUARD_OP_ADMIT for the guest's start, but no GUARD_OP_NAME since */
         /*
          * The UUID of a libvirt domain that storaged has paused before the guard froze it, and that storaged has to
          * resume.

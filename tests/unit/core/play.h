@@ -40,7 +40,7 @@ enum play_cut {
 typedef struct Play {
         char root[SCRATCH_MAX];
         Core core;
-        StrBuf calls;              /* a line for each call */
+        StrBuf calls; /* a line for each call */
         /* A call fails with the message "played" if its line in `calls` begins with one of these strings. */
         const char *fails[3];
         int fail_code;             /* the error of a failing call; 0 means -EIO */

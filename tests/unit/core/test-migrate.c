@@ -18,8 +18,8 @@
 #define ABORT(n) "abort " DISK(n) " to n2\n"
 
 static MigrateCall call;
-static const char *renewed;                           /* the volume that already had a migration ticket */
-static const char *tickets[4];                        /* the volumes whose migration tickets the recovery finds */
+static const char *renewed;    /* the volume that already had a migration ticket */
+static const char *tickets[4]; /* the volumes whose migration tickets the recovery finds */
 /* the volume whose migration ticket needs no action from this node */
 static const char *waits;
 static enum { LOOK_WELL, LOOK_FAILS, LOOK_NEWS } how; /* What happens when the recovery reads the migration tickets. */

@@ -22,10 +22,10 @@
 typedef struct Memory {
         Disk disk; /* must be the first member */
         uint8_t *data;
-        uint64_t data_end;            /* the disk is a hole from this offset on */
+        uint64_t data_end; /* the disk is a hole from this offset on */
         /* A request that covers the offset `fails_at` fails. A write that covers `damage_at` corrupts that byte. */
         uint64_t fails_at, damage_at;
-        uint64_t waits_at;            /* a write that covers this offset waits until the disk is read */
+        uint64_t waits_at; /* a write that covers this offset waits until the disk is read */
         _Atomic uint64_t n_read, n_written, n_flushes;
         _Atomic bool was_read_unflushed;
 } Memory;

@@ -18,7 +18,7 @@ enum claim_kind {
          * `peer`.
          */
         CLAIM_HANDOFF,
-        CLAIM_SHARE,   /* the volume becomes a shared disk */
+        CLAIM_SHARE, /* the volume becomes a shared disk */
         CLAIM_UNSHARE,
         CLAIM_PREPARE_ROLLBACK, /* clear or report what would prevent a rollback, while the guest still runs */
 };

@@ -10,9 +10,9 @@ typedef struct KnownLayers {
         const StrList *scratch; /* the scratch files of a running backup */
         const StrList *mirrors; /* pairs of a disk and the target of its block job */
         bool are_bases_idle;    /* no block job was writing to the disks' backing files */
-        uint64_t published_s;   /* Until when the guest's node published every change of the definition; 0 if unknown. */
-        uint64_t lost_s;        /* when the guest's node was lost; with 0, there is no search for unknown copies */
-        const char *override;   /* for messages: how an administrator can confirm that the definition is right */
+        uint64_t published_s; /* Until when the guest's node published every change of the definition; 0 if unknown. */
+        uint64_t lost_s;      /* when the guest's node was lost; with 0, there is no search for unknown copies */
+        const char *override; /* for messages: how an administrator can confirm that the definition is right */
         bool was_taking_snapshot;
         /*
          * storaged-guard has broadcast the guest's last list of disks, so `mirrors` also covers the last seconds before

@@ -129,8 +129,8 @@ typedef struct HaRecord {
          * running there.
          */
         int target;
-        int wish;               /* the target that a command has requested, until the move begins */
-        int home;               /* the node that the guest has left because of maintenance */
+        int wish; /* the target that a command has requested, until the move begins */
+        int home; /* the node that the guest has left because of maintenance */
         /*
          * The owner's boot count when the manager gave its order. An order to start is void after the owner's reboot.
          */
@@ -143,7 +143,7 @@ typedef struct HaRecord {
          * unknown (KnownLayers in newest.h). Both are cleared when the guest runs again.
          */
         uint64_t published_s, lost_s;
-        HaNodeSet tried;   /* the nodes where a start of the guest, or its evacuation to them, has failed */
+        HaNodeSet tried; /* the nodes where a start of the guest, or its evacuation to them, has failed */
         /*
          * The nodes in `tried` on which a check had predicted the failure. Each gets another try once it passes the
          * check.

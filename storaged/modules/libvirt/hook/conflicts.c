@@ -144,7 +144,7 @@ static int check_stray(Job *j, const DiskRef *disk, struct storaged_error *err)
 /* Two files that are the same drive of one guest, in our definition and in that of another node. */
 typedef struct Versions {
         const char *ours, *theirs;
-        bool is_ours_above;  /* our file is an overlay of the other node's file */
+        bool is_ours_above; /* our file is an overlay of the other node's file */
         /*
          * The other node's definition was changed more recently. This decides which device is newer, because devices
          * have no mtime.
