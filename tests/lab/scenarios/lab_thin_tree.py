@@ -86,7 +86,8 @@ class OneNode(TreeCase):
         self.assertEqual(self.ask("list ibm")[0]["space"], space)
         wait_until(lambda: self.ask("status --storage ibm")[0].get("space") == space, "the storage's figures", PATIENCE, 0.5)
         self.assertRegex(self.run_on(1, "pvesm list ibm"), r"3221225472 100$")
-        self.assertRegex(self.run_on(1, "script -qc 'pvesm list ibm; pvesm status' /dev/null"), r"(?s)5898240 of data.*Promised.* 3145728 +5760")
+        self.assertRegex(self.run_on(1, "script -qc 'pvesm list ibm; pvesm status' /dev/null"),
+                         r"(?s)5\.6 MiB of data.*Promised.* 3\.0 GiB +5\.6 MiB")
         for name, value in space.items():
             self.assertRegex(self.get("/metrics"), f'storage_thin_{name}_bytes.*"ibm"}} {value}\n')
         forecast = json.loads(self.get("/api2/json/nodes/localhost/storage/ibm/forecast"))["data"]
