@@ -14,7 +14,7 @@ int grow_list(Lvm *l, json_object **ret, STORAGED_ERR);
 /*
  * Measures a thin disk. The answer has the offset at which the image ends ("end"), the size to which it may grow
  * ("limit"), and the "size" of its device. "traced" says that the kernel traces the writes to the device, so that "end"
- * covers all writes since tracing began, even unflushed ones.
+ * covers all writes since tracing began, even unflushed ones. "flushed" is the end that the image itself shows.
  */
 int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
 /*

@@ -2,7 +2,7 @@
 /*
  * Finds the route for a path. The path is split at its slashes before it is decoded, so %2F never starts a new part.
  * The parts in braces are decoded and checked before any handler runs. If several rows match, the first one counts:
- * rows with fixed words come before rows with braces.
+ * rows with fixed words come before rows with braces. A row that ends in {volume} counts only if no later row matches.
  */
 #include "api/route.h"
 
