@@ -29,7 +29,7 @@ int template_pass_on(Lvm *l, const char *volume, const char *layer, struct stora
 
 void template_name_clone(const char *base, const char *name, char ret[static STORAGED_VOLNAME_MAX])
 {
-        (void) snprintf(ret, STORAGED_VOLNAME_MAX, "%s%s%s", base, base[0] ? "/" : "", name);
+        (void) snprintf(ret, STORAGED_VOLNAME_MAX, "%.*s%s%s", LVM_NAME_MAX, base, base[0] ? "/" : "", name);
 }
 
 int template_refuse(const Lvm *l, STORAGED_VOL, struct storaged_error *err)
