@@ -51,22 +51,53 @@ static bool waits_for_store(const Engine *e)
         return true;
 }
 
-static bool is_confirmed(const Engine *e, uint64_t index)
+static bool has_slow_peer(const Engine *e)
 {
-        size_t have = cluster_is_voter(corosync_info(e->corosync), engine_nodeid(e)), slow = 0, need = acks_needed(e);
-
-        for (size_t i = 0; i < e->peers.n; i++) {
-                const Peer *p = &e->peers.items[i];
-
-                if (p->member.nodeid == engine_nodeid(e) || !p->is_admitted || !engine_is_voter(e, p))
-                        continue;
-                have += p->acked >= index;
-                slow += p->acked < index && p->is_slow;
-        }
-        return have >= (need > slow ? need - slow : 0);
+        VEC_EACH (p, &e->peers)
+                if (p->is_slow)
+                        return true;
+        return false;
 }
 
-/* Corosync has delivered the change there, but the daemon does not react. It must not block the others. */
+/* Acknowledges what is stored here, if others wait for it, or if is_confirmed() needs this node's own echo. */
+static void confirm(Engine *e)
+{
+        uint64_t index = stored_index(e);
+        StrBuf b = STRBUF_INIT;
+
+        if (e->phase != PHASE_ACTIVE || (!e->ack_owed && !has_slow_peer(e)))
+                return;
+        if (index > e->confirmed_index) {
+                put_u64(&b, index);
+                if (engine_send(e, FRAME_ACK, 0, 0, &b, false) < 0)
+                        return;
+                e->confirmed_index = index;
+        }
+        e->ack_owed = index < e->tree->version.index;
+}
+
+/*
+ * Returns whether enough voters have stored everything up to `index`. Voters that have stopped acknowledging are left
+ * out, but only after this node's own acknowledgement has come back. That echo shows that Corosync's token still
+ * reaches their nodes. Without it, this node may have been cut off, and may be the only one that has the change.
+ */
+static bool is_confirmed(const Engine *e, uint64_t index)
+{
+        size_t n_stored = cluster_is_voter(corosync_info(e->corosync), engine_nodeid(e)), n_awaited = 0;
+        bool has_echo = false;
+
+        VEC_EACH (p, &e->peers) {
+                if (p->member.nodeid == engine_nodeid(e)) {
+                        has_echo = p->acked >= index;
+                } else if (p->is_admitted && engine_is_voter(e, p)) {
+                        n_stored += p->acked >= index;
+                        n_awaited += p->acked < index && !p->is_slow;
+                }
+        }
+        return n_stored >= acks_needed(e) || (n_awaited == 0 && has_echo);
+}
+
+/* Marks the daemons that have not acknowledged `index` in time, so that a hung daemon does not block the others. */
 static void give_up_waiting(Engine *e, uint64_t index)
 {
         for (size_t i = 0; i < e->peers.n; i++) {
@@ -77,6 +108,7 @@ static void give_up_waiting(Engine *e, uint64_t index)
                 p->is_slow = true;
                 log_warning("node id %u does not acknowledge changes: continuing without it", p->member.nodeid);
         }
+        confirm(e);
 }
 
 static bool is_acked(Engine *e, const Change *c)
@@ -135,23 +167,6 @@ void engine_ack_later(Engine *e)
                 return;
         e->ack_later_usec = now_usec() + ACK_LATER_USEC;
         engine_arm_retry(e, ACK_LATER_USEC);
-}
-
-/* Acknowledges what is stored here, if others wait for it. */
-static void confirm(Engine *e)
-{
-        uint64_t index = stored_index(e);
-        StrBuf b = STRBUF_INIT;
-
-        if (!e->ack_owed || e->phase != PHASE_ACTIVE)
-                return;
-        if (index > e->confirmed_index) {
-                put_u64(&b, index);
-                if (engine_send(e, FRAME_ACK, 0, 0, &b, false) < 0)
-                        return;
-                e->confirmed_index = index;
-        }
-        e->ack_owed = index < e->tree->version.index;
 }
 
 void engine_answer(Engine *e)
