@@ -18,16 +18,6 @@ static const char *promise_path(const Engine *e, char ret[static PATH_MAX])
         return ret;
 }
 
-/*
- * Returns whether the group has exactly two daemons, and the cluster at most two voters. Such daemons promise to wait
- * for each other after leaving the group. They do so even without a quorum device, because a device may be added while
- * they run.
- */
-static bool is_pair(const Engine *e)
-{
-        return e->peers.n == 2 && cluster_count_voters(corosync_info(e->corosync)) <= 2;
-}
-
 static bool is_alone_with_device(const Engine *e)
 {
         const ClusterInfo *info = corosync_info(e->corosync);
@@ -53,6 +43,17 @@ void engine_pair_on_members(Engine *e)
                 return;
         }
         e->pair_role = pair_next_role(e->pair_role, e->peers.n, !corosync_quorum_is_current(e->corosync));
+        /* In a larger cluster, the daemon that has left may continue with a third one. */
+        if (e->pair_role == PAIR_SURVIVOR && cluster_count_voters(corosync_info(e->corosync)) > 2)
+                e->pair_role = PAIR_NONE;
+}
+
+/* Makes the loser of a split wait for its partner, because the device's vote may change sides later. */
+void engine_pair_on_quorum(Engine *e)
+{
+        if (is_alone_with_device(e) && corosync_quorum_is_current(e->corosync) &&
+            !corosync_info(e->corosync)->is_ring_quorate)
+                e->pair_role = pair_role_when_behind(e->pair_role);
 }
 
 /* Logs why this node stays read-only although Corosync has quorum. */
@@ -68,13 +69,16 @@ void engine_pair_report_wait(const Engine *e)
 /*
  * Records on disk that this daemon will wait for its partner if it leaves the group. This happens before exactly two
  * daemons begin to replicate (begin a term). Returns whether the partner may rely on that promise.
+ *
+ * The promise is also made in a larger cluster, and without a quorum device, because nodes may be removed and a device
+ * added while both daemons run.
  */
 bool engine_pair_promise(Engine *e)
 {
         char path[PATH_MAX];
         int r;
 
-        if (!is_pair(e))
+        if (e->peers.n != 2)
                 return false;
         if (fs_exists(promise_path(e, path)) > 0)
                 r = fs_fsync_dir_of(path);

@@ -161,6 +161,7 @@ bool engine_refuse_foreign_nodes(Engine *e);
 /* engine-pair.c */
 void engine_pair_reset(Engine *e);
 void engine_pair_on_members(Engine *e);
+void engine_pair_on_quorum(Engine *e);
 void engine_pair_report_wait(const Engine *e);
 bool engine_pair_promise(Engine *e);
 void engine_pair_on_active(Engine *e);

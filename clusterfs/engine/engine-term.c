@@ -63,6 +63,7 @@ void engine_on_quorum(void *userdata, bool is_quorate)
         Engine *e = userdata;
         bool was = e->is_quorate;
 
+        engine_pair_on_quorum(e);
         is_quorate = engine_pair_is_quorate(e, is_quorate);
         e->is_quorate = is_quorate;
         if (!is_quorate && corosync_is_quorate(e->corosync))
@@ -121,8 +122,7 @@ static void begin_receive(Engine *e, const SyncDecision *d)
 
         log_info("taking over the tree of node id %u (index %llu)", d->leader, (unsigned long long) d->term.start);
         e->phase = PHASE_RECEIVE;
-        if (e->pair_role == PAIR_TOGETHER)
-                e->pair_role = PAIR_NONE; /* until the tree has arrived */
+        e->pair_role = pair_role_when_behind(e->pair_role); /* until the tree has arrived */
         /*
          * Applied here in a configuration that is not part of the new history: callers must not be told that it
          * succeeded.

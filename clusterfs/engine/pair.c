@@ -14,7 +14,12 @@ PairRole pair_next_role(PairRole role, size_t n_members, bool has_ring_changed)
          * If Corosync's ring has changed, don't assume that the partner waits. After a network split the partner's
          * daemon still runs, and continues if the quorum device votes for its side.
          */
-        return has_ring_changed ? PAIR_NONE : PAIR_SURVIVOR;
+        return has_ring_changed ? PAIR_SPLIT : PAIR_SURVIVOR;
+}
+
+PairRole pair_role_when_behind(PairRole role)
+{
+        return role == PAIR_TOGETHER || role == PAIR_SPLIT ? PAIR_WAITING : role;
 }
 
 bool pair_may_write_alone(PairRole role, bool is_ring_quorate, bool is_quorate)

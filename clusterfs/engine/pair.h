@@ -14,7 +14,8 @@ typedef enum PairRole {
         PAIR_NONE,     /* neither daemon is bound by a promise to wait for the other */
         PAIR_TOGETHER, /* this node has the current tree, and the partner has promised to wait */
         PAIR_SURVIVOR, /* the partner's daemon has left the group, and has promised to wait for this one */
-        PAIR_WAITING,  /* this daemon left the group after promising to wait, so its tree may be outdated */
+        PAIR_SPLIT,    /* the partner's node has left Corosync's ring, and the quorum device is to decide */
+        PAIR_WAITING,  /* this daemon has left the group or lost a split, so its tree may be outdated */
 } PairRole;
 
 /*
@@ -22,6 +23,8 @@ typedef enum PairRole {
  * daemon.
  */
 PairRole pair_next_role(PairRole role, size_t n_members, bool has_ring_changed);
+/* Returns this daemon's next role after it has found that the partner may have a newer tree. */
+PairRole pair_role_when_behind(PairRole role);
 /*
  * Returns whether the only daemon in the group may write. `is_quorate` says whether it would have quorum without the
  * special rules for two nodes.

@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from cluster import Witness
+from cluster import NODE, Witness
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import main, needs_program, run, wait_until
 from release import previous_release
@@ -17,6 +17,10 @@ from release import previous_release
 
 def log_of(node):
     return Path(node.root, "clusterfs.log").read_text()
+
+
+def has_vote_of_device(node):
+    return "Total votes:      3" in run(*node.in_network(), "corosync-quorumtool", "-s", check=False).out
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
@@ -35,6 +39,7 @@ class Pair(ClusterfsTest):
             self.witness.serve(n)
             n.start_fs()
         self.wait_writable(*self.nodes)
+        wait_until(lambda: all(has_vote_of_device(n) for n in self.nodes), "both nodes have the device's vote", 60, 0.2)
 
     def wait_writable(self, *nodes):
         for n in nodes:
@@ -71,6 +76,33 @@ class Pair(ClusterfsTest):
         self.wait_writable(n1, n2)
         self.assertEqual(Path(n2.pve, "lease").read_text(), "n1")
 
+    def test_the_loser_of_a_split_waits_when_the_vote_changes_sides(self):
+        n1, n2 = self.nodes
+        self.witness.leave(n2)
+        n2.stop_network()
+        wait_until(lambda: "quorum is lost" in log_of(n2), "n2 loses its quorum", 60)
+        self.wait_writable(n1)
+        Path(n1.pve, "lease").write_text("n1")
+        self.witness.leave(n1)
+        n1.stop_network()
+        n2.start_network()
+        self.witness.serve(n2)
+        wait_until(lambda: "may have a newer tree" in log_of(n2) or n2.is_writable(), "the device votes for n2", 60)
+        self.assertFalse(n2.is_writable())
+        n1.start_network()
+        self.wait_writable(n1, n2)
+        self.assertEqual(Path(n2.pve, "lease").read_text(), "n1")
+
+    def test_either_node_continues_when_the_other_falls_silent(self):
+        for stays, leaves in self.nodes, reversed(self.nodes):
+            leaves.stop_network()
+            Path(stays.pve, "lease").write_text(stays.name)
+            self.witness.leave(leaves)
+            leaves.start_network()
+            self.witness.serve(leaves)
+            self.wait_writable(leaves)
+            wait_until(lambda: all(has_vote_of_device(n) for n in self.nodes), "both nodes have the device's vote", 60, 0.2)
+
     def test_the_administrator_can_end_the_wait(self):
         _, n2 = self.outdate_n2()
         Path(n2.root, "var/lib/clusterfs/wait-for-partner").unlink()
@@ -95,6 +127,35 @@ class Pair(ClusterfsTest):
         self.wait_writable(n2, n1)
         n2.stop_fs(signal.SIGKILL)
         wait_until(lambda: not n1.is_writable(), "n1 is read-only")
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
+@needs_program("corosync-qnetd")
+class ShrunkToPair(ClusterfsTest):
+    def test_a_daemon_continues_alone_without_a_restart_in_between(self):
+        n1, n2, n3 = self.nodes
+        for n in self.nodes:
+            n.start_fs()
+        wait_until(lambda: all(n.is_writable() for n in self.nodes), "all nodes can write", 60)
+        n3.stop_fs()
+        n3.kill_corosync()
+        Path(n1.pve, "lease").write_text("both")
+        for n in n1, n2:
+            text = Path(n.conf).read_text().replace(NODE.format(ip=n3.ip, name=n3.name, id=n3.id), "")
+            text = text.replace("config_version: 7", "config_version: 8")
+            Path(n.conf).write_text(text.replace("corosync_votequorum", "corosync_votequorum\n" + Witness.CONF))
+        run(*n1.in_network(), "corosync-cfgtool", "-R")
+        witness = Witness(self)
+        self.addCleanup(witness.end)
+        witness.start()
+        for n in n1, n2:
+            witness.serve(n)
+        wait_until(lambda: has_vote_of_device(n1), "the device votes", 60, 0.2)
+        n2.stop_fs(signal.SIGKILL)
+        Path(n1.pve, "lease").write_text("n1")
+        n2.start_fs()
+        wait_until(n2.is_writable, "n2 is back", 60)
+        self.assertEqual(Path(n2.pve, "lease").read_text(), "n1")
 
 
 if __name__ == "__main__":

@@ -41,6 +41,14 @@ static void a_meeting_without_a_term_does_not_end_the_wait(void **state)
         assert_false(pair_may_write_alone(role, true, true));
 }
 
+static void only_the_loser_of_a_split_waits_after_a_loss_of_quorum(void **state)
+{
+        (void) state;
+        assert_false(pair_may_write_alone(pair_role_when_behind(pair_next_role(PAIR_TOGETHER, 1, true)), true, true));
+        assert_true(pair_may_write_alone(pair_role_when_behind(PAIR_SURVIVOR), true, true));
+        assert_true(pair_may_write_alone(pair_role_when_behind(PAIR_NONE), true, true));
+}
+
 int main(void)
 {
         static const struct CMUnitTest tests[] = {
@@ -48,6 +56,7 @@ int main(void)
                 cmocka_unit_test(a_partner_without_a_promise_leaves_no_survivor),
                 cmocka_unit_test(a_split_after_the_partners_return_leaves_no_survivor),
                 cmocka_unit_test(a_meeting_without_a_term_does_not_end_the_wait),
+                cmocka_unit_test(only_the_loser_of_a_split_waits_after_a_loss_of_quorum),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
