@@ -53,6 +53,15 @@ const RecordKind guest_run_record_kind = {
         .flags = RECORD_DISPOSABLE,
 };
 
+const RecordKind volatile_guest_run_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "unsaved-guest-runs/*.json",
+        ABOUT("0.5.0", "Stands in for a record of `guest-runs` that could not be written to the disk."),
+        .decision = "0102",
+        FATE(KEPT, KEPT),
+        .flags = RECORD_DISPOSABLE,
+};
+
 const RecordKind migration_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "migrations/*.json",
@@ -130,6 +139,7 @@ const RecordKind *const guest_record_kinds[] = {
         &unleased_guests_record_kind,
         &stored_definition_record_kind,
         &guest_run_record_kind,
+        &volatile_guest_run_record_kind,
         &migration_record_kind,
         &export_record_kind,
         &definitions_record_kind,

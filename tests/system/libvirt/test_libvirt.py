@@ -456,13 +456,15 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "define", self.variant(n1, "web", copy))
         self.virsh(n1, "start", "web", "--paused")
 
-    def fail_to_revert(self, stored, snapshots_definition):
+    def fail_to_revert(self, stored, snapshots_definition, prepare=lambda: None):
         """Returns the error. libvirt is left with the snapshot's definition in memory, and with the later one in its file."""
         if int(self.virsh(self.n1, "--version").out.split(".")[0]) >= 10:
+            prepare()
             return self.virsh(self.n1, "snapshot-revert", "web", "old", check=False).err
         later = stored.read_text()  # this release can't revert to an external snapshot, so these are the steps of a newer one
         self.virsh(self.n1, "define", snapshots_definition)
         stored.write_text(later)
+        prepare()
         return self.virsh(self.n1, "start", "web", check=False).err
 
     def test_a_refused_revert_leaves_no_outdated_definition(self):
@@ -493,6 +495,23 @@ class Libvirt(ClusterTest):
         self.assertIn(f"give the guest {overlay}", self.virsh(n1, "start", "web", "--paused", check=False).err)
         self.virsh(n1, "define", top)
         self.virsh(n1, "start", "web", "--paused")
+
+    def test_a_refused_revert_is_remembered_on_a_full_disk(self):
+        n1, stored, overlay = self.n1, self.start_defined(), self.tmp + "/any-name"
+        base, obstacle = shutil.copy(stored, self.tmp + "/base.xml"), stored.with_suffix(".xml.new")
+        self.virsh(n1, "snapshot-create-as", "web", "old", "--memspec", self.tmp + "/memory", "--diskspec", f"vda,file={overlay}")
+        self.virsh(n1, "destroy", "web")
+        records, inside = n1.root + "/var/lib/storaged/guest-runs", ("nsenter", "-m", "-t", str(n1.d.pid))
+        run(*inside, "mount", "-t", "tmpfs", "-o", "size=64k", "none", records)
+        self.assertIn("No space", run(*inside, "cp", "/dev/zero", records + "/filler", check=False).err)
+        self.n2.d.pvesm("activate", self.volid)
+        self.assertIn("active on node 'n2'", self.fail_to_revert(stored, base, obstacle.mkdir))
+        self.n2.d.pvesm("deactivate", self.volid)
+        self.assertIn(f"give the guest {overlay}", self.virsh(n1, "start", "web", "--paused", check=False).err)
+        obstacle.rmdir()
+        wait_until(lambda: not os.listdir(n1.root + "/run/storaged/unsaved-guest-runs"), "the note is gone", 60, 0.2)
+        self.virsh(n1, "start", "web", "--paused")
+        self.assertIn(overlay, self.virsh(n1, "domblklist", "web").out)
 
     def test_plugging_in_the_disk_of_another_node_raises_an_alarm(self):
         n1, held = self.n1, self.n2.d.alloc("pool", 101)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Stores the record of a libvirt guest's last run on this node. The record is first written when the guest starts, so
- * its file already has disk space allocated, and can be updated when the disk is full.
+ * its file already has disk space allocated, and can be updated when the disk is full. If the disk still refuses
+ * the names of outdated images, the record is kept in /run instead.
  */
 #include "modules/guest/domain/last-run.h"
 
@@ -10,6 +11,7 @@
 
 #include "base/alloc.h"
 #include "base/fs.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/record-kinds.h"
 
@@ -35,11 +37,26 @@ void last_run_clear_images(LastRun *run)
         run->revert = 0;
 }
 
+/* Returns the kind that has the guest's newest record. */
+static const RecordKind *find_kind(const Core *c, const char *uuid)
+{
+        AUTO_JSON *record = NULL;
+
+        if (record_load(&c->paths, &volatile_guest_run_record_kind, uuid, &record, NULL) >= 0 && record)
+                return &volatile_guest_run_record_kind;
+        return &guest_run_record_kind;
+}
+
+int last_run_get_path(const Core *c, const char *uuid, char **ret)
+{
+        return record_path(&c->paths, find_kind(c, uuid), uuid, ret);
+}
+
 void last_run_load(const Core *c, const char *uuid, LastRun *ret)
 {
         AUTO_JSON *record = NULL;
 
-        if (record_load(&c->paths, &guest_run_record_kind, uuid, &record, NULL) >= 0 && record)
+        if (record_load(&c->paths, find_kind(c, uuid), uuid, &record, NULL) >= 0 && record)
                 (void) json_struct_read(fields, record, ret, NULL); /* a damaged record counts as missing */
 }
 
@@ -61,18 +78,29 @@ static int overwrite(const Core *c, const char *uuid, const char *text)
         return fs_write_all(fd, padded, strlen(padded));
 }
 
-int last_run_store(const Core *c, const char *uuid, const LastRun *run, struct storaged_error *err)
+static int store_on_disk(const Core *c, const char *uuid, json_object *record, struct storaged_error *err)
 {
-        AUTO_JSON *record = NULL;
-        int r;
+        int r = record_store(&c->paths, &guest_run_record_kind, uuid, record, FENCE_NONE, err);
 
-        if (!run->has_run && run->outdated.all.n == 0)
-                return record_remove(&c->paths, &guest_run_record_kind, uuid, NULL, err);
-        record = json_struct_new(fields, run);
-        if (!record)
-                return error_oom(err);
-        r = record_store(&c->paths, &guest_run_record_kind, uuid, record, FENCE_NONE, err);
         if (r == -ENOSPC && overwrite(c, uuid, json_text(record)) >= 0)
                 return 0;
+        return r;
+}
+
+int last_run_store(const Core *c, const char *uuid, const LastRun *run, struct storaged_error *err)
+{
+        AUTO_JSON *record = json_struct_new(fields, run);
+        const bool names_images = run->outdated.all.n > 0;
+        int r;
+
+        if (!record)
+                return error_oom(err);
+        if (run->has_run || names_images)
+                r = store_on_disk(c, uuid, record, err);
+        else
+                r = record_remove(&c->paths, &guest_run_record_kind, uuid, NULL, err);
+        if (r < 0 && names_images)
+                return record_store(&c->paths, &volatile_guest_run_record_kind, uuid, record, FENCE_NONE, err);
+        TRY(record_remove(&c->paths, &volatile_guest_run_record_kind, uuid, NULL, err));
         return r;
 }

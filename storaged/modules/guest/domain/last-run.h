@@ -28,5 +28,7 @@ void last_run_load(const Core *c, const char *uuid, LastRun *ret);
  * full disk.
  */
 int last_run_store(const Core *c, const char *uuid, const LastRun *run, struct storaged_error *err);
+/* Gives the path of the guest's record, which the caller frees. */
+int last_run_get_path(const Core *c, const char *uuid, char **ret);
 /* Clears `outdated`, `current` and `revert`. */
 void last_run_clear_images(LastRun *run);

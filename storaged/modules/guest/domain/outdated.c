@@ -9,9 +9,7 @@
 #include "base/log.h"
 #include "base/try.h"
 #include "core/job/background-task.h"
-#include "core/job/record.h"
 #include "modules/guest/domain/last-run.h"
-#include "modules/guest/record-kinds.h"
 
 /* --- checking whether a definition names an outdated image */
 
@@ -44,7 +42,7 @@ static int check(const Core *c, const char *uuid, const LastRun *run, const char
 
         if (!newer)
                 return 0;
-        if (record_path(&c->paths, &guest_run_record_kind, uuid, &note) < 0)
+        if (last_run_get_path(c, uuid, &note) < 0)
                 return error_oom(err);
         return error_set(err, -ENOTUNIQ,
                          "the definition names an outdated image for disk %s: give the guest %s with `virsh edit` on "
