@@ -35,7 +35,9 @@ HAS_DEVICE = os.environ.get("QDEVICE") == "1"
 MEMBERS = ALL[1:] if HAS_DEVICE else ALL
 FIRST = MEMBERS[0]
 DEVICE = "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.77.1.1\nalgorithm: ffsplit\ntls: off\n}\n}\n" if HAS_DEVICE else ""
+FAILOVER_SECONDS = 30
 if HAS_DEVICE:
+    FAILOVER_SECONDS += 30  # Corosync may wait that long for the device (sync_timeout), and the watchdog has to allow for it
     PACKAGES += " corosync-qdevice"
     UNITS += " corosync-qdevice"
 
@@ -235,7 +237,7 @@ class Routine(HaWords, LabCase):
                 for at, text in re.findall(r"^([\d.]+) .*?: (.*)", log, re.M):
                     self.tell("during", f"{float(at) - since:5.1f} s n{n} {text[:130]}")
             self.tell("after", f"the raw guest writes on n2 after {raw.first_write - begun:.1f} s")
-        self.assertLess(raw.first_write - begun, 30)
+        self.assertLess(raw.first_write - begun, FAILOVER_SECONDS)
 
 
 if __name__ == "__main__":
