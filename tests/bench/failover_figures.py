@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""From a power cut until the guests write again, by part: units on a LUN with DLM, on three nodes of the lab.
+"""The time from a power cut until the guests write again, by part, on three nodes of the lab.
 
+The guests are units, with their disks on shared LVM without a lock manager.
 User-Mode Linux starts programs slowly, so hardware is faster in the last part.
 """
 import concurrent.futures
@@ -21,7 +22,7 @@ one_guest_s: list[float] = []
 
 class Cluster(HaWords, LabCase):  # type: ignore[misc]
     KIND = "bf"
-    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
+    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "none", "--storaged")
 
     def prepare(self, guests: int, token_ms: int, watchdog_s: int) -> None:
         """The coefficient is that of `pvecm create`."""
@@ -29,7 +30,7 @@ class Cluster(HaWords, LabCase):  # type: ignore[misc]
             self.must(n, f"sed -i 's/^ token: .*/ token: {token_ms}\\n token_coefficient: 125/' /etc/corosync/corosync.conf")
         self.must(1, "corosync-cfgtool -R")
         cluster.on_all(ALL, lambda n: cluster.restart_storaged(self.lab, n))
-        self.create_dlm_group()
+        self.create_group("none")
         self.begin(watchdog_s)
         for _ in range(guests):
             self.add_guest("ibm")
