@@ -9,6 +9,8 @@
 #include "core/core.h"
 #include "core/module-hooks.h"
 
+struct MetricsPage;
+
 /* These macros build the NULL-terminated lists in a module's descriptor. */
 #define MODULE_NEEDS(...) ((const char *const[]) { __VA_ARGS__, NULL })
 #define MODULE_ROUTES(...) ((const struct Route *const[]) { __VA_ARGS__, NULL })
@@ -34,6 +36,8 @@ typedef struct Module {
         const struct ProblemCheck *problem_checks; /* cheap checks, which raise alarms; core/problem/problem.h */
         /* Checks that run only for the diagnostic command `doctor`; see core/problem/doctor.h. */
         const struct DoctorCheck *doctor_checks;
+        /* Adds the module's metrics for Prometheus, without waiting; see api/metrics-page.h. */
+        void (*add_metrics)(struct MetricsPage *page);
         ModuleState *state;
         ModuleHooks hooks;
 

@@ -12,19 +12,6 @@ static bool is_listed(const Request *r)
         return r->is_https && notify_config_allows(&health_module_state(r->core)->monitor->config, r->address);
 }
 
-static bool may_see_all(void *userdata, const char *storage)
-{
-        (void) userdata, (void) storage;
-        return true;
-}
-
-static bool may_see(void *userdata, const char *storage)
-{
-        const Request *r = userdata;
-
-        return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", storage);
-}
-
 /* Refreshes the storages' figures, and then calls `then`. The refresh never waits for a hung storage. */
 static void refresh(Request *r, reply_fn then)
 {
@@ -50,21 +37,22 @@ static void reply_metrics(void *userdata, const Reply *reply, const struct stora
 {
         Request *r = userdata;
         const char *accept = request_header(r, "Accept");
-        MetricsQuery query = { .is_openmetrics = accept && strstr(accept, "application/openmetrics-text"),
-                               .userdata = r };
         AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        MetricsPage page = { .core = r->core,
+                             .is_openmetrics = accept && strstr(accept, "application/openmetrics-text"),
+                             .text = &text };
 
         (void) reply;
         if (!is_refreshed(r, err))
                 return;
-        query.may_see = is_listed(r) ? may_see_all : may_see;
+        page.user = is_listed(r) ? ROOT_USER : r->user;
         rounds_note_scrape(health_module_state(r->core)->monitor);
-        if (metrics_format(health_module_state(r->core)->monitor, &query, &text) < 0)
+        if (metrics_format(&page) < 0)
                 request_fail(r, -ENOMEM, NULL);
         else
                 request_reply_raw(r, 200,
-                                  query.is_openmetrics ? "application/openmetrics-text; version=1.0.0; charset=utf-8"
-                                                       : "text/plain; version=0.0.4; charset=utf-8",
+                                  page.is_openmetrics ? "application/openmetrics-text; version=1.0.0; charset=utf-8"
+                                                      : "text/plain; version=0.0.4; charset=utf-8",
                                   text.data, text.len);
 }
 

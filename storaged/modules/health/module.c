@@ -8,6 +8,7 @@
 #include "modules/health/doctor/examination.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/delivery.h"
+#include "modules/health/monitor/metrics.h"
 #include "modules/health/monitor/monitor.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/record-kinds.h"
@@ -56,6 +57,7 @@ const Module health_module = {
         .records = health_record_kinds,
         .problem_checks = problem_checks,
         .doctor_checks = health_doctor_checks,
+        .add_metrics = metrics_add_health,
         .state = &state,
         .hooks = {
                 .count_operations = count_deliveries,

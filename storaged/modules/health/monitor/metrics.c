@@ -5,70 +5,33 @@
  */
 #include "modules/health/monitor/metrics.h"
 
+#include "access/access.h"
 #include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/job/task.h"
+#include "core/module.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 #include "core/storage/status.h"
 #include "core/storage/storage.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/alarms.h"
 #include "modules/health/monitor/delivery.h"
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
-#include "wire/json.h"
+#include "wire/json-literal.h"
 
-#define LABELS(...) ((const char *const[]) { __VA_ARGS__, NULL })
-
-typedef struct Page {
-        Monitor *monitor;
-        Core *core;
-        const MetricsQuery *query;
-        StrBuf *text;
-        const char *name; /* the name of the current metric family */
-} Page;
-
-/*
- * Begins a metric family. A counter's name ends in _total, which OpenMetrics does not count as part of the family's
- * name.
- */
-static void family(Page *p, const char *name, const char *help)
+static Monitor *get_monitor(const MetricsPage *p)
 {
-        bool is_counter = str_ends_with(name, "_total");
-        int len = (int) (strlen(name) - (is_counter && p->query->is_openmetrics ? strlen("_total") : 0));
-
-        p->name = name;
-        strbuf_addf(p->text, "# HELP storaged_%.*s %s\n# TYPE storaged_%.*s %s\n", len, name, help, len, name,
-                    is_counter ? "counter" : "gauge");
+        return health_module_state(p->core)->monitor;
 }
 
-static void add_label(StrBuf *to, char separator, const char *name, const char *value)
+static void single(MetricsPage *p, const char *name, const char *help, uint64_t value)
 {
-        strbuf_addf(to, "%c%s=\"", separator, name);
-        for (const char *c = value; *c; c++) {
-                if (strchr("\\\"\n", *c))
-                        strbuf_addc(to, '\\');
-                strbuf_addc(to, (char) (*c == '\n' ? 'n' : *c));
-        }
-        strbuf_addc(to, '"');
-}
-
-/* Appends one sample. `labels` is LABELS(name, value, …) or NULL. */
-static void sample(Page *p, const char *const *labels, double value)
-{
-        strbuf_addf(p->text, "storaged_%s", p->name);
-        add_label(p->text, '{', "node", p->core->node);
-        for (; labels && *labels; labels += 2)
-                add_label(p->text, ',', labels[0], labels[1]);
-        strbuf_addf(p->text, "} %.15g\n", value);
-}
-
-static void single(Page *p, const char *name, const char *help, uint64_t value)
-{
-        family(p, name, help);
-        sample(p, NULL, (double) value);
+        metrics_begin_family(p, name, help);
+        metrics_add_sample(p, NULL, (double) value);
 }
 
 /* --- writing the metrics of each storage */
@@ -106,7 +69,7 @@ static const char *const storage_metrics[N_STORAGE_METRICS][2] = {
         [VOLUME_BYTES] = { "storage_volumes_size_bytes", "Sum of the sizes of the volumes." },
 };
 
-static const char *get_state_label(const Page *p, const StorageConfig *s, enum storage_state state)
+static const char *get_state_label(const MetricsPage *p, const StorageConfig *s, enum storage_state state)
 {
         if (s->broken)
                 return "broken";
@@ -115,7 +78,7 @@ static const char *get_state_label(const Page *p, const StorageConfig *s, enum s
         return storage_state_to_string(state);
 }
 
-static void add_storage(Page *p, enum storage_metric metric, const StorageConfig *s, const WatchedStorage *w)
+static void add_storage(MetricsPage *p, enum storage_metric metric, const StorageConfig *s, const WatchedStorage *w)
 {
         const StorageStatus *status = storage_get_status(p->core, s);
         bool is_up = status->state == STORAGE_ACTIVE, is_thin = is_up && status->space.allocated > 0;
@@ -137,32 +100,33 @@ static void add_storage(Page *p, enum storage_metric metric, const StorageConfig
         };
 
         if (values[metric].is_known)
-                sample(p, LABELS("storage", s->id), values[metric].value);
+                metrics_add_sample(p, METRICS_LABELS("storage", s->id), values[metric].value);
         if (metric == STATE)
-                sample(p,
-                       LABELS("storage", s->id, "type", s->type_name, "shared", s->is_shared ? "1" : "0", "state",
-                              get_state_label(p, s, status->state)),
-                       1);
+                metrics_add_sample(p,
+                                   METRICS_LABELS("storage", s->id, "type", s->type_name, "shared",
+                                                  s->is_shared ? "1" : "0", "state",
+                                                  get_state_label(p, s, status->state)),
+                                   1);
         if (metric == CHECKS && is_up && w->health) {
-                sample(p, LABELS("storage", s->id, "severity", "warning"), w->n_warnings);
-                sample(p, LABELS("storage", s->id, "severity", "error"), w->n_errors);
+                metrics_add_sample(p, METRICS_LABELS("storage", s->id, "severity", "warning"), w->n_warnings);
+                metrics_add_sample(p, METRICS_LABELS("storage", s->id, "severity", "error"), w->n_errors);
         }
 }
 
-static void add_storages(Page *p)
+static void add_storages(MetricsPage *p)
 {
         const Config *config = p->core->config;
 
         for (enum storage_metric metric = 0; metric < N_STORAGE_METRICS; metric++) {
-                family(p, storage_metrics[metric][0], storage_metrics[metric][1]);
+                metrics_begin_family(p, storage_metrics[metric][0], storage_metrics[metric][1]);
                 for (size_t i = 0; i < config->n_storages; i++) {
                         const StorageConfig *s = config->storages[i];
-                        const WatchedStorage *w = storage_watch_find(p->monitor, s->id);
+                        const WatchedStorage *w = storage_watch_find(get_monitor(p), s->id);
 
                         bool is_served =
                                 s->type && s->type->has_plugin && storage_config_is_enabled_on(s, p->core->node);
 
-                        if (w && is_served && p->query->may_see(p->query->userdata, s->id))
+                        if (w && is_served && access_may(p->core, p->user, PRIV_SEE_STORAGE, "/storage", s->id))
                                 add_storage(p, metric, s, w);
                 }
         }
@@ -170,19 +134,20 @@ static void add_storages(Page *p)
 
 /* --- writing the metrics of LUNs, and all others that are not per storage */
 
-static void add_luns(Page *p)
+static void add_luns(MetricsPage *p)
 {
         const WatchedLun *w;
 
-        family(p, "lun_paths", "Paths to the LUN, including failed ones that the kernel has deleted.");
-        LIST_FOREACH (w, &p->monitor->luns->items, entry)
-                sample(p, LABELS("wwid", w->wwid), (double) (w->n_expected ? w->n_expected : w->n_paths));
-        family(p, "lun_paths_active", "Usable paths to the LUN.");
-        LIST_FOREACH (w, &p->monitor->luns->items, entry)
-                sample(p, LABELS("wwid", w->wwid), (double) w->n_active);
+        metrics_begin_family(p, "lun_paths", "Paths to the LUN, including failed ones that the kernel has deleted.");
+        LIST_FOREACH (w, &get_monitor(p)->luns->items, entry)
+                metrics_add_sample(p, METRICS_LABELS("wwid", w->wwid),
+                                   (double) (w->n_expected ? w->n_expected : w->n_paths));
+        metrics_begin_family(p, "lun_paths_active", "Usable paths to the LUN.");
+        LIST_FOREACH (w, &get_monitor(p)->luns->items, entry)
+                metrics_add_sample(p, METRICS_LABELS("wwid", w->wwid), (double) w->n_active);
 }
 
-static void add_work(Page *p)
+static void add_work(MetricsPage *p)
 {
         const Core *c = p->core;
 
@@ -192,12 +157,12 @@ static void add_work(Page *p)
         single(p, "workers_abandoned", "Worker processes that hang in the kernel.",
                worker_pool_count_abandoned(c->workers));
         single(p, "tasks_running", "Running tasks.", task_store_count_running(c->tasks, UINT64_MAX));
-        family(p, "tasks_total", "Tasks that have ended. Stopped tasks count as errors.");
-        sample(p, LABELS("result", "ok"), (double) task_store_count_ended(c->tasks, true));
-        sample(p, LABELS("result", "error"), (double) task_store_count_ended(c->tasks, false));
+        metrics_begin_family(p, "tasks_total", "Tasks that have ended. Stopped tasks count as errors.");
+        metrics_add_sample(p, METRICS_LABELS("result", "ok"), (double) task_store_count_ended(c->tasks, true));
+        metrics_add_sample(p, METRICS_LABELS("result", "error"), (double) task_store_count_ended(c->tasks, false));
 }
 
-static void add_locks(Page *p, json_object *locks)
+static void add_locks(MetricsPage *p, json_object *locks)
 {
         uint64_t n_held = 0, n_waiting = 0, longest = 0;
 
@@ -214,7 +179,7 @@ static void add_locks(Page *p, json_object *locks)
         single(p, "locks_longest_held_seconds", "Age of the oldest lock that this node holds.", longest);
 }
 
-static void add_cluster(Page *p)
+static void add_cluster(MetricsPage *p)
 {
         size_t n;
         const Member *members = membership_get_members(p->core->members, &n);
@@ -222,43 +187,48 @@ static void add_cluster(Page *p)
 
         single(p, "cluster_quorate", "1 if this node has quorum, or is in no cluster.",
                membership_is_quorate(p->core->members));
-        family(p, "cluster_member_online", "1 if this node sees that member.");
+        metrics_begin_family(p, "cluster_member_online", "1 if this node sees that member.");
         for (size_t i = 0; i < n; i++)
-                sample(p, LABELS("member", members[i].name), members[i].is_online);
-        family(p, "certificate_expiry_timestamp_seconds", "When the certificate expires.");
+                metrics_add_sample(p, METRICS_LABELS("member", members[i].name), members[i].is_online);
+        metrics_begin_family(p, "certificate_expiry_timestamp_seconds", "When the certificate expires.");
         if (https_cert_get_end(p->core->https_cert, &end) >= 0)
-                sample(p, LABELS("certificate", "https"), (double) end);
+                metrics_add_sample(p, METRICS_LABELS("certificate", "https"), (double) end);
         if (links_get_certificate_end(p->core->links, &end) >= 0)
-                sample(p, LABELS("certificate", "cluster"), (double) end);
+                metrics_add_sample(p, METRICS_LABELS("certificate", "cluster"), (double) end);
 }
 
-static void add_monitoring(Page *p, json_object *alarms)
+static void add_monitoring(MetricsPage *p, json_object *alarms)
 {
-        const Monitor *m = p->monitor;
+        const Monitor *m = get_monitor(p);
 
         single(p, "alarms", "Open alarms of the cluster.", json_object_array_length(alarms));
-        family(p, "notifications_total", "Attempts to send a notification.");
-        sample(p, LABELS("result", "ok"), (double) m->delivery->n_sent);
-        sample(p, LABELS("result", "error"), (double) m->delivery->n_failed);
+        metrics_begin_family(p, "notifications_total", "Attempts to send a notification.");
+        metrics_add_sample(p, METRICS_LABELS("result", "ok"), (double) m->delivery->n_sent);
+        metrics_add_sample(p, METRICS_LABELS("result", "error"), (double) m->delivery->n_failed);
         single(p, "event_listeners", "Open event streams.", m->events->n_listeners);
-        family(p, "start_timestamp_seconds", "When the daemon started.");
-        sample(p, LABELS("version", STORAGED_VERSION), (double) p->core->start_usec / USEC_PER_SEC);
+        metrics_begin_family(p, "start_timestamp_seconds", "When the daemon started.");
+        metrics_add_sample(p, METRICS_LABELS("version", STORAGED_VERSION), (double) p->core->start_usec / USEC_PER_SEC);
 }
 
-int metrics_format(Monitor *m, const MetricsQuery *query, StrBuf *to)
+void metrics_add_health(MetricsPage *p)
 {
-        AUTO_JSON *locks = core_locks_to_json(m->core), *alarms = alarms_to_json(m);
-        Page p = { .monitor = m, .core = m->core, .query = query, .text = to };
+        AUTO_JSON *locks = json_checked(core_locks_to_json(p->core));
+        AUTO_JSON *alarms = json_checked(alarms_to_json(get_monitor(p)));
 
-        if (!locks || !alarms)
-                return -ENOMEM;
-        add_storages(&p);
-        add_luns(&p);
-        add_work(&p);
-        add_locks(&p, locks);
-        add_cluster(&p);
-        add_monitoring(&p, alarms);
-        if (query->is_openmetrics)
-                strbuf_adds(to, "# EOF\n");
-        return strbuf_error(to);
+        add_storages(p);
+        add_luns(p);
+        add_work(p);
+        add_locks(p, locks);
+        add_cluster(p);
+        add_monitoring(p, alarms);
+}
+
+int metrics_format(MetricsPage *p)
+{
+        MODULE_EACH (module)
+                if (module->add_metrics)
+                        module->add_metrics(p);
+        if (p->is_openmetrics)
+                strbuf_adds(p->text, "# EOF\n");
+        return strbuf_error(p->text);
 }
