@@ -142,6 +142,14 @@ static void add_use(json_object *o, const Lun *l, int sys)
 
 /* --- output */
 
+/* Returns the address of the node's port, or "". With iSCSI and NVMe, all ports have the same initiator name. */
+static const char *get_source(const DiskPath *p, const MapPath *m)
+{
+        if (m && strcmp(p->transport, "iscsi") == 0 && strcmp(m->adapter, "[undef]") != 0)
+                return m->adapter;
+        return p->source;
+}
+
 static json_object *path_to_json(const Lun *l, const DiskPath *p, int sys)
 {
         const MapPath *m = map_path_of(l, p);
@@ -167,6 +175,7 @@ static json_object *path_to_json(const Lun *l, const DiskPath *p, int sys)
         if (p->port_group >= 0)
                 json_add_int(o, "port_group", p->port_group);
         json_add_text(o, "initiator", p->initiator);
+        json_add_text(o, "source", get_source(p, m));
         json_add_text(o, "target", p->target);
         json_add_text(o, "portal", p->portal);
         json_add_text(o, "port_state", p->port_state);

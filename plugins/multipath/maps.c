@@ -37,6 +37,7 @@ static void parse_path(json_object *o, int group, MapPath *ret)
         take_text(o, "dm_st", ret->dm_state, sizeof(ret->dm_state));
         take_text(o, "chk_st", ret->checker, sizeof(ret->checker));
         take_text(o, "dev_st", ret->device, sizeof(ret->device));
+        take_text(o, "host_adapter", ret->adapter, sizeof(ret->adapter));
         take_text(o, "marginal_st", marginal, sizeof(marginal));
         ret->is_marginal = strcmp(marginal, "marginal") == 0;
         ret->priority = (int) json_get_int(o, "pri", 0);

@@ -11,6 +11,7 @@ typedef struct MapPath {
         char dm_state[16]; /* active, failed, undef: the kernel's state */
         char checker[16];  /* ready, ghost, faulty, shaky, delayed, …: result of multipathd's path checker */
         char device[16];   /* running, offline, blocked: state of the device when multipathd last checked it */
+        char adapter[48];  /* for iSCSI, the node's IP address; "[undef]" if multipathd does not know it */
         int priority, group;
         bool is_marginal;
 } MapPath;

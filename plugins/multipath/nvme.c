@@ -31,6 +31,17 @@ bool nvme_may_be_path(const char *name)
         return *p == '\0';
 }
 
+/* Takes the node's end from a controller's address: src_addr for TCP, host_traddr for Fibre Channel and RDMA. */
+static void take_source(const char *address, DiskPath *p)
+{
+        const char *source = strstr(address, "src_addr=");
+
+        if (!source)
+                source = strstr(address, "host_traddr=");
+        if (source)
+                (void) sscanf(source, "%*[^=]=%47[^,]", p->source);
+}
+
 /* "traddr=10.0.0.1,trsvcid=4420,src_addr=…" -> "10.0.0.1:4420"; other forms are unchanged. */
 static void read_portal(int dir, DiskPath *p)
 {
@@ -40,6 +51,7 @@ static void read_portal(int dir, DiskPath *p)
 
         if (sysfs_text(dir, "device/address", text, sizeof(text)) <= 0)
                 return;
+        take_source(text, p);
         address = strstr(text, "traddr=");
         port = strstr(text, "trsvcid=");
         if (!address) {

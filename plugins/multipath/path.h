@@ -19,6 +19,7 @@ typedef struct DiskPath {
         char wwid[WWID_MAX];
         char names[VPD_NAMES_MAX];                    /* SCSI: all its names (vpd.h), as cached by the kernel */
         char initiator[224], target[224], portal[80]; /* WWPN or IQN; iSCSI: address:port */
+        char source[48];                              /* NVMe: the address of the node's port */
         int port_group, port;
         bool is_head; /* NVMe: the disk to use, not one of its paths */
         bool has_access_state;

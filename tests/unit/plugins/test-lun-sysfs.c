@@ -229,6 +229,26 @@ static void nvme_controller_that_is_lost_is_a_path_less(void **state)
         write_attribute(ana_file, "optimized\n");
 }
 
+static void nvme_path_has_the_address_of_the_nodes_port(void **state)
+{
+        static const char file[] = "devices/pci0000:00/0000:00:02.0/nvme/nvme1/address";
+        static const char *const cases[][2] = {
+                { "traddr=10.0.0.9,trsvcid=4420,src_addr=10.0.0.1\n", "10.0.0.1" },
+                { "traddr=nn-0x1:pn-0x2,host_traddr=nn-0x3:pn-0x4\n", "nn-0x3:pn-0x4" },
+                { "0000:00:02.0\n", "" },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < 3; i++) {
+                AUTO_JSON *all = NULL;
+                json_object *path;
+
+                write_attribute(file, cases[i][0]);
+                path = json_find_row(json_get(find_lun("nvme", &all), "paths"), "dev", "nvme0c1n1");
+                assert_string_equal(json_get_string(path, "source") ?: "", cases[i][1]);
+        }
+}
+
 static void sas_disk_has_its_ports_as_paths(void **state)
 {
         AUTO_JSON *all = NULL;
@@ -263,6 +283,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(nvme_native_multipath_is_one_lun_with_its_controllers_as_paths),
                 cmocka_unit_test(nvme_controller_that_is_lost_is_a_path_less),
+                cmocka_unit_test(nvme_path_has_the_address_of_the_nodes_port),
                 cmocka_unit_test(sas_disk_has_its_ports_as_paths),
                 cmocka_unit_test(names_of_nvme_disks),
         };
