@@ -69,6 +69,7 @@ export const word = catalogue({
   ],
 
   partOf: ['{part} of {whole}', '{part} von {whole}', '{part} / {whole}', '{part} з {whole}'],
+  now: ['now', 'jetzt', '现在', 'зараз'],
   ago: ['{duration} ago', 'vor {duration}', '{duration}前', '{duration} тому'],
   lasting: ['for {duration}', 'seit {duration}', '已持续 {duration}', 'вже {duration}'],
   milliseconds: ['{n} ms', '{n} ms', '{n} 毫秒', '{n} мс'],

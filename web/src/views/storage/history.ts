@@ -1,11 +1,7 @@
 import type { Forecast, Sample, Volume } from '../../api/types';
 import { DAY } from '../../i18n/format';
+import type { Point } from '../../parts/chart';
 import { guestLabel } from '../storages/names';
-
-export interface Point {
-  time: number;
-  value: number;
-}
 
 export const pointsOf = (samples: Sample[] = [], figure: 'used' | 'latency'): Point[] =>
   samples.flatMap(({ time, [figure]: value }) => (value === undefined ? [] : [{ time, value }]));

@@ -1,5 +1,6 @@
 import type { Snapshot } from '../../api/types';
 import { dateTime, size } from '../../i18n/format';
+import { word } from '../../i18n/words';
 import { type Action, ActionButton } from '../../parts/actions';
 import { t } from './texts';
 import { flattenTree, NOW, withNow } from './tree';
@@ -26,7 +27,7 @@ export const SnapshotTree = ({ name, snapshots, tellsCurrent, actions, note }: P
     {flattenTree(withNow(snapshots, tellsCurrent)).map(({ snapshot, depth }) =>
       snapshot.name === NOW ? (
         <li key={NOW} aria-level={depth + 1}>
-          <span {...indent(depth)}>{t('now')}</span>
+          <span {...indent(depth)}>{word('now')}</span>
         </li>
       ) : (
         <li key={snapshot.name} aria-level={depth + 1}>

@@ -35,7 +35,6 @@ export const t = catalogue({
     'storaged повторює спроби. Інші сховища на це не чекають.',
   ],
 
-  now: ['now', 'jetzt', '现在', 'зараз'],
   usageChart: [
     'Used space: from {from} to {to}',
     'Belegter Platz: von {from} auf {to}',

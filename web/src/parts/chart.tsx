@@ -1,6 +1,11 @@
-import { ago, inAbout } from '../../i18n/format';
-import type { Point } from './history';
-import { t } from './texts';
+import { ago, inAbout } from '../i18n/format';
+import { word } from '../i18n/words';
+import './chart.css';
+
+export interface Point {
+  time: number;
+  value: number;
+}
 
 interface Props {
   /** What the chart shows, in words. */
@@ -39,7 +44,7 @@ export function Chart({ label, points, forecast, start, now, max, maxLabel }: Pr
       <span className="top varies">{maxLabel}</span>
       <div>
         <time>{ago(start)}</time>
-        <span>{t('now')}</span>
+        <span>{word('now')}</span>
         {forecast && <time className="ahead">{inAbout(end - now)}</time>}
       </div>
     </div>
