@@ -1,7 +1,16 @@
 import { expect, test } from 'vitest';
 import { exampleSan } from '../san/example';
 import { withEnds } from '../san/model';
-import { candidates, canDiscard, commandsOf, confirmation, missingIn, paramsOf, type Draft } from './model';
+import {
+  candidates,
+  canDiscard,
+  commandsOf,
+  confirmation,
+  missingIn,
+  paramsOf,
+  type Draft,
+  whyLeftOut,
+} from './model';
 
 const ext4 = { ...exampleSan().lun(1), end: '000001', content: 'filesystem', signature: 'ext4' };
 const draft: Draft = { wwid: ext4.wwid, vgname: 'ibm', content: ['images'] };
@@ -69,4 +78,17 @@ test('the group and its storage get the same nodes', () => {
   const limited = { ...draft, nodes: ['n1', 'n2'] };
   expect(paramsOf(limited)).toHaveProperty('nodes', 'n1,n2');
   for (const command of commandsOf(limited)) expect(command.join(' ')).toContain('--nodes n1,n2');
+});
+
+test('an offline node is not said to lack the LUN', () => {
+  expect(
+    whyLeftOut(
+      [
+        { node: 'n1', online: 1 },
+        { node: 'n2', online: 1 },
+        { node: 'n3', online: 0 },
+      ],
+      ['n1'],
+    ),
+  ).toBe('The LUN is not visible on n2. No answer from n3, so the LUN cannot be checked there.');
 });

@@ -2,7 +2,7 @@ import { compareNames, list } from '../../i18n/format';
 import { commandOptions, filled } from '../add/values';
 import { cellsOf, lunName, wwidEnd, type Cell } from '../san/model';
 import { t as sanText } from '../san/texts';
-import type { Lun, LunDetail, San } from '../san/types';
+import type { Lun, LunDetail, San, SanNode } from '../san/types';
 import { t } from './texts';
 
 export const STEPS = ['lun', 'group', 'storage', 'check'] as const;
@@ -116,6 +116,16 @@ export function baseOf(lun: LunDetail | undefined, definitions: Target[] = []): 
 export function canDiscard(lun?: { nodes: Record<string, { discard?: unknown }> }) {
   const views = Object.values(lun?.nodes ?? {});
   return views.length > 0 && views.every(({ discard }) => discard);
+}
+
+/** Says why the nodes outside `seeing` can't use the LUN. A node that does not answer may well see it. */
+export function whyLeftOut(nodes: SanNode[], seeing: string[]): string {
+  const others = nodes.filter(({ node }) => !seeing.includes(node));
+  const silent = others.filter(({ online, error }) => !online || error);
+  const blind = others.filter((node) => !silent.includes(node));
+  const say = (key: 'notVisible' | 'notChecked', some: SanNode[]) =>
+    some.length > 0 ? [t(key, { nodes: list(some.map(({ node }) => node)) })] : [];
+  return [...say('notVisible', blind), ...say('notChecked', silent)].join(' ');
 }
 
 const nodeOption = ({ nodes = [] }: Draft) => filled({ nodes: nodes.join() });

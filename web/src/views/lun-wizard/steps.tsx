@@ -8,7 +8,7 @@ import { Button, Checkbox } from '../../pf';
 import { hints, labels } from '../add/texts';
 import { useLun, useSan } from '../san/queries';
 import { contentLabel } from '../storages/model';
-import { canDiscard, storageId, type Draft } from './model';
+import { canDiscard, storageId, whyLeftOut, type Draft } from './model';
 import { t } from './texts';
 import type { Check } from './use-check';
 
@@ -44,7 +44,7 @@ function DiscardOption({ draft, change }: Props) {
   );
 }
 
-/** Offered if some node does not see the LUN, such as one that only votes. */
+/** Offered if some node is not known to see the LUN, such as one that only votes. */
 function NodesOption({ draft, change }: Props) {
   const san = useSan().data;
   const seeing = Object.keys(san?.luns.find(({ wwid }) => wwid === draft.wwid)?.nodes ?? {});
@@ -53,7 +53,7 @@ function NodesOption({ draft, change }: Props) {
     <Checkbox
       id="wizard-nodes"
       label={t('onlySome', { nodes: list(draft.nodes ?? seeing) })}
-      description={t('onlySomeHelp')}
+      description={whyLeftOut(san?.nodes ?? [], seeing)}
       isChecked={!!draft.nodes}
       onChange={(_, isLimited) => change({ nodes: isLimited ? seeing : undefined })}
     />

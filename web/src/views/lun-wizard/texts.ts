@@ -170,11 +170,17 @@ export const t = catalogue({
     'Вилучені диски та знімки відкидаються, і їх неможливо відновити.',
   ],
   onlySome: ['Use it only on {nodes}', 'Nur auf {nodes} verwenden', '仅在 {nodes} 上使用', 'Лише на {nodes}'],
-  onlySomeHelp: [
-    'The other nodes do not see this LUN.',
-    'Die anderen Knoten sehen diese LUN nicht.',
-    '其他节点看不到此 LUN。',
-    'Інші вузли не бачать цього LUN.',
+  notVisible: [
+    'The LUN is not visible on {nodes}.',
+    'Die LUN ist auf {nodes} nicht sichtbar.',
+    '在 {nodes} 上看不到此 LUN。',
+    'LUN не видно на {nodes}.',
+  ],
+  notChecked: [
+    'No answer from {nodes}, so the LUN cannot be checked there.',
+    'Keine Antwort von {nodes}, daher lässt sich die LUN dort nicht prüfen.',
+    '{nodes} 无响应，因此无法在其上检查此 LUN。',
+    'Немає відповіді від {nodes}, тож перевірити LUN там неможливо.',
   ],
   target: ['Target', 'Target', '目标', 'Ціль'],
   targetAdded: [
