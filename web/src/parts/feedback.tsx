@@ -10,12 +10,16 @@ export function errorText(error: Error): string {
   return fields.map(([name, text]) => `${name}: ${text}`).join('\n') || error.message;
 }
 
+/** Shows as code what the server has put between backticks. */
+const withCode = (text: string) =>
+  text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? <code key={index}>{part}</code> : part));
+
 export function ErrorNote({ error }: { error?: Error | null }) {
   useEffect(() => markSeen(error instanceof ApiError ? error.upid : undefined), [error]);
   return (
     error && (
       <div className="error-note" role="alert">
-        <StateText state="failed">{errorText(error)}</StateText>
+        <StateText state="failed">{withCode(errorText(error))}</StateText>
       </div>
     )
   );

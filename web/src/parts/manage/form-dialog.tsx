@@ -36,6 +36,8 @@ export interface FormSpec {
   command?: string[];
   /** Why these values can't be sent. */
   check?: (values: Values) => string | undefined;
+  /** Words a refusal for this form, if the server's advice is for the command line. */
+  reword?: (english: string) => string | undefined;
   danger?: boolean;
   typeToConfirm?: string;
 }
@@ -45,6 +47,12 @@ function blamePassword(error: unknown, fields: Field[]): never {
   const own = fields.find(({ kind }) => kind === 'own-password');
   const isRefused = error instanceof ApiError && error.status === 401;
   throw own && isRefused ? new ApiError(400, error.message, { [own.name]: m('wrongPassword') }) : error;
+}
+
+function throwReworded(error: unknown, reword: FormSpec['reword']): never {
+  if (!(error instanceof ApiError)) throw error;
+  const text = reword?.(error.english);
+  throw text ? new ApiError(error.status, text, {}, error.upid) : error;
 }
 
 export function FormDialog(props: FormSpec & { onClose: () => void }) {
@@ -70,7 +78,7 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
     <Dialog
       {...props}
       verb={verb ?? (current ? m('save') : title)}
-      run={run}
+      run={() => run().catch((error: unknown) => throwReworded(error, props.reword))}
       obstacle={
         isUnchanged ? m('unchanged') : missing ? m('missing', { name: missing.label }) : check?.(values)
       }

@@ -39,6 +39,8 @@ export const recoverForm = (guest: Guest, nodes: string[]): FormSpec => ({
   ],
   run: ({ node, ...params }) =>
     request('POST', path`/nodes/${String(node)}/qemu/${guest.id}/status/recover`, params),
+  reword: (english) =>
+    /run `\w+ fence /.test(english) ? t('mayStillWrite', { node: guest.node }) : undefined,
 });
 
 const targetField = (storages: string[]) => ({

@@ -163,6 +163,12 @@ export const t = catalogue({
     'Якщо машина {name} працювала, {node} має бути ізольовано або вимкнено.',
   ],
   isOff: ['{node} is powered off', '{node} ist ausgeschaltet', '{node} 已断电', '{node} вимкнено'],
+  mayStillWrite: [
+    "{node} may still write to the guest's disks. Fence the node on its page, or power it off and confirm that above.",
+    '{node} schreibt vielleicht noch auf die Disks des Gasts. Sperren Sie den Knoten auf seiner Seite aus, oder schalten Sie ihn aus und bestätigen Sie das oben.',
+    '{node} 可能仍在写入该客户机的磁盘。请在节点页面上将其隔离，或将其断电后在上方确认。',
+    '{node} ще може писати на диски машини. Ізолюйте вузол на його сторінці або вимкніть його й підтвердьте це вище.',
+  ],
   isOffHelp: [
     'The guest starts on its last recorded disks. If the node still runs, they can be corrupted.',
     'Der Gast startet auf seinen zuletzt verzeichneten Disks. Läuft der Knoten noch, können sie beschädigt werden.',

@@ -1,0 +1,35 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Recovering a dead node's libvirt guest in the browser."""
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from browser import needs_browser
+from halibvirt import LibvirtCase
+from harness import main
+from logins import PASSWORD
+from webscene import WEB_ARGS, Scene
+
+
+@needs_browser
+class Recover(Scene, LibvirtCase):
+    arguments = (*WEB_ARGS, "--gone-after", "1")
+
+    def do_set_rights(self):
+        self.d.pvesm("user", "add", "admin@pve", "--role", "Administrator", "--password", PASSWORD)
+
+    def test_recover(self):
+        self.d, records = self.n2.d, Path(self.n2.pve, "priv/storaged")
+        self.n1.virsh("start", "web", "--paused")
+        self.wait(lambda: all(any(records.glob(kind + "/*")) for kind in ("domains", "definitions")), "the guest is published")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: "n1" not in self.n2.online() and self.n2.is_writable(), "n1 is offline")
+        self.play("recover", wrapper=("ip", "netns", "exec", self.n2.netns))
+        self.assertTrue(self.n2.runs("web"))
+
+
+if __name__ == "__main__":
+    main(namespace=True)
