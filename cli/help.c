@@ -33,7 +33,7 @@ static const Subject subjects[] = {
         { "Activation", "activate, deactivate, holders, shared-volume, migrate" },
         { "Nodes", "node, fence, unfence, fencing, fence-device, separate" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
-        { "Monitoring", "doctor, work, alarm, notify, monitor" },
+        { "Monitoring", "doctor, top, work, alarm, notify, monitor" },
         { "General", "config, option, cert, schema, apiinfo, version, help" },
         { "Internal", "ha-gate, ha-shutdown", true }, /* systemd's units run them */
 };

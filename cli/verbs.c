@@ -24,7 +24,7 @@ static const Verb *const pvesm_verbs[] = { pve_verbs,    volume_verbs, move_verb
                                            manage_verbs, san_verbs,    ceph_verbs,    cluster_verbs,  separate_verbs,
                                            member_verbs, fence_verbs,  monitor_verbs, cert_verbs,     access_verbs,
                                            login_verbs,  guest_verbs,  work_verbs,    ha_agent_verbs, ha_verbs,
-                                           NULL };
+                                           top_verbs,    NULL };
 static const Alias *const pvesm_aliases[] = { storage_aliases, access_aliases, ha_aliases, NULL };
 
 const Program pvesm_program = { "pvesm", pvesm_verbs, pvesm_aliases };

@@ -45,6 +45,7 @@ extern const Verb ceph_verbs[];
 extern const Verb member_verbs[];
 extern const Verb cert_verbs[];
 extern const Verb fence_verbs[], monitor_verbs[];
+extern const Verb top_verbs[];
 extern const Verb cluster_verbs[];
 extern const Verb ha_verbs[], ha_manager_verbs[];
 extern const Verb pvecm_member_verbs[], pvecm_only_verbs[], ticket_verbs[];

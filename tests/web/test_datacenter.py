@@ -12,6 +12,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from browser import needs_browser, run_scenario
 from cluster import ClusterTest, cluster_is_possible
+from diskstats import Traffic
 from harness import main, tmpfs
 from https import Https
 from logins import HASH, PASSWORD
@@ -68,6 +69,7 @@ class Datacenter(ClusterTest):
         shared = self.mount(self.tmp + "/vm")
         for node in self.nodes:
             plant(node.root)
+            Traffic(self, node.root, {"dm-0": 12, "dm-1": 12})
             self.write_maps(node)
             self.mount(node.root + "/var/lib/vz")
         first = self.start_all(*WEB_ARGS, "--node-grace", "20")[0]

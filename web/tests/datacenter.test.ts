@@ -7,6 +7,7 @@ import { button, gone, link, problems, reach, region, rowWith, see } from './loc
 import { frameTimes, median, startCpuClock } from './measure';
 
 const DISK = 'vm:100/vm-100-disk-0.qcow2';
+const WWID = '36000000000000000000000000ab00001';
 const pvesm = (node: number, ...words: string[]) => control<string>('pvesm', node, ...words);
 const cell = (page: Page, name: string) => page.getByRole('gridcell', { name });
 const cursorLabel = (page: Page) =>
@@ -33,6 +34,7 @@ test('the SAN tells whose fault lost paths are, as it happens', async ({ page })
   await expect.poll(() => cursorLabel(page)).toBe('n2: 2 of 4 paths');
   await page.keyboard.press('Enter');
   await see(rowWith(page, 'n2'), 'lost, faulty');
+  await region(page, 'I/O of all nodes').getByRole('img', { name: 'Latency: 12 ms' }).waitFor();
   await checkView(page, 'lun');
 
   await page.goBack();
@@ -177,6 +179,8 @@ test('a dead node keeps its last figures and blocks nothing', async ({ page }) =
 
   await link(page, /^SAN/).click();
   await expect.poll(() => cell(page, 'n3: not known').count()).toBe(2);
+  await page.goto(`/san/${WWID}`);
+  await see(page, 'Current figures from n3 are missing.');
   await link(page, /^Tasks/).click();
   await see(page, 'offline nodes are missing: n3');
   await link(page, /^Cluster/).click();

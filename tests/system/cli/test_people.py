@@ -229,7 +229,8 @@ class People(DaemonTest):
     def test_completion_offers_nouns_and_arguments(self):
         self.add_guest()
         for line, wanted in (("snapshot r", "rollback remove"), ("move l", "local: list"), ("move s", "st:"), ("fencing a", "add"), ("dels", ""),
-                             ("guest show 1", "100"), ("user set r", "root@pam"), ("acl add / --roles No", "NoAccess")):
+                             ("guest show 1", "100"), ("user set r", "root@pam"), ("acl add / --roles No", "NoAccess"),
+                             ("top p", "paths"), ("top --sort i", "iops")):
             self.assertEqual(self.completed(line), sorted(wanted.split()))
 
     def test_completion_quotes_a_name_instead_of_running_it(self):

@@ -12,6 +12,7 @@ import { isRunning } from '../tasks/model';
 import { useTasks } from '../tasks/queries';
 import { TaskPanel } from '../tasks/task-panel';
 import { startJob, useLunActions } from './lun-actions';
+import { LunIo } from './lun-io';
 import { LunPaths } from './lun-paths';
 import { arrayName, isFree, lunName } from './model';
 import { MODIFY, useSan } from './queries';
@@ -99,6 +100,7 @@ export function LunPage() {
               <div className="stack">
                 {upid && <TaskPanel upid={upid} />}
                 {lun && <Facts lun={lun} />}
+                {lun && !removal && <LunIo wwid={wwid} nodes={san.nodes} />}
               </div>
             </div>
           )}
