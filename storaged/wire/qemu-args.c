@@ -5,7 +5,9 @@
  */
 #include "wire/qemu-args.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static int parse_list(const char *text, const char *implied, json_object *ret)
@@ -102,10 +104,86 @@ static int add_option(const char *option, const char *value, json_object *socket
         return strlist_adds(monitors, monitor);
 }
 
+/* --- finding the options that size a qcow2 cache */
+
+typedef struct CacheSearch {
+        StrBuf options;
+        char *file; /* a path, or the name of an earlier node */
+} CacheSearch;
+
+static void cache_search_deinit(CacheSearch *s)
+{
+        strbuf_deinit(&s->options);
+        free(s->file);
+}
+
+/* Parses the options of a node, and returns NULL if they are not valid. Each backing layer adds a level of nesting. */
+static json_object *parse_deep_json(const char *text)
+{
+        json_tokener *tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
+        json_object *node;
+
+        alloc_check(tokener);
+        node = json_tokener_parse_ex(tokener, text, -1);
+        json_tokener_free(tokener);
+        return node;
+}
+
+/* Collects the cache options and the file of a node, whose children may be nested objects or dotted keys. */
+static void search_cache(json_object *node, CacheSearch *s)
+{
+        if (!json_object_is_type(node, json_type_object))
+                return;
+        json_object_object_foreach (node, key, value) {
+                const char *dot = strrchr(key, '.'), *name = dot ? dot + 1 : key;
+                const char *text = json_get_string(node, key);
+                AUTO_JSON *inner = text && str_skip(text, "json:") ? parse_deep_json(text + strlen("json:")) : NULL;
+                const bool is_size = str_eq(name, "cache-size") || str_eq(name, "l2-cache-size") ||
+                                     str_eq(name, "l2-cache-entry-size");
+
+                if (is_size && value)
+                        strbuf_addf(&s->options, "%s%s=%s", s->options.len > 0 ? "," : "", name,
+                                    json_object_get_string(value));
+                else if (inner || !text)
+                        search_cache(inner ?: value, s);
+                else if (!s->file && (str_eq(name, "file") || str_eq(name, "filename")))
+                        s->file = xstrdup(text);
+        }
+}
+
+/* Adds a row to "caches" if the option sizes a cache. `files` collects the path of each named node. */
+static int add_cache(const char *option, const char *value, json_object *files, json_object *ret)
+{
+        const char *setting = str_eq(option, "set") ? str_skip(value, "drive.") : NULL;
+        AUTO(freep) char *drive = setting ? xstrndup(setting, strcspn(setting, ".")) : NULL;
+        AUTO(cache_search_deinit) CacheSearch s = { 0 };
+        AUTO_JSON *node = NULL;
+
+        if (!setting && !str_eq(option, "drive") && !str_eq(option, "blockdev"))
+                return 0;
+        if (value[0] == '{')
+                node = parse_deep_json(value);
+        else
+                TRY(parse_list(value, "", node = json_empty_object()));
+        search_cache(node, &s);
+        TRY(strbuf_error(&s.options));
+        if (s.file && json_get_string(files, s.file))
+                str_assign(&s.file, json_get_string(files, s.file));
+        if (json_get_string(node, "node-name"))
+                JSON_SET(files, J_STRING(json_get_string(node, "node-name"), s.file));
+        if (s.options.len > 0)
+                json_array_append(json_ensure(ret, "caches", json_array),
+                                  JSON_OBJECT(J_STRING("options", s.options.data), J_STRING("file", s.file),
+                                              J_STRING("drive", drive)));
+        return 0;
+}
+
+/* --- parsing the whole command line */
+
 int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT, monitors = STRLIST_INIT;
-        AUTO_JSON *args = json_object_new_object(), *sockets = json_object_new_object();
+        AUTO_JSON *args = json_object_new_object(), *sockets = json_object_new_object(), *files = json_empty_object();
 
         TRY(json_add_new(args, "monitors", json_object_new_array()));
         TRY(json_add_new(args, "files", json_object_new_array()));
@@ -118,8 +196,10 @@ int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
 
                 if (!option)
                         option = str_skip(words.items[i], "-");
-                if (option)
-                        TRY(add_option(option, words.items[i + 1], sockets, &monitors, args));
+                if (!option)
+                        continue;
+                TRY(add_option(option, words.items[i + 1], sockets, &monitors, args));
+                TRY(add_cache(option, words.items[i + 1], files, args));
         }
         for (size_t i = 0; i < monitors.n; i++) {
                 const char *id = str_skip(monitors.items[i], "chardev:");
@@ -225,16 +305,7 @@ int qemu_file_parse(const char *name, json_object **ret)
         if (!file)
                 return -ENOMEM;
         if (json) {
-                /*
-                 * Use a parser with a higher nesting limit than json_parse(), because each layer of a backing chain
-                 * adds one level.
-                 */
-                json_tokener *tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
-
-                if (!tokener)
-                        return -ENOMEM;
-                node = json_tokener_parse_ex(tokener, json, -1);
-                json_tokener_free(tokener);
+                node = parse_deep_json(json);
                 TRY(parse_node(node, file));
         } else if (rbd) {
                 TRY(parse_rbd(rbd, file));

@@ -8,7 +8,9 @@
 
 /*
  * Parses /proc/PID/cmdline into {"name"?, "uuid"?, "pidfile"?, "monitors": [Unix sockets on which it serves QMP],
- * "events"?: the one that is QEMU_EVENTS_CHARDEV, "files": [file names of its drives]}. 0 or -ENOMEM.
+ * "events"?: the one that is QEMU_EVENTS_CHARDEV, "files": [file names of its drives], "caches"?}. 0 or -ENOMEM.
+ *
+ * "caches" lists the drives that set the size of a qcow2 cache: [{"options": "KEY=VALUE,…", "file"?, "drive"?: id}].
  */
 int qemu_args_parse(const char *cmdline, size_t len, json_object **ret);
 

@@ -20,7 +20,7 @@
  * Whether a migration with this status is still active. Resuming is unsafe then: if the migration ended just before
  * `cont`, the stale copy on the source would start.
  */
-static bool is_leaving(const char *status)
+bool control_is_migrating(const char *status)
 {
         return status && !str_eq(status, "none") && !str_eq(status, "completed") && !str_eq(status, "failed") &&
                !str_eq(status, "cancelled");
@@ -113,7 +113,7 @@ static int resume(Qmp *q, json_object *args, json_object **ret, struct storaged_
 
         if (str_eq(from, "io-error"))
                 TRY(qmp_call(q, "query-migrate", NULL, &migration, err));
-        is_migrating = is_leaving(json_get_string(migration, "status"));
+        is_migrating = control_is_migrating(json_get_string(migration, "status"));
         TRY(qmp_call(q, "query-status", NULL, ret, err));
         state = json_get_string(*ret, "status");
         is_stuck = json_get_bool(args, "release", false) && guest_state_is_after_save(state);

@@ -13,3 +13,5 @@
 #include "helpers/guest/qmp.h"
 
 int control_run(Qmp *q, const char *op, json_object *args, json_object **ret, struct storaged_error *err);
+/* Whether the "status" of query-migrate, which may be NULL, is that of an active migration. */
+bool control_is_migrating(const char *status);

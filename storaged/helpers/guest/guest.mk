@@ -6,7 +6,7 @@ $(B)/storaged-guest: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/helpers/gue
 	$(link) $^ $(LIBS_WORKER)
 
 $(B)/obj/storaged/helpers/guest/libvirt/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
-$(B)/storaged-libvirt: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/helpers/guest/libvirt/*.c) $(addprefix storaged/helpers/guest/,layers.c lookup.c place.c)) $(B)/libstoraged.a
+$(B)/storaged-libvirt: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/helpers/guest/libvirt/*.c) $(addprefix storaged/helpers/guest/,layers.c lookup.c place.c tuning.c)) $(B)/libstoraged.a
 	$(link) $^ -lvirt-qemu -lvirt -lxml2 -lz -lpthread $(LIBS_WORKER)
 
 all: $(B)/storaged-relay

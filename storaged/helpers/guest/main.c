@@ -18,6 +18,7 @@
 #include "helpers/guest/reach.h"
 #include "helpers/guest/scan.h"
 #include "helpers/guest/stack.h"
+#include "helpers/guest/tune.h"
 #include "host/guest-process.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
@@ -63,6 +64,8 @@ static int dispatch_command(const char *op, json_object *guest, json_object *arg
                 TRY(qmp_new(&connection, json_get_string(guest, "qmp") ?: "", pid, err));
         if (str_skip(op, "stack-"))
                 return stack_run(connection, pid, str_skip(op, "stack-"), args, ret, err);
+        if (str_eq(op, "tune"))
+                return tune_guest(connection, pid, args, ret, err);
         if (is_for_block_job(op))
                 return block_job_run(connection, op, args, ret, err);
         if (is_control(op))
@@ -145,8 +148,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
 {
         json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
         const char *root = json_get_string(call, "root") ?: "";
-        const bool needs_monitor =
-                str_eq(op, "qmp") || str_skip(op, "stack-") || is_control(op) || is_for_block_job(op);
+        const bool needs_monitor = str_eq(op, "qmp") || str_eq(op, "tune") || str_skip(op, "stack-") ||
+                                   is_control(op) || is_for_block_job(op);
 
         lookup_forget(root);
         if (needs_monitor)

@@ -315,7 +315,7 @@ static void make_name(char ret[static NAME_SIZE])
 {
         static unsigned n;
 
-        (void) snprintf(ret, NAME_SIZE, "storaged-l%" PRIx64 "-%x", now_usec(), n++ % 256);
+        (void) snprintf(ret, NAME_SIZE, STACK_NODE_PREFIX "%" PRIx64 "-%x", now_usec(), n++ % 256);
 }
 
 /*

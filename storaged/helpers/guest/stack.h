@@ -22,6 +22,8 @@
  */
 #include "helpers/guest/qmp.h"
 
+#define STACK_NODE_PREFIX "storaged-l" /* begins the names of the layers that these operations open */
+
 int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object **ret, struct storaged_error *err);
 /*
  * Replaces each truncated file name in the answer to query-block by the top layer's path. QEMU truncates the name of a

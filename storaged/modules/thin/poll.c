@@ -70,6 +70,7 @@ static void assign(ThinDisk *d, ThinGuest *g)
                 return;
         d->guest = g;
         d->fill = (ThinFill) { .size = d->fill.size, .limit = d->listed_limit };
+        d->tuning = (ThinTuning) { 0 };
         d->measured_limit = d->measured_end = 0;
         d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = d->is_raw = false;
         d->is_traced = d->has_shrunk = false;

@@ -156,3 +156,24 @@ uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec)
 {
         return MIN(DELAY_MAX_USEC, MAX(measured_usec, (7 * delay_usec + measured_usec) / 8));
 }
+
+#define TUNING_INTERVAL_USEC (60 * USEC_PER_SEC)
+
+bool thin_tuning_is_due(const ThinTuning *t, uint64_t now)
+{
+        return !t->is_running && now >= t->next_usec && (t->has_io || t->pause_usec < TUNING_INTERVAL_USEC);
+}
+
+void thin_tuning_postpone(ThinTuning *t, uint64_t now)
+{
+        t->pause_usec = MIN(2 * t->pause_usec + USEC_PER_SEC, TUNING_INTERVAL_USEC);
+        t->next_usec = now + t->pause_usec;
+        t->has_io = t->is_running = false;
+}
+
+void thin_tuning_finish(ThinTuning *t, uint64_t fingerprint, uint64_t now)
+{
+        *t = (ThinTuning) { .fingerprint = fingerprint,
+                            .next_usec = now + TUNING_INTERVAL_USEC,
+                            .pause_usec = TUNING_INTERVAL_USEC };
+}

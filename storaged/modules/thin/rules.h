@@ -79,3 +79,20 @@ void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec);
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec);
 uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec);
 uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec);
+
+#define THIN_TUNING_TRIES 3 /* after this many refusals by QEMU, a disk is left alone until its layers change */
+
+/* When a disk's L2 cache is checked. A zeroed struct means that the check is due. */
+typedef struct ThinTuning {
+        uint64_t fingerprint; /* see helpers/guest/tuning.h */
+        uint64_t next_usec;   /* the earliest time of the next check */
+        uint64_t pause_usec;  /* the time between the last check and the next */
+        unsigned n_failures;
+        bool has_io; /* the device has completed a request since the last check */
+        bool is_running;
+} ThinTuning;
+
+/* A postponed check is repeated for about a minute. After that, only a disk with I/O is checked, once a minute. */
+bool thin_tuning_is_due(const ThinTuning *t, uint64_t now);
+void thin_tuning_postpone(ThinTuning *t, uint64_t now);
+void thin_tuning_finish(ThinTuning *t, uint64_t fingerprint, uint64_t now);

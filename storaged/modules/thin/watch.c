@@ -114,6 +114,7 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
 
         if (!d->guest && may_be_used)
                 thin_search_guests(c);
+        d->tuning.has_io |= d->is_counted && may_be_used;
         d->fill.rate = thin_fade_rate(d->fill.rate, usec);
         if (d->guest && was_written) {
                 uint64_t bytes = (stats[STAT_SECTORS_WRITTEN] - d->n_sectors) * SECTOR;
@@ -288,6 +289,7 @@ static int tick(Job *j, void *data, struct storaged_error *err)
         }
         thin_poll(c);
         thin_listen(c);
+        thin_tune(c);
         if (w->disks.n > 0)
                 background_task_schedule(c, &thin_background_task,
                                          now - w->busy_usec < BUSY_USEC ? THIN_POLL_USEC : THIN_POLL_IDLE_USEC);

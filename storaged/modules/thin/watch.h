@@ -7,6 +7,7 @@
  *   serve.c   for each storage: lists its active thin disks, and extends them
  *   poll.c    finds their guests, asks how far they have written, sets thresholds, and resumes them
  *   listen.c  hears the events of those thresholds
+ *   tune.c    has their guests cache the tables of large disks
  *   temp-extension.c    reduces a volume that has too much room
  *
  * Disks and guests may go away during a wait. Storages stay until storaged ends.
@@ -60,6 +61,7 @@ typedef struct ThinDisk {
         char volname[THIN_NAME_MAX], uuid[THIN_NAME_MAX];
         char alert[THIN_NAME_MAX]; /* the disk's name in threshold events; "" if no threshold is set */
         ThinFill fill;
+        ThinTuning tuning;
         /* The device's maximum size as recorded in LVM, and as derived from the image's header. */
         uint64_t listed_limit, measured_limit;
         uint64_t n_reads, n_writes, n_sectors; /* the kernel's counters when they were last read */
@@ -131,3 +133,6 @@ void thin_search_guests(Core *c);
 
 /* --- listen.c: receiving the guests' write threshold events */
 void thin_listen(Core *c);
+
+/* --- tune.c: sizing the guests' L2 caches */
+void thin_tune(Core *c);

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "modules/thin/rules.h"
+#include "wire/image/l2-cache.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)
@@ -205,6 +206,53 @@ static void room_stays_if_its_need_is_unknown(void **state)
         assert_int_equal(thin_get_cut(&(ThinFill) { .size = 40 * GIB, .above = MIB }, &pace, GIB), 0);
 }
 
+static void the_memory_for_tables_is_bounded(void **state)
+{
+        (void) state;
+        assert_int_equal(l2_cache_get_extra(256 * GIB), 0);
+        assert_int_equal(l2_cache_get_extra(256 * GIB + 512), 128 << 10);
+        assert_int_equal(l2_cache_get_extra(1024 * GIB), 96 * MIB);
+        assert_int_equal(l2_cache_get_budget(512 * GIB, 8 * GIB, UINT64_MAX), 4 * GIB);
+        assert_int_equal(l2_cache_get_budget(4 * GIB, GIB, UINT64_MAX), GIB);
+        assert_int_equal(l2_cache_get_budget(512 * GIB, 8 * GIB, 9 * GIB), 256 * MIB);
+        assert_int_equal(l2_cache_get_budget(512 * GIB, 8 * GIB, 7 * GIB), 0);
+}
+
+static void top_layers_get_their_cache_first(void **state)
+{
+        L2CacheRequest layers[] = {
+                { 4096 * GIB, 0 }, { 1024 * GIB, 0 }, { 1024 * GIB, 1 }, { 1024 * GIB, 0 }, { GIB, 1 }
+        };
+        const bool expected[] = { false, true, false, true, true };
+
+        (void) state;
+        l2_cache_grant(layers, 5, 192 * MIB);
+        for (size_t i = 0; i < 5; i++)
+                assert_int_equal(layers[i].is_granted, expected[i]);
+}
+
+static void an_idle_guest_is_not_asked_for_ever_to_tune_its_disk(void **state)
+{
+        const uint64_t hour = 3600 * USEC_PER_SEC;
+        ThinTuning t = { 0 };
+        unsigned n_checks = 0;
+
+        (void) state;
+        for (uint64_t now = 0; now < hour; now += USEC_PER_SEC)
+                if (thin_tuning_is_due(&t, now)) {
+                        n_checks++;
+                        thin_tuning_postpone(&t, now);
+                }
+        assert_int_equal(n_checks, 6);
+        t.has_io = true;
+        assert_true(thin_tuning_is_due(&t, hour));
+        thin_tuning_finish(&t, 1, hour);
+        assert_false(thin_tuning_is_due(&t, 2 * hour));
+        t.has_io = true;
+        assert_false(thin_tuning_is_due(&t, hour + 59 * USEC_PER_SEC));
+        assert_true(thin_tuning_is_due(&t, hour + 60 * USEC_PER_SEC));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -222,6 +270,9 @@ int main(void)
                 cmocka_unit_test(a_hundred_slow_guests_rarely_need_the_groups_lock),
                 cmocka_unit_test(only_a_large_trim_reduces_a_volume),
                 cmocka_unit_test(room_stays_if_its_need_is_unknown),
+                cmocka_unit_test(the_memory_for_tables_is_bounded),
+                cmocka_unit_test(top_layers_get_their_cache_first),
+                cmocka_unit_test(an_idle_guest_is_not_asked_for_ever_to_tune_its_disk),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,6 +26,26 @@ static void only_unix_sockets_that_serve_qmp_are_monitors(void **state)
                             "{\"monitors\":[\"/1.qmp\",\"/new\",\"/2\"],\"files\":[\"rbd:p/i\"],\"name\":\"a,b\"}");
 }
 
+static void cache_options_are_found_with_their_file(void **state)
+{
+        static const char cmdline[] =
+                "kvm\0-drive\0file=/a,l2-cache-size=1M,l2-cache-entry-size=4k\0-drive\0file=/cache-size=1,cache=none\0"
+                "-blockdev\0host_device,node-name=f,filename=/b\0-blockdev\0qcow2,file=f,cache-size=2\0"
+                "-blockdev\0{\"file\":{\"l2-cache-size\":3,\"file\":{\"filename\":\"/c\"}}}\0"
+                "-drive\0file=json:{\"cache-size\":4,,\"file.filename\":\"/d\"}\0"
+                "-set\0drive.e.l2-cache-size=5\0-device\0x,cache-size=6\0-blockdev\0{broken";
+        AUTO_JSON *args = NULL;
+
+        (void) state;
+        assert_int_equal(qemu_args_parse(cmdline, sizeof(cmdline), &args), 0);
+        assert_string_equal(json_text(json_get(args, "caches")),
+                            "[{\"options\":\"l2-cache-size=1M,l2-cache-entry-size=4k\",\"file\":\"/a\"},"
+                            "{\"options\":\"cache-size=2\",\"file\":\"/b\"},"
+                            "{\"options\":\"l2-cache-size=3\",\"file\":\"/c\"},"
+                            "{\"options\":\"cache-size=4\",\"file\":\"/d\"},"
+                            "{\"options\":\"l2-cache-size=5\",\"drive\":\"e\"}]");
+}
+
 static void file_names_lead_to_the_data(void **state)
 {
         static const char *const cases[][2] = {
@@ -52,6 +72,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(only_unix_sockets_that_serve_qmp_are_monitors),
+                cmocka_unit_test(cache_options_are_found_with_their_file),
                 cmocka_unit_test(file_names_lead_to_the_data),
         };
 

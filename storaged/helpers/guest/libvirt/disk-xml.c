@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "helpers/guest/libvirt/disk-xml.h"
 
+#include <inttypes.h>
 #include <libxml/parser.h>
 
 #include "base/alloc.h"
@@ -8,6 +9,7 @@
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
+#include "wire/image/l2-cache.h"
 #include "wire/json-literal.h"
 #include "wire/qemu-args.h"
 #include "wire/traits.h"
@@ -251,26 +253,66 @@ int disk_xml_describe_new(virConnect *connection, json_object *args, json_object
         TRY(disk_xml_set_source(connection, disk, args, err));
         target = xml_add(disk, "target");
         alloc_check(xml_set(target, "dev", name) && xml_set(target, "bus", str_skip(name, "vd") ? "virtio" : "scsi"));
-        if (!disk_xml_cache_tables(xml_child(disk, "driver"), json_get_uint(args, "size", 0)) ||
+        if (!disk_xml_cache_tables(disk, NULL, json_get_uint(args, "size", 0)) ||
             xmlNodeDump(text, doc, disk, 0, true) < 0)
                 return -ENOMEM;
         *ret = json_checked(json_object_new_string((const char *) xmlBufferContent(text)));
         return 0;
 }
 
-/*
- * Sets the size of a qcow2 image's metadata cache. The cache is only as large as the tables need, because QEMU
- * allocates all of it. `spare` leaves space for the reference counts.
- */
-bool disk_xml_cache_tables(xmlNode *format, uint64_t disk_bytes)
+const char *disk_xml_name_node(const xmlNode *layer, const char *kind, char buf[static NODE_SIZE])
 {
-        const unsigned long long tables = disk_bytes / 8192, by_default = 32 << 20, spare = 1 << 20;
-        char size[24];
+        const char *index = xml_get(layer, "index");
 
-        if (tables <= by_default || !str_eq(xml_get(format, "type"), "qcow2") || xml_child(format, "metadata_cache"))
+        if (!index)
+                index = xml_get(xml_child(layer, "source"), "index");
+        (void) snprintf(buf, NODE_SIZE, "libvirt-%s-%s", index ?: "", kind);
+        return buf;
+}
+
+xmlNode *disk_xml_get_format(const xmlNode *layer)
+{
+        xmlNode *driver = xml_child(layer, "driver");
+
+        return driver ?: xml_child(layer, "format");
+}
+
+/* A <metadata_cache> of storaged has room for the tables, and this much for the reference counts. */
+#define CACHE_SPARE (UINT64_C(1) << 20)
+/* These few extra bytes mark a size as storaged's, so that it is still recognized after the disk was enlarged. */
+#define CACHE_MARK 77
+
+uint64_t disk_xml_get_cache(const xmlNode *layer)
+{
+        const xmlNode *size = xml_child(xml_child(disk_xml_get_format(layer), "metadata_cache"), "max_size");
+        AUTO(freep) char *text = (char *) xmlNodeGetContent(size);
+
+        return text ? strtoull(text, NULL, 10) : 0;
+}
+
+bool disk_xml_has_own_cache(const xmlNode *layer, uint64_t disk_bytes)
+{
+        const uint64_t size = disk_xml_get_cache(layer);
+        const bool is_from_0_4 = size == disk_bytes / 8192 + CACHE_SPARE; /* that release has set no mark */
+
+        return size > 0 && size % 4096 != CACHE_MARK && !is_from_0_4;
+}
+
+bool disk_xml_cache_tables(xmlNode *layer, const xmlNode *top, uint64_t disk_bytes)
+{
+        uint64_t size = l2_cache_get_size(disk_bytes) + CACHE_SPARE + CACHE_MARK;
+        xmlNode *format = disk_xml_get_format(layer);
+        AUTO(freep) char *text = NULL;
+
+        if (!str_eq(xml_get(format, "type"), "qcow2") || disk_xml_has_own_cache(layer, disk_bytes))
                 return true;
-        (void) snprintf(size, sizeof(size), "%llu", tables + spare);
-        return xmlNewTextChild(xml_add(format, "metadata_cache"), NULL, BAD_CAST "max_size", BAD_CAST size);
+        if (disk_xml_has_own_cache(top, disk_bytes))
+                size = disk_xml_get_cache(top);
+        else if (l2_cache_get_extra(disk_bytes) == 0)
+                return true;
+        text = xasprintf("%" PRIu64, size);
+        xml_remove(xml_child(format, "metadata_cache"));
+        return xmlNewTextChild(xml_add(format, "metadata_cache"), NULL, BAD_CAST "max_size", BAD_CAST text);
 }
 
 bool disk_xml_never_pauses(const xmlNode *disk)

@@ -29,6 +29,17 @@ char *xml_to_text(xmlDoc *doc);
         for (xmlNode *disk = xml_child(xml_child(xmlDocGetRootElement(doc), "devices"), "disk"); disk; \
              disk = xml_next(disk->next, "disk"))
 
+/* Iterates over the layers of a disk: the <disk> itself, and then each <backingStore>. */
+#define LAYER_EACH(layer, top) \
+        for (xmlNode *layer = (top); xml_child(layer, "source"); layer = xml_child(layer, "backingStore"))
+
+#define NODE_SIZE 32 /* the size of a QEMU node's name */
+
+/*
+ * Writes libvirt's name for a layer's QEMU node to `buf`, and returns `buf`. `kind` is "format" or "storage", for
+ * example.
+ */
+const char *disk_xml_name_node(const xmlNode *layer, const char *kind, char buf[static NODE_SIZE]);
 /* Returns the <disk> with this target, such as vda, or NULL. The element is borrowed. */
 xmlNode *disk_xml_find(xmlDoc *doc, const char *target);
 /* Returns the path of the source's volume in a <pool>, or NULL. The caller frees the path. `pool` may be NULL. */
@@ -45,7 +56,16 @@ int disk_xml_describe_new(virConnect *connection, json_object *args, json_object
  * URI, or NULL.
  */
 int disk_xml_set_monitors(xmlNode *source, const char *monitors);
-/* Lets QEMU cache all tables of a qcow2 <driver> or <format>, unless that has a limit of its own (decision 0076). */
-bool disk_xml_cache_tables(xmlNode *format, uint64_t disk_bytes);
+/* Returns the <driver> of a <disk>, or the <format> of another layer. */
+xmlNode *disk_xml_get_format(const xmlNode *layer);
+/* Returns the bytes of the layer's <metadata_cache>, or 0. The XML must come from libvirt, which uses no other unit. */
+uint64_t disk_xml_get_cache(const xmlNode *layer);
+/* Whether the layer has a <metadata_cache> that the administrator has set. */
+bool disk_xml_has_own_cache(const xmlNode *layer, uint64_t disk_bytes);
+/*
+ * Lets QEMU cache all tables of a qcow2 layer (decision 0112). If the administrator has set a size for the layer, or
+ * for the disk's present `top` layer, that size is used instead. `top` may be NULL. Returns false if memory is short.
+ */
+bool disk_xml_cache_tables(xmlNode *layer, const xmlNode *top, uint64_t disk_bytes);
 /* Whether the disk's write errors reach the guest or are ignored, instead of pausing the guest. */
 bool disk_xml_never_pauses(const xmlNode *disk);

@@ -24,6 +24,7 @@
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
+#include "helpers/guest/libvirt/tune.h"
 #include "helpers/guest/lookup.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
@@ -57,7 +58,7 @@ static int op_copy(const Call *c, struct storaged_error *err)
                 { VIR_DOMAIN_BLOCK_COPY_BUF_SIZE, VIR_TYPED_PARAM_ULLONG,
                   .value.ul = json_get_uint(c->args, "buffer", 0) },
         };
-        AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<disk/>", NULL, NULL, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<disk/>", NULL, NULL, 0), *live = NULL;
         AUTO(freep) char *text = NULL;
         virDomainBlockInfo info;
         int r = doc ? 0 : -ENOMEM;
@@ -80,7 +81,8 @@ static int op_copy(const Call *c, struct storaged_error *err)
                 r = disk_xml_set_source(virDomainGetConnect(c->domain), xmlDocGetRootElement(doc), c->args, err);
         if (r < 0)
                 return r;
-        if (!disk_xml_cache_tables(xml_child(xmlDocGetRootElement(doc), "driver"), info.capacity))
+        TRY(domain_read_xml(c->domain, 0, &live, err));
+        if (!disk_xml_cache_tables(xmlDocGetRootElement(doc), disk_xml_find(live, c->disk), info.capacity))
                 return -ENOMEM;
         text = xml_to_text(doc);
         r = virDomainBlockCopy(c->domain, c->disk, text, params, ELEMENTSOF(params),
@@ -175,6 +177,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 return firmware_copy_nvram(domain, json_get_string(call, "root") ?: "", args, ret, err);
         if (str_eq(op, "grant"))
                 return grant_disk(domain, json_get_string(call, "root") ?: "", args, err);
+        if (str_eq(op, "tune"))
+                return tune_domain(domain, (pid_t) json_get_int(guest, "pid", 0), args, ret, err);
         if (str_eq(op, "fill"))
                 return fill_ask_domain(domain, args, ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);

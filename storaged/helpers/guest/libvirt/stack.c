@@ -36,11 +36,7 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-#define NODE_SIZE 32
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
-
-#define LAYER_EACH(layer, top) \
-        for (xmlNode *layer = (top); xml_child(layer, "source"); layer = xml_child(layer, "backingStore"))
 
 typedef struct Stack {
         virDomain *domain;
@@ -96,6 +92,14 @@ static int read_disk(Stack *s)
         r = domain_read_xml(s->domain, 0, &s->live, s->err);
         s->top = disk_xml_find(s->live, s->disk);
         return r < 0 || s->top ? r : error_set(s->err, -ENODEV, "it no longer has the disk %s", s->disk);
+}
+
+/* Returns the disk's virtual size, or 0 if it is unknown. */
+static uint64_t read_size(const Stack *s, const char *disk)
+{
+        virDomainBlockInfo info;
+
+        return virDomainGetBlockInfo(s->domain, disk, &info, 0) < 0 ? 0 : info.capacity;
 }
 
 /* Reads the stored definition. *ret stays NULL for a transient domain. */
@@ -155,20 +159,6 @@ static int op_show(Stack *s)
 
 /* --- changing QEMU's block nodes directly by QMP */
 
-/*
- * Writes libvirt's name for a layer's QEMU node to `buf`, and returns `buf`. `kind` is "format" or "storage", for
- * example.
- */
-static const char *name_node(const xmlNode *layer, const char *kind, char buf[static NODE_SIZE])
-{
-        const char *index = xml_get(layer, "index");
-
-        if (!index)
-                index = xml_get(xml_child(layer, "source"), "index");
-        (void) snprintf(buf, NODE_SIZE, "libvirt-%s-%s", index ?: "", kind);
-        return buf;
-}
-
 /* Adds the disk's discard and cache options, because a reopened node loses every option that is not repeated. */
 static int add_settings(const xmlNode *disk, json_object *node)
 {
@@ -198,16 +188,19 @@ static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
         const xmlNode *below = xml_child(layer, "backingStore");
         char name[NODE_SIZE], file[NODE_SIZE], backing[NODE_SIZE];
         AUTO_JSON *args = json_object_new_object();
-        AUTO_JSON *node = TEXTS("driver", "qcow2", "node-name", name_node(layer, "format", name), "file",
-                                name_node(layer, "storage", file), "detect-zeroes",
+        AUTO_JSON *node = TEXTS("driver", "qcow2", "node-name", disk_xml_name_node(layer, "format", name), "file",
+                                disk_xml_name_node(layer, "storage", file), "detect-zeroes",
                                 layer == s->top ? get_zero_detection(layer) : "on");
 
         if (xml_child(below, "source"))
-                TRY(json_add_string(node, "backing", name_node(below, "format", backing)));
+                TRY(json_add_string(node, "backing", disk_xml_name_node(below, "format", backing)));
         else
                 TRY(json_add(node, "backing", NULL));
         TRY(add_settings(s->top, node));
-        TRY(json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX));
+        if (disk_xml_get_cache(layer) > 0 && disk_xml_has_own_cache(layer, read_size(s, get_target(s->top))))
+                TRY(json_add_uint(node, "cache-size", disk_xml_get_cache(layer)));
+        else
+                TRY(json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX));
         TRY(json_add_new(node, "read-only", json_object_new_boolean(is_read_only)));
         TRY(json_push(json_ensure(args, "options", json_object_new_array), TAKE(node)));
         return domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
@@ -217,14 +210,15 @@ static json_object *get_bitmaps(json_object *nodes, const xmlNode *layer)
 {
         char name[NODE_SIZE];
 
-        return json_get(json_find_row(nodes, "node-name", name_node(layer, "format", name)), "dirty-bitmaps");
+        return json_get(json_find_row(nodes, "node-name", disk_xml_name_node(layer, "format", name)), "dirty-bitmaps");
 }
 
 static int raise_bitmap(const Stack *s, const char *name)
 {
         char top[NODE_SIZE], below[NODE_SIZE];
-        AUTO_JSON *part = TEXTS("node", name_node(xml_child(s->top, "backingStore"), "format", below), "name", name);
-        AUTO_JSON *merge = TEXTS("node", name_node(s->top, "format", top), "target", name);
+        AUTO_JSON *part =
+                TEXTS("node", disk_xml_name_node(xml_child(s->top, "backingStore"), "format", below), "name", name);
+        AUTO_JSON *merge = TEXTS("node", disk_xml_name_node(s->top, "format", top), "target", name);
 
         TRY(json_push(json_ensure(merge, "bitmaps", json_object_new_array), json_object_get(part)));
         TRY(domain_run_qmp(s->domain, "block-dirty-bitmap-merge", TAKE(merge), NULL, s->err));
@@ -264,7 +258,7 @@ static int describe_raw_node(const xmlNode *layer, const char *name, json_object
         char file[NODE_SIZE];
 
         if (json_add_string(node, "driver", "raw") < 0 || json_add_string(node, "node-name", name) < 0 ||
-            json_add_string(node, "file", name_node(layer, "storage", file)) < 0)
+            json_add_string(node, "file", disk_xml_name_node(layer, "storage", file)) < 0)
                 return -ENOMEM;
         if (size && (json_add_uint(node, "offset", 0) < 0 || json_add_uint(node, "size", strtoull(size, NULL, 10)) < 0))
                 return -ENOMEM;
@@ -305,11 +299,11 @@ static int describe_top_node(json_object *nodes, const xmlNode *layer, json_obje
 {
         char name[NODE_SIZE];
 
-        if (json_find_row(nodes, "node-name", name_node(layer, "format", name)))
+        if (json_find_row(nodes, "node-name", disk_xml_name_node(layer, "format", name)))
                 return describe_raw_node(layer, name, node);
-        if (json_find_row(nodes, "node-name", name_node(layer, "slice-sto", name)))
+        if (json_find_row(nodes, "node-name", disk_xml_name_node(layer, "slice-sto", name)))
                 return describe_raw_node(layer, name, node);
-        return describe_rbd_node(layer, name_node(layer, "storage", name), node);
+        return describe_rbd_node(layer, disk_xml_name_node(layer, "storage", name), node);
 }
 
 /* Reopens a raw layer so that it unmaps zeroes, which would otherwise take space in an RBD image. */
@@ -338,14 +332,6 @@ static int op_thin_copy(Stack *s)
 
 /* --- adding overlays and internal snapshots to disks */
 
-/* Returns the disk's virtual size, or 0 if it is unknown. */
-static uint64_t read_size(const Stack *s, const char *disk)
-{
-        virDomainBlockInfo info;
-
-        return virDomainGetBlockInfo(s->domain, disk, &info, 0) < 0 ? 0 : info.capacity;
-}
-
 static bool describe_overlay(xmlNode *disk, const char *path, bool is_device)
 {
         return xml_set(disk, "type", is_device ? "block" : "file") &&
@@ -369,8 +355,7 @@ static int push(Stack *s, json_object *overlays, bool are_devices)
                         return -ENOMEM;
                 if (path && !describe_overlay(row, path, are_devices))
                         return -ENOMEM;
-                if (path && are_devices &&
-                    !disk_xml_cache_tables(xml_child(row, "driver"), read_size(s, get_target(disk))))
+                if (path && are_devices && !disk_xml_cache_tables(row, disk, read_size(s, get_target(disk))))
                         return -ENOMEM;
                 /*
                  * Remove AppArmor's denial of writes, because the new device may reuse the device number of a former
@@ -422,8 +407,8 @@ static int op_inside(Stack *s)
                 s->domain,
                 json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
                                             : "blockdev-snapshot-internal-sync",
-                TEXTS("device", name_node(s->top, "format", node), "name", json_get_string(s->args, "name")), NULL,
-                s->err);
+                TEXTS("device", disk_xml_name_node(s->top, "format", node), "name", json_get_string(s->args, "name")),
+                NULL, s->err);
 }
 
 static int op_resize(Stack *s)
@@ -593,7 +578,8 @@ static int copy_onto_links(Stack *s)
                 const char *link = json_get_string(json_get(s->args, "links"), layer_skip_detour(get_path(layer)));
 
                 (void) xmlUnsetProp(layer, BAD_CAST "index");
-                if (link && (!set_path(layer, link) || !disk_xml_cache_tables(xml_child(layer, "format"), size)))
+                if (link &&
+                    (!set_path(layer, link) || !disk_xml_cache_tables(layer, xml_child(s->top, "backingStore"), size)))
                         return -ENOMEM;
         }
         text = xml_to_text(doc);
@@ -662,9 +648,9 @@ static int op_pin(Stack *s)
         TRY(unpark(s));
         /*
          * Restore the zero detection of the disk's top layer, which was lost because libvirt opened that layer as a
-         * backing file.
+         * backing file. Also restore its <metadata_cache>, which QEMU forgot when it made the layer writable.
          */
-        if (!str_eq(get_zero_detection(s->top), "off"))
+        if (!str_eq(get_zero_detection(s->top), "off") || disk_xml_get_cache(s->top) > 0)
                 (void) reopen_node(s, s->top, false);
         return 0;
 }
