@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
-    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm rbd
-                                     copy copylab thin oldgroup mirror guestmigrate
+    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm rbd
+                                     copy copylab copyrbd thin guestio oldgroup mirror guestmigrate
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
@@ -348,6 +348,18 @@ class Bench:
         import copy_lab_figures  # pylint: disable=import-outside-toplevel
         copy_lab_figures.figures(self, record)
 
+    def sharedlvm(self):
+        import shared_lvm_figures  # pylint: disable=import-outside-toplevel
+        shared_lvm_figures.figures(self, record)
+
+    def copyrbd(self):
+        import ceph_figures  # pylint: disable=import-outside-toplevel
+        ceph_figures.move_figures(self, record)
+
+    def guestio(self):
+        import guest_io_figures  # pylint: disable=import-outside-toplevel
+        guest_io_figures.figures(self, record)
+
     def oldgroup(self):
         import old_group_figures  # pylint: disable=import-outside-toplevel
         old_group_figures.figures(record)
@@ -408,7 +420,7 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd", "copy", "copylab", "thin", "oldgroup",
+             "login", "lvm", "sharedlvm", "rbd", "copy", "copylab", "copyrbd", "thin", "guestio", "oldgroup",
              "mirror", "guestmigrate", "scale", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
