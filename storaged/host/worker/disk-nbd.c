@@ -25,8 +25,13 @@
 
 #define EXTENT_MAX (1ull << 31)
 #define EVICT_EVERY (16u << 20)
-/* Makes qemu-nbd reuse its buffers. By default, getting fresh pages for each request takes half of its time. */
-#define KEEP_BUFFERS "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=4194304:glibc.malloc.trim_threshold=16777216"
+/*
+ * Makes qemu-nbd reuse its buffers, and keep them in transparent huge pages. By default, getting fresh pages for each
+ * request takes half of its time, and the kernel splits a request that consists of many small pages.
+ */
+#define KEEP_BUFFERS                                                                               \
+        "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=4194304:glibc.malloc.trim_threshold=16777216:" \
+        "glibc.malloc.hugetlb=1"
 /* Makes qemu-nbd release its buffers. librbd's buffers fragment its heap, so it would otherwise keep over 80 MiB. */
 #define FREE_BUFFERS "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=262144"
 
@@ -127,6 +132,8 @@ static int add_connection(Disk *d, const char **argv, const char *socket, struct
         }
         /* A larger send buffer only improves the speed, so a failure is ignored. */
         (void) setsockopt(nbd.aio_get_fd(h), SOL_SOCKET, SO_SNDBUF, &(int) { DISK_CHUNK }, sizeof(int));
+        /* Don't let libnbd clear the buffer before each read. The buffer of a failed read is never used. */
+        (void) nbd.set_pread_initialize(h, false);
         d->ops = &ops;
         d->size = (uint64_t) size;
         d->handles[d->n_handles++] = h;
