@@ -6,6 +6,7 @@
 
 #include "base/str.h"
 #include "base/try.h"
+#include "wire/hashing-disk.h"
 
 #define PART (UINT64_C(4) << 20) /* the usual size of an object */
 /* how much of an image to search for holes at once, if each object takes a request */
@@ -59,6 +60,17 @@ static int disk_write(void *self, const void *buf, size_t n, uint64_t offset)
         return end_request(d, r, 0); /* librbd has no short writes */
 }
 
+static int disk_hash(void *self, size_t n_blocks, uint64_t offset, uint64_t *ret_hashes)
+{
+        RbdDisk *d = self;
+        int n_hashed;
+
+        begin_request(d);
+        n_hashed = osd_hasher_hash(&d->hasher, n_blocks, offset, ret_hashes);
+        TRY(end_request(d, n_hashed, 0));
+        return n_hashed;
+}
+
 static bool find_run(const RbdDisk *d, uint64_t offset, uint64_t limit, uint64_t *ret_end)
 {
         uint64_t i = offset / PART, n = howmany(limit, PART);
@@ -106,6 +118,7 @@ void rbd_disk_init(RbdDisk *d, RbdStore *s, rbd_image_t image, const char *name,
 void rbd_disk_deinit(RbdDisk *d)
 {
         free(TAKE(d->map));
+        osd_hasher_deinit(&d->hasher);
 }
 
 static int on_extent(uint64_t offset, size_t n, int exists, void *userdata)
@@ -214,11 +227,27 @@ static bool may_have_cache(rbd_image_t image)
         return has_cache;
 }
 
+/*
+ * Describes the image to the copy engine, and offers the OSDs' hashes if they can replace reading.
+ *
+ * librbd returns zeroes for an object that the image's object map lacks, even if an OSD has the object. The engine
+ * notices that as a hole, but only if the object covers a whole PART. So an image with smaller objects is read.
+ */
+static HashingDisk offer_hashes(RbdDisk *d)
+{
+        HashingDisk offer = { d->disk, disk_hash };
+
+        if (osd_hasher_init(&d->hasher, d->store, d->image) && d->hasher.object_bytes >= PART)
+                offer.disk.flags |= DISK_FLAG_HASHING;
+        return offer;
+}
+
 int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata, STORAGED_ERR)
 {
         RbdStore *s = self;
         AUTO(image_closep) rbd_image_t image = NULL;
         AUTO(rbd_disk_deinit) RbdDisk d = { 0 };
+        HashingDisk offer;
         uint64_t bytes = 0;
         int r;
 
@@ -238,8 +267,9 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
                 TRY(make_map(&d, err));
         else
                 TRY(rbd_disk_read_map(&d, err));
+        offer = offer_hashes(&d);
         ceph_watch_pause(&s->cluster.watch);
-        r = fn(userdata, &d.disk);
+        r = fn(userdata, &offer.disk);
         ceph_watch_resume(&s->cluster.watch);
         if (r >= 0 && is_writable && !d.disk.flush) {
                 r = rbd_flush(image);

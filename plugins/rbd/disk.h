@@ -2,6 +2,7 @@
 #pragma once
 /* Lets storaged's copy engine read and write an open RBD image, or has Ceph copy the image itself. */
 #include "common/stream.h"
+#include "rbd/osd-hash.h"
 #include "rbd/store.h"
 
 #define ORIGIN_MAX 512
@@ -13,6 +14,7 @@ typedef struct RbdDisk {
         uint8_t *map;      /* a bit for each part of the image that may have data; NULL until read */
         uint64_t data_bytes;
         uint64_t mapped_end; /* for a target image: the offset up to which `map` was read since the last flush */
+        OsdHasher hasher;
         pthread_mutex_t mutex;
         unsigned n_requests; /* requests in flight; the timeout runs while there are any */
 } RbdDisk;

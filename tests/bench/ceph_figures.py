@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Figures of the rbd storage on a real Ceph (one monitor, one OSD in memory, on loopback), beside the same done with librbd alone."""
+"""Figures of the rbd storage on a real Ceph (one monitor, one OSD in memory, on loopback), beside the same done with librbd alone.
+
+move_figures() moves a disk from a directory to Ceph, in turns with the peers of copy_figures.py.
+"""
 import json
 import os
 import shutil
@@ -8,10 +11,12 @@ import statistics
 import subprocess
 import sys
 import time
+from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import copy_figures
 from ceph import PRELUDE, ceph
-from harness import Daemon, wait_until
+from harness import Daemon, MiB, wait_until
 from labkit.state import Lab
 
 IMAGES = 5000
@@ -122,3 +127,35 @@ def figures(b, record):
         d.stop()
     finally:
         subprocess.run([os.path.join(ceph.HERE, "lab"), "--name", lab.name, "down"], capture_output=True, check=False)
+
+
+def measure_moves(b: Any, record: copy_figures.Record, d: Daemon, wrapper: tuple[str, ...], title: str) -> None:
+    data, rounds = (768 * MiB, 3) if b.quick else (2048 * MiB, 5)
+    volume = copy_figures.make_source(d, copy_figures.Case("disk", "raw", "raw"), data)
+    source, target = d.path(volume), d.path("bb:vm-100-disk-0")
+    peers = copy_figures.peer_commands(source, "raw", target, "raw", True, True)
+    if "nbdcopy" in peers:  # qemu-nbd does not create its image
+        peers["nbdcopy"] = ["sh", "-c", f'qemu-img create -q -f raw "$0" {data} && exec "$@"', target, *peers["nbdcopy"]]
+    move = [os.path.join(d.build, "pvesm"), "move", volume, "bb"]
+    commands = {name: [*wrapper, *argv] for name, argv in peers.items()} | {"move --verify 0": [*move, "--verify", "0"], "move": move}
+    copy_figures.report(record, title, data, copy_figures.take_turns(d, volume, d.root, commands, rounds))
+
+
+def move_figures(b: Any, record: copy_figures.Record) -> None:
+    """CEPH_STORES chooses where the OSD keeps its data: memstore (in memory), bluestore (in a file), or both."""
+    for store in os.environ.get("CEPH_STORES", "memstore bluestore").split():
+        lab = Lab(f"bm{os.getpid()}")
+        lab.own()
+        try:
+            ceph.up(lab, addresses=ceph.LOOPBACK, pools=["bench"], store=store)
+            wrapper = ("ip", "netns", "exec", lab.netns)
+            d = Daemon(os.path.join(b.top, store), wrapper=wrapper)
+            try:
+                d.add_dir("aa", content="images")
+                d.pvesm("add", "rbd", "bb", "--monhost", "127.0.0.1", "--pool", "bench", "--keyring", os.path.join(lab.share, "ceph", "keyring"))
+                active(d, "bb")
+                measure_moves(b, record, d, wrapper, f"disk to RBD, {store}")
+            finally:
+                d.stop()
+        finally:
+            subprocess.run([os.path.join(ceph.HERE, "lab"), "--name", lab.name, "down"], capture_output=True, check=False)

@@ -20,8 +20,10 @@ from harness import GiB, MiB, Daemon, run
 
 Record = Callable[..., None]
 Commands = dict[str, list[str]]
+Turns = dict[str, list[tuple[float, float]]]
 PEERS = "nbdcopy", "qemu-img", "dd"
 TARGETS = {"move --verify 0": 1.0, "move": 0.85, "copy": 1.0, "export": 1.0, "import": 1.0}
+CONVERSION_TARGETS = TARGETS | {"move": 0.9}
 EXTENT = 4 * MiB
 EMPTY_SIZE = 1024 * GiB
 PATIENCE = 3600
@@ -106,7 +108,7 @@ def make_cold(*paths: str) -> None:
 
 def take_turn(d: Daemon, volume: str, top: str, argv: list[str]) -> tuple[float, float]:
     """Seconds, and CPU seconds."""
-    if "[" in argv and argv[-1] == "]":  # qemu-nbd does not create its image
+    if argv[-2:] == [top + "/out", "]"]:  # qemu-nbd does not create its image
         run("qemu-img", "create", "-q", "-f", "qcow2", top + "/out", str(os.path.getsize(d.path(volume))))
     make_cold(d.path(volume), top + "/stream")
     workers, cpu, begun = set(d.workers()), cpu_seconds(d), time.perf_counter()
@@ -129,15 +131,23 @@ def take_turn(d: Daemon, volume: str, top: str, argv: list[str]) -> tuple[float,
     return took, cpu
 
 
-def report(record: Record, title: str, data: int, turns: dict[str, list[tuple[float, float]]]) -> dict[str, float]:
+def take_turns(d: Daemon, volume: str, top: str, commands: Commands, rounds: int) -> Turns:
+    turns: Turns = {name: [] for name in commands}
+    for i in range(rounds):
+        for name in random.Random(i).sample(list(commands), len(commands)):  # nobody always follows the same one
+            turns[name].append(take_turn(d, volume, top, commands[name]))
+    return turns
+
+
+def report(record: Record, title: str, data: int, turns: Turns, targets: dict[str, float] = TARGETS) -> dict[str, float]:
     """Returns the median of each one's seconds."""
     seconds = {name: statistics.median(took for took, _ in runs) for name, runs in turns.items()}
     fastest = min((name for name in seconds if name in PEERS), key=seconds.__getitem__)
     for name, runs in turns.items():
         record(f"{title}: {name}", "MiB/s", [data / MiB / took for took, _ in runs], digits=0)
         record(f"{title}: {name}, CPU s/GiB", "s", [cpu * GiB / data for _, cpu in runs])
-        if name in TARGETS:
-            record(f"{title}: {name}, of {fastest}", "", [seconds[fastest] / seconds[name]], TARGETS[name], at_least=True)
+        if name in targets:
+            record(f"{title}: {name}, of {fastest}", "", [seconds[fastest] / seconds[name]], targets[name], at_least=True)
     return seconds
 
 
@@ -159,11 +169,8 @@ def measure(b: Any, record: Record, case: Case, data: int, rounds: int) -> dict[
         volume = make_source(d, case, data)
         commands = peer_commands(d.path(volume), case.source, top + "/out", case.target, case.place != "tmpfs", case.is_full)
         commands |= our_commands(d, case, volume, top)
-        turns: dict[str, list[tuple[float, float]]] = {name: [] for name in commands}
-        for i in range(rounds):
-            for name in random.Random(i).sample(list(commands), len(commands)):  # nobody always follows the same one
-                turns[name].append(take_turn(d, volume, top, commands[name]))
-        return report(record, str(case), data, turns)
+        targets = TARGETS if case.source == case.target else CONVERSION_TARGETS
+        return report(record, str(case), data, take_turns(d, volume, top, commands, rounds), targets)
 
 
 def figures(b: Any, record: Record) -> None:

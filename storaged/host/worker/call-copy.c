@@ -35,7 +35,16 @@ void call_add_sums(StrBuf *b, const CopySum *sum, const CopySum *read_back)
         jsonw_object_begin(b);
         call_add_uint(b, "offset", read_back->offset);
         add_checksum(b, "checksum", read_back);
+        call_add_text(b, "hash", read_back->kind == CHECKSUM_XXH64 ? "xxh64" : "xxh3");
         jsonw_object_end(b);
+}
+
+/* Parses the member "resume" that call_add_sums() has written. NULL stands for the beginning of the disk. */
+static CopySum parse_resume(json_object *resume)
+{
+        return (CopySum) { .offset = json_get_uint(resume, "offset", 0),
+                           .checksum = strtoull(json_get_string(resume, "checksum") ?: "0", NULL, 16),
+                           .kind = str_eq(json_get_string(resume, "hash"), "xxh64") ? CHECKSUM_XXH64 : CHECKSUM_XXH3 };
 }
 
 /* Opens the source or the target. `own` is the disk as its plugin has opened it, or NULL to open it by its path. */
@@ -66,6 +75,8 @@ static int open_target(Call *c, json_object *side, const struct storaged_disk *o
          */
         if (copy->target->is_device && copy->content == COPY_TO_ZEROES)
                 copy->grain = DISK_CHUNK;
+        if (copy->target->hashing)
+                copy->sum.kind = CHECKSUM_XXH64;
         copy->fault = "move.writing";
         return r;
 }
@@ -93,7 +104,8 @@ static int read_changes_back(Call *c, json_object *side, const Copy *written, Co
                       .grain = COPY_BLOCK,
                       .wants_checksum = true,
                       .changed = written->changed,
-                      .mapped = written->mapped };
+                      .mapped = written->mapped,
+                      .sum.kind = written->sum.kind };
         int r;
 
         disk_close(copy.source);
@@ -112,7 +124,6 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
 {
         Call *c = userdata;
         json_object *from = json_get(c->args, "source"), *to = json_get(c->args, "target");
-        json_object *resume = json_get(c->args, "resume");
         AUTO(disk_close) Disk source = DISK_INIT, target = DISK_INIT;
         uint64_t live_size = json_get_uint(c->args, "live-size", 0);
         struct storaged_stream stream;
@@ -123,8 +134,7 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
                       .skips_zeroes = true,
                       .wants_checksum = json_get_bool(c->args, "read-back", true) && live_size == 0,
                       .wants_read_back = json_get_bool(c->args, "read-back", false),
-                      .sum = { json_get_uint(resume, "offset", 0),
-                               strtoull(json_get_string(resume, "checksum") ?: "0", NULL, 16) } };
+                      .sum = parse_resume(json_get(c->args, "resume")) };
 
         c->target->transfer->since = json_get_string(c->args, "since");
         c->target->transfer->since_snapshot = json_get_string(c->args, "since-snapshot");

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The checksum of a disk is the XOR of the hashes of all its blocks that are not zero, each with its offset as the
- * seed. So it does not depend on the order of the work, on holes, or on zeroes that a storage appends. It detects
- * faults, not forgery.
+ * The checksum of a disk is the XOR of the hashes of all its blocks that are not zero, each combined with its offset.
+ * So it does not depend on the order of the work, on holes, or on zeroes that a storage appends. It detects faults, not
+ * forgery.
  */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
-#include <xxhash.h>
-#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
-#include <xxh_x86dispatch.h> /* chooses AVX2 or AVX-512 at run time */
-#endif
 
-#define CHECKSUM_BLOCK (64u << 10)
+/* The hash function for the blocks. Only checksums of the same kind can be compared. */
+typedef enum ChecksumKind {
+        CHECKSUM_XXH3,
+        CHECKSUM_XXH64, /* slower, but a storage can compute it; see wire/hashing-disk.h */
+} ChecksumKind;
 
 static inline bool bytes_are_zero(const uint8_t *p, size_t n)
 {
@@ -22,12 +22,6 @@ static inline bool bytes_are_zero(const uint8_t *p, size_t n)
 }
 
 /* Returns what a range of whole blocks contributes to the disk's checksum. */
-static inline uint64_t checksum_range(const uint8_t *data, size_t n, uint64_t offset)
-{
-        uint64_t sum = 0;
-
-        for (size_t at = 0; at < n; at += CHECKSUM_BLOCK)
-                if (!bytes_are_zero(data + at, CHECKSUM_BLOCK))
-                        sum ^= XXH3_64bits_withSeed(data + at, CHECKSUM_BLOCK, offset + at);
-        return sum;
-}
+uint64_t checksum_range(ChecksumKind kind, const uint8_t *data, size_t n, uint64_t offset);
+/* Returns the same as checksum_range() with CHECKSUM_XXH64, from the hashes that a storage has computed. */
+uint64_t checksum_from_hashes(const uint64_t *hashes, size_t n_blocks, uint64_t offset);

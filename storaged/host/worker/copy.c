@@ -7,7 +7,8 @@
  *
  * A second pass follows the first, and reads the target back to verify it. It flushes the target from time to time, and
  * reads only what was written before the last flush. It stops when the first pass ends, and the caller verifies the
- * rest.
+ * rest. If the storage can hash its data, a pass without a target asks for the hashes, and reads only the blocks for
+ * which it gets none.
  *
  * The buffers take 16 MiB, plus 8 MiB for reading back. If the target has earlier content to compare with, each thread
  * needs two buffers, so there are half as many threads.
@@ -23,7 +24,6 @@
 
 #include "base/fault.h"
 #include "base/try.h"
-#include "host/worker/checksum.h"
 
 #define THREADS 8
 #define THREADS_READING_BACK 4
@@ -43,7 +43,7 @@ typedef enum PieceKind {
 
 typedef struct Piece {
         PieceKind kind;
-        uint64_t offset, n, checksum, offloaded;
+        uint64_t offset, n, checksum, offloaded, hashed;
         bool is_read, is_target_zero;
 } Piece;
 
@@ -440,12 +440,38 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
         return fail(e, r, d, true, offset);
 }
 
+/* Adds the n bytes in the thread's buffer, which belong to `offset`, to the piece's checksum. */
+static void sum_buffer(const Thread *t, Piece *k, size_t n, uint64_t offset)
+{
+        k->checksum ^= checksum_range(t->pass->engine->copy->sum.kind, t->data, roundup(n, COPY_BLOCK), offset);
+}
+
+/* Begins the piece's checksum with the blocks that the storage can hash itself, and counts them in k->hashed. */
+static int sum_on_storage(const Pass *p, Piece *k)
+{
+        const Disk *d = p->source;
+        size_t n_blocks = MIN(part_of(d, k->n, k->offset) / HASHED_BLOCK, HASHED_BLOCKS_MAX);
+        uint64_t hashes[HASHED_BLOCKS_MAX];
+        int n_hashed;
+
+        if (!d->hashing || p->engine->copy->sum.kind != CHECKSUM_XXH64 || n_blocks == 0)
+                return 0;
+        n_hashed = d->hashing->hash(d->plugin->self, n_blocks, k->offset, hashes);
+        if (n_hashed < 0)
+                return fail(p->engine, n_hashed, d, false, k->offset);
+        k->checksum = checksum_from_hashes(hashes, (size_t) n_hashed, k->offset);
+        k->hashed = (uint64_t) n_hashed * HASHED_BLOCK;
+        return 0;
+}
+
 static int copy_piece(Thread *t, Piece *k)
 {
         Pass *p = t->pass;
 
         k->checksum = 0;
-        for (uint64_t at = k->offset, end = at + k->n; at < end; at += DISK_CHUNK) {
+        if (!p->target)
+                TRY(sum_on_storage(p, k));
+        for (uint64_t at = k->offset + k->hashed, end = k->offset + k->n; at < end; at += DISK_CHUNK) {
                 size_t n = (size_t) MIN(DISK_CHUNK, end - at);
 
                 if (k->kind == PIECE_ZEROES)
@@ -453,7 +479,7 @@ static int copy_piece(Thread *t, Piece *k)
                 else if (!k->is_read)
                         TRY(read_source(t, n, at));
                 if (p->wants_checksum && k->kind != PIECE_ZEROES)
-                        k->checksum ^= checksum_range(t->data, roundup(n, COPY_BLOCK), at);
+                        sum_buffer(t, k, n, at);
                 if (p->target)
                         TRY(write_target(t, k, n, at));
         }
@@ -467,7 +493,7 @@ static int hash_piece(Thread *t, Piece *k, bool is_zero[static OFFLOAD_MAX / COP
                 size_t n = (size_t) MIN(DISK_CHUNK, k->n - at);
 
                 TRY(read_source(t, n, k->offset + at));
-                k->checksum ^= checksum_range(t->data, roundup(n, COPY_BLOCK), k->offset + at);
+                sum_buffer(t, k, n, k->offset + at);
                 for (size_t i = 0; i < n; i += COPY_BLOCK)
                         is_zero[(at + i) / COPY_BLOCK] = bytes_are_zero(t->data + i, COPY_BLOCK);
         }
@@ -532,6 +558,7 @@ static int count_piece(Thread *t, const Piece *k)
         (void) pthread_mutex_lock(&e->mutex);
         p->checksum ^= k->checksum;
         p->done += k->n;
+        c->hashed += k->hashed;
         if (p == &e->write) {
                 c->offloaded += k->offloaded;
                 e->unflushed += is_free ? 0 : k->n;
@@ -699,8 +726,8 @@ int copy_run(Copy *c, struct storaged_error *err)
         if (fail(&e, report(&e), NULL, false, 0) >= 0)
                 engine_run(&e);
         c->source->failure = NULL;
-        c->sum = (CopySum) { e.write.end, e.write.checksum };
-        c->read_back = (CopySum) { e.check.next, e.check.checksum };
+        c->sum = (CopySum) { e.write.end, e.write.checksum, c->sum.kind };
+        c->read_back = (CopySum) { e.check.next, e.check.checksum, c->sum.kind };
         if (e.space_error.code < 0)
                 return error_set(err, e.space_error.code, "%s", e.space_error.text);
         return e.result < 0 ? explain(c, e.result, err) : 0;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The copy engine of moves, copies, exports and imports: gives one disk the content of another, or only reads it. */
+#include "host/worker/checksum.h"
 #include "host/worker/disk.h"
 #include "host/worker/pace.h"
 
@@ -27,6 +28,7 @@ typedef struct CopyControl {
 /* The checksum of a disk before `offset`. */
 typedef struct CopySum {
         uint64_t offset, checksum;
+        ChecksumKind kind;
 } CopySum;
 
 typedef struct Copy {
@@ -51,6 +53,7 @@ typedef struct Copy {
         /* The remaining members are results, which copy_run() sets. */
         CopySum read_back;
         uint64_t offloaded; /* bytes that the storage has copied itself */
+        uint64_t hashed;    /* bytes that the storage has hashed itself, so that they were not read */
         const Disk *failed; /* the disk that could not be read or written; NULL: something else failed */
         bool is_write_failure;
         uint64_t failed_at;

@@ -51,6 +51,8 @@ int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, 
                 return disk_open_fd(d, spec->name, spec->fd, 0, err);
         d->ops = spec->size > offsetof(struct storaged_disk, flush) && spec->flush ? &flushing : &ops;
         d->size = spec->bytes;
+        if (spec->flags & DISK_FLAG_HASHING)
+                d->hashing = (const HashingDisk *) spec;
         return 0;
 }
 

@@ -11,6 +11,8 @@
 
 #include <storaged/plugin.h>
 
+#include "wire/hashing-disk.h"
+
 #define DISK_ALIGNMENT 4096u  /* the alignment of I/O buffers */
 #define DISK_CHUNK (2u << 20) /* the largest request */
 #define DISK_CONNECTIONS 4
@@ -67,6 +69,7 @@ struct Disk {
         const _Atomic int *failure; /* set by the engine: once it is negative, a read stops waiting */
 
         const struct storaged_disk *plugin;
+        const HashingDisk *hashing; /* the same disk as `plugin` if its storage can hash the data, or else NULL */
 };
 
 #define DISK_INIT { .fd = -1, .direct_fd = -1, .write_mutex = PTHREAD_MUTEX_INITIALIZER, .stream_fd = -1 }

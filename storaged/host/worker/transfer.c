@@ -88,6 +88,9 @@ int transfer_run(Transfer *t, Copy *c, struct storaged_error *err)
         if (r >= 0 && c->offloaded > 0)
                 t->host->log(t->host->handle, STORAGED_LOG_INFO, "the storage has copied %" PRIu64 " MiB itself",
                              howmany(c->offloaded, 1u << 20));
+        if (r >= 0 && c->hashed > 0)
+                t->host->log(t->host->handle, STORAGED_LOG_INFO,
+                             "the storage has computed the checksums of %" PRIu64 " MiB", howmany(c->hashed, 1u << 20));
         return r;
 }
 

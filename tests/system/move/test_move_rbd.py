@@ -4,17 +4,37 @@
 import concurrent.futures
 import os
 import pathlib
+import re
 import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephTest
+from ceph import CephTest, ceph
 from harness import MiB, main, run, wait_until
 from moving import SIZE, Moving
 from qemuguest import PATIENCE
 
 
-class Pools(Moving, CephTest):
+class Case(Moving, CephTest):
+    def sparse_disk(self):
+        """With the default layout, the first object has a hole, the second ends early, and the third is missing."""
+        volume = self.d.alloc("files", 700, size="13M")
+        for offset, length in (0, MiB), (3 * MiB, 2 * MiB), (12 * MiB, MiB):
+            self.write(volume, offset, length, offset)
+        return volume
+
+    def hashed_by_osds(self, volume, storage, *options):
+        """Moves the volume and compares the copy. Returns how many MiB the OSDs have hashed."""
+        log = self.d.pvesm("move", volume, storage, *options).out
+        [copy] = self.d.volids(storage)
+        self.assertIn("verified the data", log)
+        self.qemu("qemu-img", "compare", self.d.path(volume), self.d.path(copy))
+        self.d.pvesm("free", copy)
+        self.d.pvesm("unmark", volume)
+        return sum(map(int, re.findall(r"computed the checksums of (\d+) MiB", log)))
+
+
+class Pools(Case):
     POOLS = ("one", "two")
 
     def setUp(self):
@@ -77,7 +97,8 @@ with rbd.Image(ctx, 'vm-900-disk-0') as image:
         self.assertLess(self.d.get(self.d.at("one", "/content/" + task.result()))["used"], 160 * MiB)
         self.d.pvesm("free", task.result())
 
-    def detects_damage(self, volume, target, *options):
+    def detects_damage(self, volume, target, *options, script=None):
+        """Changes one byte of the copy, or runs the script instead."""
         self.d.stop()
         self.start_daemon(env={"STORAGED_FAULTS": "move.copied=stop"})
         copy = self.d.path(target)
@@ -85,13 +106,55 @@ with rbd.Image(ctx, 'vm-900-disk-0') as image:
         cli = threads.submit(self.d.pvesm, "move", volume, target.split(":")[0], *options, check=False)
         wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), "the copy is written", PATIENCE)
         try:
-            self.qemu("qemu-io", "-f", "raw", "-c", "write -P 1 5 1", copy)
+            if script:
+                self.python(script)
+            else:
+                self.qemu("qemu-io", "-f", "raw", "-c", "write -P 1 5 1", copy)
         finally:
             os.kill(self.d.pid, signal.SIGCONT)
         self.cli_refused(cli.result(), text="has checksum")
 
     def test_damaged_copy_is_detected(self):
         self.detects_damage(self.disk("files", vmid=700), "one:vm-700-disk-0")
+
+    def test_damaged_objects_are_detected(self):
+        pool = self.add_rbd("damaged")
+        volume = self.d.alloc("files", 700, size="8M")
+        self.write(volume, 0, 7 * MiB)
+        find_objects = f"""
+ctx = io('{pool}')
+with rbd.Image(ctx, 'vm-700-disk-0', read_only=True) as image:
+    first, second = (image.block_name_prefix() + '.%016x' % n for n in (0, 1))
+    object_map = 'rbd_object_map.' + image.id()
+"""
+        empty_the_object_map = """
+rbd.RBD().create(ctx, 'empty', 8 << 20)
+with rbd.Image(ctx, 'empty', read_only=True) as image:
+    ctx.write_full(object_map, ctx.read('rbd_object_map.' + image.id()))
+"""
+        for damage in ("ctx.write(first, bytes([ctx.read(first, 1, 3000000)[0] ^ 1]), 3000000)", "ctx.remove_object(second)",
+                       "ctx.trunc(first, 1 << 20)", "ctx.append(second, b'x')", empty_the_object_map):
+            self.detects_damage(volume, "damaged:vm-700-disk-0", script=find_objects + damage)
+            self.wait_settled()
+            self.assertEqual(self.d.volids("damaged"), [], damage)
+
+    def test_osds_hash_for_a_restricted_user_with_a_namespace_and_a_data_pool(self):
+        pool, data = self.fresh_pool("headers"), self.fresh_pool("objects")
+        self.python(f"rbd.RBD().namespace_create(io('{pool}'), 'tenant')")
+        self.python(f"rbd.RBD().create(io('{pool}'), 'first', 4096, data_pool='{data}')")  # initializes both pools
+        key = self.new_key("tenant", mon="profile rbd", osd=", ".join(f"profile rbd pool={p} namespace=tenant" for p in (pool, data)))
+        self.add_rbd("tenant", pool, key, username="tenant", namespace="tenant", data_pool=data)
+        volume = self.d.alloc("files", 700, size="100M")
+        self.write(volume, 0, 100 * MiB)
+        self.assertEqual(self.hashed_by_osds(volume, "tenant", "--bwlimit", str(50 * 1024)), 100)
+
+    def test_osds_hash_only_plain_layouts(self):
+        volume = self.sparse_disk()
+        for name, settings, mib in (("plain", {}, 6), ("large", {"order": 23}, 10), ("nomap", {"features": 1}, 6), ("small", {"order": 20}, 0),
+                                    ("striped", {"stripe_unit": 65536, "stripe_count": 2}, 0)):
+            self.add_rbd(name, self.fresh_pool(name))
+            self.python(f"for k, v in {settings}.items(): rbd.RBD().pool_metadata_set(io('{name}'), 'conf_rbd_default_' + k, str(v))")
+            self.assertEqual(self.hashed_by_osds(volume, name), mib, name)
 
     def test_a_pool_that_turns_the_cache_on_is_verified_afterwards(self):
         pool = self.add_rbd("cached")
@@ -133,6 +196,20 @@ with rbd.Image(ctx, 'vm-900-disk-0') as image:
                 self.d.pvesm("snapshot", volume, "live")
                 states["live"] = self.read(volume, "live")[:len(data)]
             self.has_states(volume, states)
+
+
+class ErasureCoding(Case):
+    CEPH = {"osds": 3, "store": "bluestore"}
+
+    def test_osds_hash_an_erasure_coded_pool(self):
+        self.mon("osd erasure-code-profile set", name="small", profile=["k=2", "m=1", "crush-failure-domain=osd"])
+        self.mon("osd pool create", pool="coded", pg_num=4, pool_type="erasure", erasure_code_profile="small")
+        self.mon("osd pool set", pool="coded", var="allow_ec_overwrites", val="true")
+        self.mon("osd pool application enable", pool="coded", app="rbd")
+        ceph.wait_healthy(self.lab)
+        self.add_dirs("files")
+        self.add_rbd("coded", "rbd", data_pool="coded")
+        self.assertEqual(self.hashed_by_osds(self.sparse_disk(), "coded"), 6)
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include <cmocka.h>
 
@@ -209,6 +210,58 @@ static void damage_is_found_before_and_after_the_end_of_writing(void **state)
         memory_deinit(&from);
 }
 
+static int hash_limit; /* the most blocks that memory_hash() hashes at once, or its error */
+
+static int memory_hash(void *self, size_t n_blocks, uint64_t offset, uint64_t *ret_hashes)
+{
+        const Memory *m = self;
+        int n = MIN((int) n_blocks, hash_limit);
+
+        for (int i = 0; i < n; i++)
+                ret_hashes[i] = XXH64(m->data + offset + (size_t) i * HASHED_BLOCK, HASHED_BLOCK, 0);
+        return n;
+}
+
+static void only_blocks_without_a_hash_from_the_storage_are_read(void **state)
+{
+        static const int limits[] = { 0, 3, HASHED_BLOCKS_MAX };
+        static const uint64_t size = 2 * DISK_CHUNK + 513,
+                              places[] = { 0, 3 * HASHED_BLOCK, DISK_CHUNK, 2 * DISK_CHUNK + 512 };
+        const CopySum start = { .kind = CHECKSUM_XXH64 };
+        Memory m;
+        const HashingDisk hashing = { { .self = &m }, memory_hash };
+        uint64_t expected, expected_xxh3;
+
+        (void) state;
+        memory_init(&m, size, size);
+        memset(m.data, 7, MIB);
+        expected = checksum(&m.disk, start);
+        expected_xxh3 = checksum(&m.disk, (CopySum) { 0 });
+        m.disk.plugin = &hashing.disk;
+        m.disk.hashing = &hashing;
+        for (size_t i = 0; i < 3; i++) {
+                hash_limit = limits[i];
+                m.n_read = 0;
+                assert_int_equal(checksum(&m.disk, start), expected);
+                assert_int_equal(m.n_read, size - 2 * (uint64_t) hash_limit * HASHED_BLOCK);
+                for (size_t k = 0; k < 4; k++) {
+                        m.data[places[k]] ^= 1;
+                        assert_int_not_equal(checksum(&m.disk, start), expected);
+                        m.data[places[k]] ^= 1;
+                }
+        }
+        assert_int_equal(checksum(&m.disk, (CopySum) { 0 }), expected_xxh3);
+
+        /* Move the first block to another place. */
+        memset(m.data, 0, HASHED_BLOCK);
+        memset(m.data + MIB, 7, HASHED_BLOCK);
+        assert_int_not_equal(checksum(&m.disk, start), expected);
+
+        hash_limit = -ETIMEDOUT;
+        assert_int_equal(run(&(Copy) { .source = &m.disk, .sum = start }), -ETIMEDOUT);
+        memory_deinit(&m);
+}
+
 static void failures_end_all_threads(void **state)
 {
         Memory from, to;
@@ -313,6 +366,7 @@ int main(void)
                 cmocka_unit_test(any_size_to_any_target),
                 cmocka_unit_test(holes_zeroes_and_equal_blocks_cost_nothing),
                 cmocka_unit_test(damage_is_found_before_and_after_the_end_of_writing),
+                cmocka_unit_test(only_blocks_without_a_hash_from_the_storage_are_read),
                 cmocka_unit_test(failures_end_all_threads),
                 cmocka_unit_test(sparse_streams_are_checked),
                 cmocka_unit_test(a_thin_target_gets_its_room_before_each_write),
