@@ -10,6 +10,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/traits.h"
 #include "core/storage/group.h"
@@ -160,6 +161,22 @@ int luns_mark_storages(const Core *c, json_object *luns)
                         r = mark(lun, s, &record);
         }
         return r;
+}
+
+void luns_list_outdated(const Core *c, json_object *luns, StrList *ret_disks)
+{
+        if (!json_find_row(luns, "content", "none"))
+                return;
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                AUTO(vg_record_deinit) VgRecord record = { 0 };
+
+                if (!storage_get_volume_group(c->config->storages[i]))
+                        continue;
+                group_read_record(c, c->config->storages[i], &record);
+                JSON_EACH (lun, luns)
+                        if (str_eq(text(lun, "content"), "none") && find_recorded(lun, &record))
+                                strlist_append(ret_disks, text(json_get_row(json_get(lun, "paths"), 0), "dev"));
+        }
 }
 
 /* --- merging the storages that all nodes report for a LUN */

@@ -12,6 +12,11 @@
  * node; and "lookalike_of": [{"storage", "vg", "kind": "copy" or "namesake"}]. 0 or -ENOMEM.
  */
 int luns_mark_storages(const Core *c, json_object *luns);
+/*
+ * Finds the LUNs that were empty when this node last read them, but are now recorded in a volume group, and appends a
+ * disk of each. The kernel sends no event when another node creates or extends a group.
+ */
+void luns_list_outdated(const Core *c, json_object *luns, StrList *ret_disks);
 /* The IQN or NQN that a storage connects to, borrowed; or NULL. */
 const char *lun_get_target_of(const StorageConfig *s);
 bool lun_is_on_target_of(json_object *lun, const StorageConfig *s);

@@ -82,6 +82,7 @@ static int lun_mark_all(const Core *c, json_object *luns)
 /* --- the worker */
 
 static void reading_begin(Luns *l);
+static void add_changed(Luns *l, const char *name);
 
 static void luns_answer(Luns *l, const Waiter *w, const struct storaged_error *err)
 {
@@ -203,8 +204,12 @@ static int reading_args(Luns *l, json_object **ret)
 {
         AUTO_JSON *o = json_object_new_object();
         json_object *params = json_object_new_object();
+        AUTO(strlist_deinit) StrList outdated = STRLIST_INIT;
         int r = o && params ? 0 : -ENOMEM;
 
+        luns_list_outdated(l->core, json_get(l->known, "luns"), &outdated);
+        VEC_EACH (disk, &outdated)
+                add_changed(l, *disk);
         if (r >= 0 && l->changed.len > 0)
                 r = json_add_string(params, "changed", l->changed.data);
         if (r >= 0)
@@ -241,12 +246,19 @@ static void reading_begin(Luns *l)
 
 /* --- events of the kernel */
 
+static bool is_changed(const Luns *l, const char *name)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        return strlist_split(&names, l->changed.data ?: "", " ") >= 0 && strlist_has(&names, name);
+}
+
 static void add_changed(Luns *l, const char *name)
 {
         if (l->changed.len > CHANGED_MAX || str_eq(name, "all")) {
                 strbuf_deinit(&l->changed);
                 strbuf_adds(&l->changed, "all");
-        } else if (!l->changed.data || !strstr(l->changed.data, name)) {
+        } else if (name[0] && !is_changed(l, name)) {
                 strbuf_addf(&l->changed, "%s%s", l->changed.len > 0 ? " " : "", name);
         }
 }

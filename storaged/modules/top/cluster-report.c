@@ -70,37 +70,6 @@ static int gather_reports(Job *j, json_object **ret, struct storaged_error *err)
         }
 }
 
-static void fill_storages(json_object *rows, json_object *by_wwid)
-{
-        JSON_EACH (row, rows) {
-                json_object *known = json_get(by_wwid, json_get_string(row, "wwid") ?: "");
-
-                if (json_count_rows(json_get(row, "storages")) == 0)
-                        JSON_SET(row, J_VALUE("storages", json_object_get(known)));
-        }
-}
-
-/*
- * Gives a LUN without storages those that another node has found on it. A node gets no event when another one creates a
- * volume group, so its inventory may still show the LUN as empty.
- */
-static void share_storages(json_object *reports)
-{
-        AUTO_JSON *by_wwid = json_empty_object();
-
-        JSON_EACH (report, reports)
-                JSON_EACH (lun, json_get(report, "luns")) {
-                        json_object *storages = json_get(lun, "storages");
-
-                        if (json_count_rows(storages) > 0)
-                                JSON_SET(by_wwid,
-                                         J_VALUE(json_get_string(lun, "wwid") ?: "", json_object_get(storages)));
-                }
-        JSON_EACH (report, reports)
-                for (const char *const *table = lun_tables; *table; table++)
-                        fill_storages(json_get(report, *table), by_wwid);
-}
-
 /* --- selecting the rows for one user; other requests share the nodes' reports, so nothing is removed from those */
 
 static bool matches(const char *wanted, json_object *row, const char *key)
@@ -232,7 +201,6 @@ int job_cluster_report(Job *j, const TopQuery *q, json_object **ret, struct stor
         json_object *all;
 
         TRY(gather_reports(j, &reports, err));
-        share_storages(reports);
         all = JSON_OBJECT(J_VALUE("nodes", json_array()), J_VALUE("disks", json_array()), J_VALUE("luns", json_array()),
                           J_VALUE("paths", json_array()), J_VALUE("uncounted", list_uncounted_storages(c, q)));
         JSON_EACH (report, reports)

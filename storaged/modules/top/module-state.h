@@ -13,7 +13,8 @@ typedef struct TopModuleState {
         bool is_sampling;                                /* a sample is scheduled or under way */
         uint64_t watched_until_usec, scraped_until_usec; /* until when `top` and Prometheus count as readers */
         int read_error;                                  /* why the counters could not be read, or 0 */
-        bool are_luns_current, are_disks_current;        /* no change was reported since they were listed */
+        uint64_t luns_current_until_usec;                /* afterwards, a watcher makes this node list its LUNs again */
+        bool are_disks_current;                          /* no change was reported since they were listed */
         bool is_listing_luns;
         uint64_t disks_asked_usec;  /* when the last listing of the disks was begun */
         uint64_t disks_wanted_usec; /* the report for `top` is incomplete while the list of disks is older than this */

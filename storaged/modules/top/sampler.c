@@ -101,7 +101,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
                 top->are_disks_current = false;
                 return;
         }
-        top->are_luns_current = e->inventory != NULL;
+        top->luns_current_until_usec = e->inventory ? now_usec() + WATCHED_LIST_AGE_USEC : 0;
         if (!e->inventory || c->is_stopping)
                 return;
         metered_luns_update(&top->luns, json_get(e->inventory, "luns"));
@@ -160,7 +160,7 @@ static void refresh_luns(Core *c)
 {
         TopModuleState *top = top_module_state(c);
 
-        if (top->are_luns_current || top->is_listing_luns)
+        if (now_usec() < top->luns_current_until_usec || top->is_listing_luns)
                 return;
         top->is_listing_luns = true;
         luns_query(c, 0, on_luns_listed, c);

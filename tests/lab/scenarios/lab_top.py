@@ -84,7 +84,8 @@ class Top(LabCase):
         self.show("during")
         self.assertEqual([top["luns"][0][key] for key in ("node", "wwid", "storages")], ["n2", san.wwid(1), ["ibm"]])
         self.assertEqual([top["disks"][0][key] for key in ("guest", "disk", "volid")], ["101", "virtio0", "ibm:vm-101-disk-0"])
-        self.assertEqual([row["node"] for row in top["luns"] if row["storages"] == ["ibm"]], ["n2", "n1"])
+        self.wait_for("node 1 has noticed the group that node 2 created",
+                      lambda top: [row["node"] for row in top["luns"] if row["storages"] == ["ibm"]] == ["n2", "n1"])
         self.delay([], 0)
         self.wait_for("the LUN is fast again", lambda top: top["luns"] and top["luns"][0].get("latency", 1) < 0.05)
 
