@@ -78,7 +78,9 @@ static int request_hashes(const OsdHasher *h, size_t n_blocks, uint64_t offset, 
         rados_read_op_set_flags(op, LIBRADOS_OP_FLAG_FADVISE_NOCACHE);
         r = rados_read_op_operate(op, h->io, name, 0);
         rados_release_read_op(op);
-        return r < 0 ? r : op_result;
+        if (r < 0)
+                return r;
+        return op_result;
 }
 
 int osd_hasher_hash(const OsdHasher *h, size_t n_blocks, uint64_t offset, uint64_t *ret_hashes)

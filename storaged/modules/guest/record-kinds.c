@@ -134,18 +134,11 @@ const RecordKind policy_record_kind = {
 };
 
 const RecordKind *const guest_record_kinds[] = {
-        &double_use_record_kind,
-        &saved_guest_record_kind,
-        &unleased_guests_record_kind,
-        &stored_definition_record_kind,
-        &guest_run_record_kind,
-        &volatile_guest_run_record_kind,
-        &migration_record_kind,
-        &export_record_kind,
-        &definitions_record_kind,
-        &domain_record_kind,
-        &superseded_record_kind,
-        &rename_record_kind,
-        &policy_record_kind,
-        NULL,
+        &double_use_record_kind,      &saved_guest_record_kind,
+        &unleased_guests_record_kind, &stored_definition_record_kind,
+        &guest_run_record_kind,       &volatile_guest_run_record_kind,
+        &migration_record_kind,       &export_record_kind,
+        &definitions_record_kind,     &domain_record_kind,
+        &superseded_record_kind,      &rename_record_kind,
+        &policy_record_kind,          NULL,
 };
