@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
-    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm rbd
+    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm plugin rbd
                                      copy copylab copyrbd thin guestio oldgroup mirror guestmigrate
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
@@ -352,6 +352,10 @@ class Bench:
         import shared_lvm_figures  # pylint: disable=import-outside-toplevel
         shared_lvm_figures.figures(self, record)
 
+    def plugin(self):
+        import plugin_figures  # pylint: disable=import-outside-toplevel
+        plugin_figures.figures(self, record)
+
     def copyrbd(self):
         import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.move_figures(self, record)
@@ -420,7 +424,7 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "sharedlvm", "rbd", "copy", "copylab", "copyrbd", "thin", "guestio", "oldgroup",
+             "login", "lvm", "sharedlvm", "plugin", "rbd", "copy", "copylab", "copyrbd", "thin", "guestio", "oldgroup",
              "mirror", "guestmigrate", "scale", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")

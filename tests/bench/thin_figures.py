@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Thin disks on a node of the lab under DLM: their space, a guest's speed, the delay of an extension, and the cost of watching.
+"""Thin disks on a node of the lab: their space, a guest's speed, the delay of an extension, and the cost of watching.
 
-The node has one processor, which guests, LVM and storaged share, and its system calls are many times slower than a real one's.
+Three nodes share the volume group without a lock manager, and the guests run on the first.
+That node has one processor, which guests, LVM and storaged share, and its system calls are many times slower than a real one's.
 What needs exact times runs inside it: thin_node.py.
 """
 import json
@@ -25,8 +26,7 @@ NOTICE_SECONDS = 1  # in the manual's rate, beside the time of lvextend
 
 class Node(ThinCase):  # type: ignore[misc]
     KIND = "bt"
-    UP = ("--nodes", "1", "--luns", "1", "--size", str(256 << 10), "--lock", "dlm", "--memory", "3072M", "--storaged")
-    LOCKING = "dlm"
+    UP = ("--nodes", "3", "--luns", "1", "--size", str(256 << 10), "--lock", "none", "--memory", "3072M", "--storaged")
     STEP = 1024
 
     def sh(self, script: str) -> str:
