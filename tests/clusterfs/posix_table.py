@@ -14,9 +14,10 @@ from test_local import Local, posix
 
 HEAD = """# What file operations do on clusterfs
 
-Written by `make clusterfs-posix`: the actions of tests/clusterfs/posix.py on clusterfs (local mode), a plain directory
-({plain}){pmxcfs}. A cell is what the action returned, or the error. The column of clusterfs is compared with
-what it must be, and with this table, by tests/clusterfs/test_local.py.
+`make clusterfs-posix` writes this page. It runs the file operations in tests/clusterfs/posix.py on clusterfs, storaged's
+file system for `/etc/pve`, in its single-node (local) mode. It repeats them on a plain directory ({plain}){pmxcfs}.
+Each cell shows the operation's result or its error code. To *publish* written data is to make it visible to other programs.
+The test tests/clusterfs/test_local.py checks that clusterfs gives the expected results, and that this table shows them.
 
 """
 
@@ -43,7 +44,8 @@ def document():
     there = pmxcfs()
     if there:
         columns["pmxcfs"] = posix.run(there)
-    return HEAD.format(plain=kind, pmxcfs=", and pmxcfs" if there else "; there was no pmxcfs on this machine") + posix.table(columns)
+    absent = ".\nThe table has no column for Proxmox VE's file system, pmxcfs, because the test machine had none"
+    return HEAD.format(plain=kind, pmxcfs=", and on pmxcfs" if there else absent) + posix.table(columns)
 
 
 if __name__ == "__main__":
