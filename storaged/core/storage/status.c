@@ -330,14 +330,15 @@ static int on_grace_over(sd_event_source *source, uint64_t usec, void *userdata)
 static uint64_t grace_for(const StorageConfig *s, const StorageStatus *known)
 {
         const bool has_changed = known->state == STORAGE_ACTIVE && known->checked_usec == 0; /* see storage_touch() */
+        const bool is_unknown = known->state == STORAGE_UNKNOWN; /* the storage is new, or has new settings */
         const uint64_t waited = now_usec() - known->asked_usec;
 
-        /* LVM has to read a changed group again, so the latency of its last status, from a cache, says nothing. */
-        if (has_changed && storage_get_volume_group(s))
+        /* In both cases LVM has to read the group, which takes much longer than a status from its cache. */
+        if ((has_changed || is_unknown) && storage_get_volume_group(s))
                 return MAX(GRACE_CHANGED_USEC - MIN(waited, GRACE_CHANGED_USEC), GRACE_KNOWN_USEC);
         if (has_changed)
                 return MIN(GRACE_UNKNOWN_USEC + 10 * known->latency_usec, GRACE_CHANGED_USEC);
-        return known->state == STORAGE_UNKNOWN ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC;
+        return is_unknown ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC;
 }
 
 /* Returns how long to wait for the answers. */

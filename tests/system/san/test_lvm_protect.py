@@ -6,6 +6,7 @@ import os
 import signal
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -82,6 +83,13 @@ class Protect(DaemonTest):
             os.kill(worker, signal.SIGSTOP)  # as slow as a large group
             threading.Timer(0.1, os.kill, (worker, signal.SIGCONT)).start()
         self.assertEqual(self.d.get("/nodes/n1/storage", storage="san")[0]["used"], 4 * MiB)
+
+    def test_the_status_waits_for_a_group_whose_settings_have_changed(self):
+        begun = time.monotonic()
+        self.d.pvesm("set", "san", "--saferemove", "1")
+        state = self.d.get("/nodes/n1/storage", storage="san")[0]["state"]
+        has_given_up = time.monotonic() - begun >= 1  # only on a very busy machine
+        self.assertTrue(state == "active" or has_given_up, state)
 
     def test_the_mark_is_given_up_while_lvm_waits_for_a_local_lock(self):
         """Another command takes LVM's lock just after this one has seen it free."""
