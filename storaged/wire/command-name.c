@@ -30,7 +30,7 @@ static const char commands[] =
         "notes "
         "notify option passwd path pool protect prune-backups rbd realm reclaim remove rename repair resize role "
         "rollback scan schema separate set share shared-disks shared-volume show snapshot snapshots status task "
-        "template token "
+        "template token top "
         "transfer undrain unfence unmanage unmark unshare upload uploads user version vg work zfsscan ";
 static const char advising[] = " run see until with ", possessive[] = " VE's its own ";
 
