@@ -25,6 +25,7 @@ class Case(Moving, CephTest):
 
     def hashed_by_osds(self, volume, storage, *options):
         """Moves the volume and compares the copy. Returns how many MiB the OSDs have hashed."""
+        wait_until(lambda: self.d.get(self.d.at(storage, "/status"), fresh=1)["avail"] > 0, "Ceph reports the new pool's space", PATIENCE)
         log = self.d.pvesm("move", volume, storage, *options).out
         [copy] = self.d.volids(storage)
         self.assertIn("verified the data", log)
