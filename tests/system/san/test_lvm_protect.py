@@ -85,8 +85,15 @@ class Protect(DaemonTest):
         self.assertEqual(self.d.get("/nodes/n1/storage", storage="san")[0]["used"], 4 * MiB)
 
     def test_the_status_waits_for_a_group_whose_settings_have_changed(self):
+        self.check_active_after("set", "san", "--saferemove", "1")
+
+    def test_the_status_waits_for_a_group_that_was_just_added(self):
+        self.d.pvesm("remove", "san")
+        self.check_active_after("add", "lvm", "san", "--vgname", "my-vg")
+
+    def check_active_after(self, *command):
         begun = time.monotonic()
-        self.d.pvesm("set", "san", "--saferemove", "1")
+        self.d.pvesm(*command)
         state = self.d.get("/nodes/n1/storage", storage="san")[0]["state"]
         has_given_up = time.monotonic() - begun >= 1  # only on a very busy machine
         self.assertTrue(state == "active" or has_given_up, state)
