@@ -6,15 +6,19 @@ import os
 import sys
 import time
 import unittest
+import uuid
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import MiB, REPO, main, run, wait_until
+from recordkinds import version
 
 DATA = os.path.join(REPO, "tests/data/state")
 POOL = "/run/pool"  # as it was there: /run is the test's own
 LUN = "36000000000000000000000000ab00002"
 HELD, MOVING, LOCKED = (f"pool:{vmid}/vm-{vmid}-disk-0.raw" for vmid in (100, 101, 102))
+BOOT_ID = "/proc/sys/kernel/random/boot_id"
 
 INTERRUPTED = "interrupted: storaged was stopped while the task ran"
 
@@ -32,6 +36,10 @@ class Stored(ClusterfsTest):
                 f.truncate(MiB)
         for n in self.nodes:
             run("tar", "-xf", os.path.join(DATA, self.flavour, f"{n.name}.tar.xz"), "-C", n.root)
+        # The nodes have rebooted, also if this machine has not since the recording. The mount is in the test's own namespace.
+        Path(self.tmp, "boot_id").write_text(f"{uuid.uuid4()}\n")
+        run("mount", "--bind", Path(self.tmp, "boot_id"), BOOT_ID)
+        self.addCleanup(run, "umount", "--lazy", BOOT_ID)
         # The nodes come back right after the power failure: by today's date, the ticket would have expired.
         failed_at = os.path.getmtime(os.path.join(self.nodes[0].root, "var/lib/clusterfs/clusterfs.db-wal"))
         return super().start_all(*args, env=self.wrong_clock(failed_at + 10 - time.time()))
@@ -44,6 +52,14 @@ class Stored(ClusterfsTest):
         other = next(n for n in self.nodes if n is not node)
         return {(t["type"], t["id"]): t.get("status") for t in other.d.get(f"/nodes/{node.name}/tasks")}
 
+    def check_lease_of_the_earlier_boot(self, n2):
+        """Since 0.4.0, a lease names its holder's boot, so the holder knows that it is unused, and gives it up."""
+        reply = n2.d.request("POST", "/nodes/n2/storage/pool/activate", {"volume": HELD})
+        if version(self.flavour) < version("0.4.0"):
+            self.assertIn("n1", self.refused(reply, 409).message)
+        else:
+            self.assertEqual((reply.status, self.holders(n2, HELD)), (200, [("n2", 1)]))
+
     def test_what_the_release_stored_is_understood(self):
         n1, n2 = self.start_all()
         definitions = {s["storage"]: s for s in n1.d.get("/storage")}
@@ -53,8 +69,7 @@ class Stored(ClusterfsTest):
         n2.d.pvesm("activate", LOCKED, timeout=60)
         self.assertEqual(self.holders(n1, LOCKED), [("n2", 1)])
         self.assertEqual(self.holders(n2, HELD), [("n1", 1)])
-        refused = n2.d.request("POST", "/nodes/n2/storage/pool/activate", {"volume": HELD})
-        self.assertIn("n1", self.refused(refused, 409).message)
+        self.check_lease_of_the_earlier_boot(n2)
         self.assertEqual(self.holders(n2, MOVING), [("n1", 0), ("n2", 0)])
         n1.d.pvesm("migrate", "commit", MOVING)
         wait_until(lambda: self.holders(n1, MOVING) == [("n2", 1)], "n2 alone holds what was being moved to it")
