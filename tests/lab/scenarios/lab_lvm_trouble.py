@@ -101,6 +101,7 @@ class Trouble(ThinCase):
         self.run_on(1, f"pvesm vg extend {san.wwid(2)} --vgname ibm")
         self.assertEqual(self.run_on(2, "vgs --noheadings -o pv_count,vg_missing_pv_count ibm").split(), ["2", "0"])
         self.fault("lun-resize", 1, 2048)
+        self.wait_paths(2, 1, 2)  # the lab's array removes the LUN for a moment, and a write in that moment fails its paths
         self.run_on(1, f"pvesm lun resize {san.wwid(1)}")
         self.assertGreater(int(self.run_on(2, "vgs --noheadings --nosuffix --units b -o vg_size ibm")), 3000 * MIB)
         self.fault("path-up", 2, net.FABRIC_B)
