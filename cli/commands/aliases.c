@@ -67,6 +67,13 @@ const Alias storage_aliases[] = {
         { "u", "upload", VERB_EXACT },
         { "cluster lock", "cluster lock list", VERB_EXACT },
         { "lun port", "lun port list", VERB_EXACT },
+        { "guest s add", "guest snapshot add", VERB_EXACT },
+        { "guest s list", "guest snapshot list", VERB_EXACT },
+        { "guest s remove", "guest snapshot remove", VERB_EXACT },
+        { "guest s rollback", "guest snapshot rollback", VERB_EXACT },
+        { "guest sh", "guest shutdown", VERB_EXACT },
+        { "scan nv", "scan nvme", VERB_EXACT },
+        { "scan nvm", "scan nvme", VERB_EXACT },
         { 0 },
 };
 
