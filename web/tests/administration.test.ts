@@ -292,11 +292,11 @@ test('the version and the manual', async ({ page }) => {
   await see(page, 'needs a cluster with three votes');
   await see(page, `storaged ${((await get('/version')) as { storaged: string }).storaged}`);
   await page.goto((await link(page, 'Help for this page').getAttribute('href')) ?? '');
-  await press(link(page, 'Power fencing'));
-  await see(page.locator(':target'), 'Power fencing');
+  await press(link(page, 'fence device'));
+  await see(page.locator(':target'), 'Add a fence device');
   await checkAccessibility(page);
   await press(link(page, 'write your own hook'));
   await see(page.locator(':target'), 'Export hooks');
   await press(link(page, 'Fence a node'));
-  await see(page, 'If only fenced nodes are left');
+  await see(page, 'Fence a lost node');
 });
