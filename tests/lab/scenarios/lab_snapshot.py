@@ -73,9 +73,10 @@ class Live(SnapshotCase):
     def test_a_large_disk_of_libvirt_gets_a_cache_for_all_its_tables(self):
         guest = self.guest(Domain)
         self.run_on(1, f"pvesm resize {guest.volume} 512G")
+        cache = (65 << 20) + 77  # the 77 bytes mark the size as storaged's (decision 0112)
         for action in "add", "remove":
             self.snapshot(guest, action, "s1")
-            self.assertIn(f"<max_size unit='bytes'>{65 << 20}<", guest.virsh("dumpxml").split("<backingStore")[0])
+            self.assertIn(f"<max_size unit='bytes'>{cache}<", guest.virsh("dumpxml").split("<backingStore")[0])
             guest.writes_on()
 
     def test_a_merged_top_of_libvirt_returns_its_room_and_still_detects_zeroes(self):
