@@ -78,7 +78,9 @@ def upgrade(limits):
     subprocess.run(["modprobe", "-r", "dm_snapshot"], check=True)  # today's has to load it itself
     p = start(NEW, *limits)
     found = contents(NEW)
-    assert found == rows, f"listed then: {rows}\nlisted now: {found}"
+    # 0.5.0 has added the member vtype.
+    expected = {storage: [row | {"vtype": "vm-vol"} for row in listed] for storage, listed in rows.items()}
+    assert found == expected, f"listed then: {rows}\nlisted now: {found}"
     for volume in volumes:
         pvesm("rollback", volume, "two_x")
         pvesm("delsnapshot", volume, "two_x")
