@@ -31,7 +31,7 @@ def named_steps():
     elsewhere += ("move.", "drain.", "guest.", "member.", "join.", "rotate.", "isolate.", "separate.", "cutoff.")
     elsewhere += ("dir.chain.", "manage.", "backup.")  # test_chain_live, test_manage, test_restore
     elsewhere += ("ha.manager.",)  # test_failover
-    elsewhere += ("migration.",)  # test_guest_migrate_kill
+    elsewhere += ("migration.", "migration-snapshots.")  # test_guest_migrate_kill, test_guest_migrate
     elsewhere += ("thin.", "loan.", "snap.", "resume.")  # lab_thin, lab_thin_room, lab_snapshot_kills, test_in_use
     elsewhere += ("dir.replace.", "dir.activate.before-mount")  # lab_cifs
     elsewhere += ("export.guest.", "rename.following", "vg.unused", "fencing.probe")  # test_export, test_in_use, lab_lvm, lab_ha
