@@ -37,6 +37,7 @@ class Project(DaemonTest):
         shutil.copy(f"{REPO}/tests/run", self.top / "tests")
         for name, text in {"tests/parts": PARTS, "tests/expected-skips": "quick: a: expected\n", "tests/system/test_quick.py": TEST,
                            "tests/system/test_heavy.py": TEST, ".gitignore": "build/\n__pycache__/\n",
+                           "tools/first-release-files": "# This project has none.\n",
                            "Makefile": "all contract-binaries asan-programs:\n\t@test ! -e build/broken\n"}.items():
             self.write(name, text)
         self.env = {key: value for key, value in os.environ.items() if key not in ("CI", "COUNT_SCALE", "STORAGED_BUILD") and key[:4] != "GIT_"}
