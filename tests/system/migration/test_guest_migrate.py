@@ -286,7 +286,8 @@ class GuestMigrate(Migrating):
         self.assertEqual((usb["allowed_nodes"], usb["local_resources"]), ([], ["hostdev0"]))
         self.migrate("usb", "n2", "--force")
         self.virsh(self.n2, "define", os.path.join(self.tmp, "web.xml"))
-        self.assert_refused("another guest has the same name", "web", "n2", "--online")
+        self.assert_refused("choose one with --node", "web", "n2", "--online")
+        self.assert_refused("another guest has the same name", "web", "n2", "--online", "--node", "n1")
         self.virsh(self.n2, "undefine", "web")
         with subprocess.Popen(["qemu-system-x86_64", "-name", "plain", "-S", "-m", "16", "-nodefaults", "-display", "none",
                                "-qmp", f"unix:{d.root}/plain.qmp,server=on,wait=off"], preexec_fn=die_with_parent) as p:
