@@ -28,7 +28,13 @@ class Stored(ClusterfsTest):
     flavour = "0.1.0"
     n_nodes = 2
 
-    def start_all(self, *args):
+    def set_boot_id(self, boot):
+        """Replaces this machine's boot id for all nodes. The mount is in the test's own namespace."""
+        Path(self.tmp, "boot_id").write_text(f"{boot}\n")
+        run("mount", "--bind", Path(self.tmp, "boot_id"), BOOT_ID)
+        self.addCleanup(run, "umount", "--lazy", BOOT_ID)
+
+    def start_all(self, *args, has_rebooted=False):
         for volume in (HELD, MOVING, LOCKED):
             path = os.path.join(POOL, "images", volume.split(":")[1])
             os.makedirs(os.path.dirname(path), exist_ok=True)
@@ -36,10 +42,10 @@ class Stored(ClusterfsTest):
                 f.truncate(MiB)
         for n in self.nodes:
             run("tar", "-xf", os.path.join(DATA, self.flavour, f"{n.name}.tar.xz"), "-C", n.root)
-        # The nodes have rebooted, also if this machine has not since the recording. The mount is in the test's own namespace.
-        Path(self.tmp, "boot_id").write_text(f"{uuid.uuid4()}\n")
-        run("mount", "--bind", Path(self.tmp, "boot_id"), BOOT_ID)
-        self.addCleanup(run, "umount", "--lazy", BOOT_ID)
+        if has_rebooted or version(self.flavour) < version("0.4.0"):  # older releases stored no boot id
+            self.set_boot_id(uuid.uuid4())
+        else:
+            self.set_boot_id(Path(self.nodes[0].root, "var/lib/storaged/locks/.boot").read_text("ascii").strip())
         # The nodes come back right after the power failure: by today's date, the ticket would have expired.
         failed_at = os.path.getmtime(os.path.join(self.nodes[0].root, "var/lib/clusterfs/clusterfs.db-wal"))
         return super().start_all(*args, env=self.wrong_clock(failed_at + 10 - time.time()))
@@ -52,8 +58,9 @@ class Stored(ClusterfsTest):
         other = next(n for n in self.nodes if n is not node)
         return {(t["type"], t["id"]): t.get("status") for t in other.d.get(f"/nodes/{node.name}/tasks")}
 
-    def check_lease_of_the_earlier_boot(self, n2):
-        """Since 0.4.0, a lease names its holder's boot, so the holder knows that it is unused, and gives it up."""
+    def test_a_lease_of_an_earlier_boot(self):
+        """Since 0.4.0, a lease has its holder's boot id. After a reboot, the holder gives such a lease up if no guest uses the volume."""
+        _, n2 = self.start_all(has_rebooted=True)
         reply = n2.d.request("POST", "/nodes/n2/storage/pool/activate", {"volume": HELD})
         if version(self.flavour) < version("0.4.0"):
             self.assertIn("n1", self.refused(reply, 409).message)
@@ -69,7 +76,8 @@ class Stored(ClusterfsTest):
         n2.d.pvesm("activate", LOCKED, timeout=60)
         self.assertEqual(self.holders(n1, LOCKED), [("n2", 1)])
         self.assertEqual(self.holders(n2, HELD), [("n1", 1)])
-        self.check_lease_of_the_earlier_boot(n2)
+        refused = n2.d.request("POST", "/nodes/n2/storage/pool/activate", {"volume": HELD})
+        self.assertIn("n1", self.refused(refused, 409).message)
         self.assertEqual(self.holders(n2, MOVING), [("n1", 0), ("n2", 0)])
         n1.d.pvesm("migrate", "commit", MOVING)
         wait_until(lambda: self.holders(n1, MOVING) == [("n2", 1)], "n2 alone holds what was being moved to it")
