@@ -12,7 +12,7 @@
 
 #define MAX_WORDS 8
 
-static bool words_name(const Verb *verb, const char *const *words, size_t n_words)
+static bool resolves_to(const Verb *verb, const char *const *words, size_t n_words)
 {
         const Verb *found = NULL;
         size_t used = 0;
@@ -30,7 +30,7 @@ static void print_word(const Verb *verb, const char **words, size_t n_words, siz
         words[index] = prefix;
         for (; needed > 1; needed--) {
                 (void) snprintf(prefix, sizeof(prefix), "%.*s", (int) needed - 1, whole);
-                if (!words_name(verb, words, n_words))
+                if (!resolves_to(verb, words, n_words))
                         break;
         }
         words[index] = whole;
