@@ -86,7 +86,10 @@ class Namespaces:
         return [name for name in self.services if not (name == "libvirtd" and self.is_voter(n))]
 
     def make_networks(self):
-        lines = ["link add br0 up type bridge", "link add br1 up type bridge", "addr add 10.77.0.254/24 dev br0"]
+        # A bridge without a MAC address of its own takes the lowest one of its ports. Disconnecting that node would change the address
+        # of the servers on the bridge, and the other nodes would lose those servers for a moment: a second fault.
+        lines = [f"link add br{net} address 02:00:0a:4d:0{net}:fe up type bridge" for net in (0, 1)]
+        lines.append("addr add 10.77.0.254/24 dev br0")
         for n in self.machines:
             lines += [f"netns add n{n}", *(f"link add v{net}{n} up master br{net} type veth peer name eth{net} netns n{n}" for net in (0, 1))]
         run("ip", "-batch", "-", stdin="\n".join(lines).encode())
