@@ -90,12 +90,12 @@ void *module_get_state(const Core *c, ModuleState *state);
         for (const Module *const *module##_at = modules_get_all(), *module; (module = *module##_at); module##_at++)
 
 /* Yields the hook of that name, or NULL if no module has it. Use it for hooks that only one module provides. */
-#define MODULE_HOOK(name)                                           \
-        ({                                                          \
-                __typeof__(((ModuleHooks *) 0)->name) hook_ = NULL; \
-                MODULE_EACH (provider_)                             \
-                        hook_ = hook_ ?: provider_->hooks.name;     \
-                hook_;                                              \
+#define MODULE_HOOK(name)                                          \
+        ({                                                         \
+                __typeof__((ModuleHooks) { 0 }.name) hook_ = NULL; \
+                MODULE_EACH (provider_)                            \
+                        hook_ = hook_ ?: provider_->hooks.name;    \
+                hook_;                                             \
         })
 
 /* Calls a hook that only one module provides, and yields its result. Yields `fallback` if no module has the hook. */

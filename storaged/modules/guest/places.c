@@ -112,8 +112,12 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
         if (strlist_split(&overrides, storage_config_get(s, "content-dirs") ?: "", ",") < 0 ||
             VEC_PUSH(&places->all, (Place) { 0 }) < 0)
                 return -ENOMEM;
-        for (size_t i = 0; content && i < overrides.n; i++)
-                below = str_skip(overrides.items[i], content->key) ?: below;
+        for (size_t i = 0; content && i < overrides.n; i++) {
+                const char *own_dir = str_skip(overrides.items[i], content->key);
+
+                if (own_dir)
+                        below = own_dir;
+        }
         p = &places->all.items[places->all.n - 1];
         p->storage = strdup(s->id);
         p->dir = join_path(top, below);
