@@ -4,9 +4,13 @@
  * guest move together, and every other volume moves alone. Templates go first, so that their clones can stay linked.
  */
 #include "base/alloc.h"
+#include "base/boot-id.h"
 #include "base/try.h"
 #include "core/job/background-task.h"
 #include "core/storage/action.h"
+#include "core/volume/records.h"
+#include "core/volume/state.h"
+#include "modules/guest/domain/saved.h"
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
 
@@ -85,6 +89,28 @@ static int await_storages(Job *j, const MoveSpec *spec, const char *volid, struc
         return job_storage_await(j, spec->storage, err);
 }
 
+/*
+ * Returns 1 if the source has a lease that the new volume must get, too, and 0 if not. A stopped guest's lease may have
+ * lapsed, as after a reboot of this node. Other nodes could take that lease, but could not take a new one.
+ */
+static int has_lease_to_keep(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+        const Core *c = job_get_core(j);
+        char boot[BOOT_ID_SIZE] = "";
+
+        if (!d->source.holder)
+                return 0;
+        if (d->plan.method != METHOD_COPY || !str_eq(d->source.holder, c->node))
+                return 1;
+        TRY(job_read_lease(j, d->from, &records, err));
+        (void) boot_id_read(boot); /* without the boot id, the lease is kept */
+        if (!volume_may_have_lapsed(records, boot) || volume_find_activator(records, c->node))
+                return 1;
+        return saved_check_none(c, records, true, &ignored) < 0; /* a guest's saved memory still needs the lease */
+}
+
 static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk **ret, struct storaged_error *err)
 {
         AUTO(move_disk_unrefp) MoveDisk *d = move_disk_new();
@@ -100,7 +126,7 @@ static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk *
          * has moved the disk to a storage that rounds sizes up.
          */
         d->plan.size = d->source.use.disk.size ?: d->plan.size;
-        d->was_active = d->source.holder != NULL;
+        d->was_active = TRY(has_lease_to_keep(j, d, err));
         if (d->plan.obstacle == OBSTACLE_MOVED)
                 TRY(accept_moved(j, d, err));
         else if (d->plan.obstacle != OBSTACLE_NONE)
