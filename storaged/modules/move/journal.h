@@ -55,7 +55,7 @@ typedef struct MoveDisk {
         char *from, *from_path;
         Source source;
         MovePlan plan;                  /* plan.size is the size that the guest sees */
-        bool was_active;                /* the source had a lease before the move, which had not lapsed */
+        bool was_active;                /* before the move, the source had a lease that had not lapsed */
         char *temporary, *to, *to_path; /* the target's temporary id, final id and path */
         uint64_t clone_vmid;            /* the temporary VMID of a target that is a linked clone, or 0 */
         /*

@@ -90,8 +90,10 @@ static int await_storages(Job *j, const MoveSpec *spec, const char *volid, struc
 }
 
 /*
- * Returns 1 if the source has a lease that the new volume must get, too, and 0 if not. A stopped guest's lease may have
- * lapsed, as after a reboot of this node. Other nodes could take that lease, but could not take a new one.
+ * Returns 1 if the source has a lease that the new volume must get, too, and 0 if not.
+ *
+ * A stopped guest's lease may have lapsed, as after a reboot of this node. Any node may take over a lapsed lease, so
+ * such a lease is not passed on: a fresh lease on the new volume would keep the guest from starting on another node.
  */
 static int has_lease_to_keep(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
