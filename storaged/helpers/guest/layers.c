@@ -533,8 +533,10 @@ static int list_newer(const char *image, json_object *args, json_object *answer,
          * next second.
          */
         const uint64_t after_ns = (json_get_uint(args, "after", 0) + !is_file) * NS_PER_S;
+        const uint64_t tolerance_ns = json_get_bool(args, "with-unwritten", false) ? FLUSH_NS : 0;
+        const uint64_t written_ns = to_ns(st.stx_mtime);
         Search s = { image,
-                     .since_ns = MAX(after_ns, to_ns(st.stx_mtime)),
+                     .since_ns = MAX(after_ns, written_ns - MIN(written_ns, tolerance_ns)),
                      .deadline_usec = UINT64_MAX,
                      .written_s = json_get_uint(args, "written-after", 0),
                      .born_s = json_get_uint(args, "born-after", 0),

@@ -20,6 +20,8 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
  * Searches for images that may have replaced the disk args["path"], beside the disk and in args["trees"]. A candidate
  * was written after the disk, in the second args["after"] or later, and its name is not a key of args["except"]. Unless
  * it is named after the disk, it was also written since args["written-after"] and created since args["born-after"].
+ * With args["with-unwritten"], a candidate may be two seconds older than the disk. That includes an overlay which the
+ * guest has never written to, because QEMU flushes the disk once more after it has made the overlay.
  *
  * "overlay"?: an image that is built on the disk. With "certain", it tops the only such chain, which libvirt has made.
  * "copies": the images of the disk's size, by args["format"] or args["size"], created until args["born-before"].

@@ -195,6 +195,19 @@ static int check_chain(Job *j, Checked *g, struct storaged_error *err)
         return in_use_check_chain(&g->guests, g->volid, deleted, err);
 }
 
+/* Refuses a snapshot or resize of a volume that may lie under an overlay of libvirt. */
+static int check_overlay(Job *j, const Checked *g, struct storaged_error *err)
+{
+        /* A change that is repeated after a crash has to finish, because the guest's start waits for it. */
+        if (g->request->is_repeated)
+                return 0;
+        /* For the guests of Proxmox VE and plain QEMU, storaged never searches for newer images. */
+        INVENTORY_EACH (guest, &g->guests)
+                if (guest->owner != GUEST_LIBVIRT && guest_find_drive(guest, g->volid))
+                        return 0;
+        return job_check_unmerged_overlay(j, g->volid, err);
+}
+
 static int note_rename(Job *j, Checked *g, struct storaged_error *err)
 {
         AUTO_JSON *guests = json_object_new_array();
@@ -218,6 +231,8 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
 
         if (r >= 0 && changes_chain(g->request))
                 r = check_chain(j, g, err);
+        if (r >= 0 && intent == IN_USE_CHANGE)
+                r = check_overlay(j, g, err);
         if (r >= 0 && (is_op(g->request, VOLUME_DELETE_SNAPSHOT) || is_op(g->request, VOLUME_CHECK_DELETE_SNAPSHOT)))
                 r = in_use_check_snapshot(&g->guests, g->volid, json_get_string(g->request->args, "snapshot"), err);
         INVENTORY_EACH (guest, &g->guests) {

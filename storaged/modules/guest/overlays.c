@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/storage/storage.h"
+#include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/places.h"
 #include "wire/json-literal.h"
@@ -148,4 +149,32 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
                 return r;
         }
         return 0;
+}
+
+int job_check_unmerged_overlay(Job *j, const char *volid, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        const uint64_t late_usec = now_usec() + STALL_USEC;
+        AUTO_JSON *place = NULL, *args = NULL, *found = NULL;
+        char storage[STORAGE_ID_MAX];
+        const StorageConfig *s;
+        const char *volname;
+        int r;
+
+        TRY(volid_split(volid, storage, &volname, err));
+        s = core_find_usable(c, storage, NULL);
+        /* A storage that stalls is treated as in job_find_overlays_beside(). */
+        if (!s || s->type->naming != STORAGED_NAMING_FILE || storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE)
+                return 0;
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_empty_object(), &place, err));
+        args = JSON_OBJECT(J_STRING("path", json_get_string(place, "path")), J_BOOL01("with-unwritten", true));
+        r = job_agent_within(j, OWN_TIMEOUT_USEC, "newer-overlay", args, &found, err);
+        if (now_usec() > late_usec)
+                storage_note_stall(c, storage);
+        if (r < 0 || !json_get(found, "overlay"))
+                return r;
+        return error_set(err, -EBUSY,
+                         "the overlay %s is built on volume '%s', and may have newer data: merge it with `virsh "
+                         "blockcommit` or `qemu-img commit`, and remove it first",
+                         json_get_string(found, "overlay"), volid);
 }

@@ -13,5 +13,11 @@
 int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged_error *err);
 /* Appends only the overlays in the volume's own directory, where libvirt puts them. */
 int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct storaged_error *err);
+/*
+ * Fails with -EBUSY if the volume is a file, and an overlay in its directory has not been merged yet. Call this before
+ * a snapshot or resize. Such a change would miss the guest's data in the overlay. It would also make the volume the
+ * newer of the two files, and a later start would then take the overlay for merged (domain/newest.h).
+ */
+int job_check_unmerged_overlay(Job *j, const char *volid, struct storaged_error *err);
 /* Returns an overlay that is built on the volume, or NULL. */
 const DiskRef *overlays_get(const Inventory *v, const char *volid);

@@ -457,6 +457,23 @@ class OneNode(Refusals, DaemonTest):
                                   ("move", self.volid, "other")], "is needed by guest 100 (backing file of scsi0)")
         run("qemu-img", "check", self.d.path(top))
 
+    def test_a_volume_does_not_change_under_an_unmerged_overlay(self):
+        """The change would make the volume the newer file, so that a guest's start would take the overlay for merged."""
+        self.d.pvesm("snapshot", self.volid, "before")
+        raw = self.d.alloc("st", 101, format="raw")
+        of_qcow2 = [("resize", self.volid, "+4M"), ("snapshot", self.volid, "after"), ("delsnapshot", self.volid, "before")]
+        for path, format_, commands in (self.path, "qcow2", of_qcow2), (self.d.path(raw), "raw", [("resize", raw, "+4M")]):
+            overlay = os.path.splitext(path)[0] + ".nightly"
+            run("qemu-img", "create", "-f", "qcow2", "-F", format_, "-b", path, overlay)
+            written = os.stat(path).st_mtime
+            for seconds_after_volume in 60, -1:  # QEMU flushes the volume just after it has made the overlay
+                os.utime(overlay, (written, written + seconds_after_volume))
+                self.all_refused(self.d, commands, f"the overlay {overlay} is built on volume")
+            self.assertEqual(os.stat(path).st_mtime, written)
+            os.utime(overlay, (written, written - 60))  # a leftover: the guest has written to the volume since the merge
+            for command in commands:
+                self.d.pvesm(*command)
+
     def test_the_guests_of_a_stopped_libvirtd_keep_their_volumes(self):
         def store(name, text):
             path = pathlib.Path(self.root, name + ".xml")
