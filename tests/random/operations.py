@@ -5,6 +5,7 @@ A precondition only keeps an administrator from mistakes that storaged can't kno
 """
 import contextlib
 import dataclasses
+import glob
 import os
 import re
 from collections.abc import Callable
@@ -178,6 +179,9 @@ def rescue(w, step, hold):
     is_migrating = w.held and w.held.verb == "migrate" and second.home in (w.held_on, w.next_host(w.held_on))
     if second.home in w.guest.nodes or is_migrating:
         raise Refused("that node may rightly have the lease")
+    # An overlay is missing from `w.overlays` if the node was reset while libvirt made it.
+    if not w.guest.nodes and glob.glob(os.path.splitext(w.path_of(w.volume_of(step)))[0] + ".nightly*"):
+        raise Refused("it would overwrite the base of an overlay")
     second.start()
     checks.guest_writes(w, second)
     for _ in range(OVERTAKEN):
