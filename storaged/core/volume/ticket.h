@@ -36,11 +36,11 @@ enum ticket_step {
         TICKET_DROP,   /* its lease no longer exists: remove it */
 };
 
-/* What the configurations say about the guest of a ticket. */
+/* What is known about the guest of a ticket. */
 enum ticket_guest {
         TICKET_GUEST_STAYED,    /* it is not on the target, or there is none */
         TICKET_GUEST_ARRIVED,   /* it is on the target */
-        TICKET_GUEST_MIGRATING, /* it has `lock: migrate`, wherever it is */
+        TICKET_GUEST_MIGRATING, /* it has `lock: migrate`, wherever it is, or the target's QEMU waits for it */
 };
 
 /* --- decisions; pure */

@@ -696,6 +696,25 @@ class Cluster(Refusals, ClusterTest):
         guest.kill()
         self.n1.pvesm("migrate", "commit", self.volid)
 
+    def test_a_ticket_does_not_expire_while_the_target_waits_for_the_guest(self):
+        def holders():
+            return sorted(row["node"] for row in self.n1.pvesm("holders", self.volid, "--output-format", "json").json)
+
+        def ticket_expiry():
+            return self.n1.get("/cluster/migrate")[0]["expires"]
+
+        self.n1.pvesm("activate", self.volid)
+        self.n1.pvesm("migrate", "prepare", self.volid, "--target", "n2")
+        self.n2.pvesm("activate", self.volid)
+        incoming = QemuGuest(self, self.n2, 100, [self.path], more=["-incoming", "defer"])
+        self.n1.pvesm("migrate", "prepare", self.volid, "--target", "n2", "--timeout", "10")
+        first_expiry = ticket_expiry()
+        wait_until(lambda: ticket_expiry() > first_expiry, "the ticket is renewed", 30)
+        self.assertEqual(holders(), ["n1", "n2"])
+        incoming.kill()
+        self.n1.pvesm("migrate", "prepare", self.volid, "--target", "n2", "--timeout", "10")
+        wait_until(lambda: holders() == ["n1"], "the ticket expires", 30)
+
 
 if __name__ == "__main__":
     main(namespace=True)
