@@ -22,6 +22,7 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/overlays.h"
 #include "modules/guest/renamed.h"
+#include "modules/guest/split-cluster.h"
 #include "modules/guest/switch.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"
@@ -415,6 +416,7 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
                 TRY(job_inventory(j, &q, &there, err));
         }
         TRY(in_use_check(&there, g->volid, IN_USE_RELEASE, err));
+        TRY(job_check_split_activation(j, g->request->storage, g->volid, err));
         return check_backing(j, g, &there, &nodes, err);
 }
 

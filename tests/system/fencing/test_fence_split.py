@@ -13,6 +13,7 @@ from cluster import ClusterTest, Witness, cluster_is_possible
 from fencecase import FenceCase
 from harness import main, needs_program, run, wait_until
 from monitoring import Inbox
+from qemuguest import write_conf
 
 
 class Watchdog(FenceCase):
@@ -137,6 +138,28 @@ class TwoNodes(Split):
         wait_until(Path(n1.pve, "notes").exists, "n1 takes the files of n2", 60)
         wait_until(lambda: self.node_state("n2", on=n2)["state"] == "incomplete", "n2 learns that it is fenced", 60)
         self.assertEqual((self.writers(), Path(n1.root, "dev/watchdog").stat().st_size), (["n1"], 0))
+
+    def test_each_side_activates_only_the_disks_of_its_own_guests(self):
+        n1, n2 = self.nodes
+        Path(n1.pve, "corosync.conf").write_text(Path(n1.conf).read_text())
+        run("install", "-D", "/bin/true", n1.root + "/etc/storaged/service-control")
+        self.hold_volume(n1)
+        managed = Path(n1.pve, "priv/storaged/managed/plain")  # on such a storage, storaged otherwise relies on leases alone
+        managed.parent.mkdir(parents=True, exist_ok=True)
+        managed.touch()
+        disks = {n: n1.d.alloc("plain", vmid) for n, vmid in ((n1, 101), (n2, 102))}
+        for n, vmid in (n1, 101), (n2, 102):
+            write_conf(n1.pve, vmid, f"scsi0: {disks[n]}\n", node=n.name)
+        n1.wait_unlocked()
+        self.split(n1, n2)
+        for n in self.nodes:
+            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+        for n, other in (n1, n2), (n2, n1):
+            self.denied(f"on node '{other.name}', which may be running with a quorum of its own", "activate", disks[other], on=n)
+            n.d.pvesm("activate", disks[n])
+        n2.d.pvesm("deactivate", disks[n2])
+        n1.d.pvesm("cluster", "expected", 1)
+        n1.d.pvesm("activate", disks[n2])
 
     def test_on_proxmox_ve_the_administrator_vouches_for_a_node_that_is_off(self):
         n1, n2 = self.nodes
