@@ -3,6 +3,7 @@
 import contextlib
 import re
 import threading
+from pathlib import Path
 
 import checks
 from harness import wait_until
@@ -146,7 +147,9 @@ def stall(w, step, hold):
 @fault(is_on, is_new, on_files)
 def full_disk(w, step, hold):
     filler = f"{w.site.top}/n{victim(w, step)}/disk/filler"
-    w.sh(sicken(w, step, "full-disk", lambda n: w.peek(w.healthy(), f"rm {filler}")), f"! cat /dev/zero > {filler}", shown="# its root disk is full")
+    # The harness itself removes the file, because the node may be off by then, and older nodes don't see the disk of one that has joined.
+    n = sicken(w, step, "full-disk", lambda n: Path(filler).unlink(missing_ok=True))
+    w.sh(n, f"! cat /dev/zero > {filler}", shown="# its root disk is full")
 
 
 @fault(all_healthy, on_files)
