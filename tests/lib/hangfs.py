@@ -4,13 +4,16 @@
 While it hangs, it reads requests but does not answer them. The kernel can't withdraw a request that was read, so
 the caller stays in state D even after SIGKILL, as on a disk that has stopped answering.
 """
+import contextlib
 import ctypes
 import errno
 import os
 import select
 import stat
 import struct
+import subprocess
 import threading
+from collections.abc import Iterator
 
 LOOKUP, FORGET, GETATTR, STATFS, INIT, OPENDIR, READDIR, RELEASEDIR = 1, 2, 3, 17, 26, 27, 28, 29
 READLINK, OPEN, READ, FLUSH, INTERRUPT, BATCH_FORGET = 5, 14, 15, 25, 36, 42
@@ -133,3 +136,14 @@ class LinkFs(HangFs):
         link = struct.pack("Q52xII20x", 2, stat.S_IFLNK | 0o777, 1)
         replies = {(LOOKUP, 1): struct.pack("Q32x", 2) + link, (GETATTR, 2): bytes(16) + link, (READLINK, 2): self.target.encode()}
         return (0, replies[op, node]) if (op, node) in replies else super().answer(op, node, data)
+
+
+@contextlib.contextmanager
+def dead_mount(directory: str) -> Iterator[None]:
+    """Covers the directory with a FUSE mount that never answers. Files that are open stay usable."""
+    with open("/dev/fuse", "r+b", buffering=0) as fuse:
+        subprocess.run(["mount", "-i", "-t", "fuse", "-o", "fd=0,rootmode=40000,user_id=0,group_id=0", "dead", directory], stdin=fuse, check=True)
+        try:
+            yield
+        finally:
+            subprocess.run(["umount", "-c", "-l", directory], check=True)

@@ -176,11 +176,38 @@ static bool belongs_on_record(const StorageConfig *s)
         return s->is_shared && *storage_get_source(s);
 }
 
-static bool can_compare(const Core *c, const StorageConfig *s)
+static bool needs_comparison(const StorageConfig *s)
 {
         return belongs_on_record(s) && s->type && s->type->has_identify && !s->broken &&
-               s->type->naming == STORAGED_NAMING_FILE && storage_config_is_enabled_on(s, c->node) &&
+               s->type->naming == STORAGED_NAMING_FILE &&
                (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
+}
+
+static bool can_compare(const Core *c, const StorageConfig *s)
+{
+        return needs_comparison(s) && storage_config_is_enabled_on(s, c->node);
+}
+
+static bool was_compared(json_object *rows, const StorageConfig *s)
+{
+        return json_get_bool(find_row(rows, s), "compared", false);
+}
+
+void storage_aliases_list_undecided(Core *c, const char *storage, StrList *ret)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+        json_object *rows;
+
+        if (!s || !needs_comparison(s))
+                return;
+        rows = get_part(c, "storages");
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *other = c->config->storages[i];
+                const bool is_decided = was_compared(rows, s) && was_compared(rows, other);
+
+                if (other != s && needs_comparison(other) && !is_decided)
+                        strlist_append(ret, other->id);
+        }
 }
 
 /* Calls the storage's worker, and takes ownership of `args`. Fails at once for a storage that is known to be down. */
@@ -370,8 +397,7 @@ static int update(Job *j, void *data, struct storaged_error *err)
         r = k.pairs ? config_parse(c->schema, text, strlen(text), &k.config) : -ENOMEM;
         for (size_t i = 0; r >= 0 && i < k.config->n_storages; i++) {
                 const StorageConfig *s = k.config->storages[i];
-                const Candidate one = { s, .is_new = !json_get_bool(find_row(get_part(c, "storages"), s), "compared",
-                                                                    false) };
+                const Candidate one = { s, .is_new = !was_compared(get_part(c, "storages"), s) };
 
                 r = can_compare(c, s) ? VEC_PUSH(&k.all, one) : 0;
         }

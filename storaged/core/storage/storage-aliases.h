@@ -18,6 +18,11 @@ int storage_aliases_list(Core *c, const char *storage, StrList *ret);
  * can use. The result is valid only until the calling job next waits.
  */
 const char *storage_aliases_find_successor(Core *c, const char *storage);
+/*
+ * Appends the other shared storages that may be aliases of this one, because the comparison of their directories is
+ * still outstanding. That is the case if either storage was empty or did not answer. Never accesses a storage.
+ */
+void storage_aliases_list_undecided(Core *c, const char *storage, StrList *ret);
 /* Tells whether the previous storage with this id kept its data in another place. */
 bool storage_aliases_id_was_elsewhere(Core *c, const StorageConfig *s);
 /*

@@ -57,18 +57,25 @@ void subject_deinit(Subject *s)
 
 /*
  * Returns whether an open file is the volume that the scan looks for, even if it was opened through a link, another
- * mount or a detached mount. A new mount of an export may have another device number. So if the file's path belongs to
- * no known storage, an equal inode and name are enough.
+ * mount or a detached mount. An equal inode and name are enough in two cases: if the file's path belongs to no known
+ * storage, because a new mount of an export may have another device number; and if the file's mount hangs, so that its
+ * device number can't be read.
  */
 static bool is_subject(Subject *s, const OpenFile *f, bool is_located)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
+        bool has_same_name;
+        int r;
 
         if (!subject_is_file(s) || open_file_get_inode(f) != s->st.st_ino)
                 return false;
-        if (!is_located && str_eq(strrchr(f->path, '/'), strrchr(s->path, '/')))
+        has_same_name = str_eq(strrchr(f->path, '/'), strrchr(s->path, '/'));
+        if (!is_located && has_same_name)
                 return true;
-        return lookup_path(f->link, &found) >= 0 && found.st.st_dev == s->st.st_dev;
+        r = lookup_path(f->link, &found);
+        if (r == -ETIMEDOUT)
+                return has_same_name;
+        return r >= 0 && found.st.st_dev == s->st.st_dev;
 }
 
 static int add_file(void *userdata, const OpenFile *f)

@@ -12,10 +12,12 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/job/task.h"
 #include "core/nodes/running.h"
+#include "core/storage/storage-aliases.h"
 #include "core/volume/managed.h"
 #include "core/volume/state.h"
 #include "core/volume/volume-job.h"
@@ -384,8 +386,35 @@ static int check_backing(Job *j, const Checked *g, const Inventory *there, const
 }
 
 /*
- * Refuses an activation if a guest that was started without storaged, and so has no lease, uses the volume. The
- * <vmid>.conf files and the nodes' records say which nodes to ask.
+ * Adds the other online nodes that hold a volume of the same name on a storage that may be an alias of this volume's
+ * storage. Such storages don't share their leases yet, so only the holder can tell whether its guest has the same file.
+ */
+static int add_holders_of_namesakes(Job *j, const VolumeJob *request, StrList *nodes, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+
+        storage_aliases_list_undecided(job_get_core(j), request->storage, &storages);
+        VEC_EACH (storage, &storages) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+                AUTO(freep) char *namesake = xasprintf("%s:%s", *storage, request->volname);
+                AUTO(freep) VolumeRecords *records = NULL;
+                const Member *holder;
+
+                /* A damaged lease on another storage must not keep this guest from starting. */
+                if (job_recall_lease(j, namesake, &records, &ignored) < 0)
+                        continue;
+                holder = membership_find(job_get_core(j)->members, records->lease.node);
+                if (!holder || !holder->is_online)
+                        continue;
+                if (!holder->is_local && !strlist_has(nodes, holder->name))
+                        strlist_append(nodes, holder->name);
+        }
+        return job_check_stop(j, err);
+}
+
+/*
+ * Refuses an activation if a guest uses the volume although the volume has no lease, as when the guest was started
+ * without storaged. The <vmid>.conf files and the nodes' records say which nodes to ask.
  */
 static int check_activation(Job *j, const Checked *g, struct storaged_error *err)
 {
@@ -404,6 +433,7 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
         if (TRY(job_managed_get(j, g->request->storage, err)) == 0)
                 TRY(job_inventory_of_configs(j, g->volid, &confs, err));
         TRY(job_running_find_nodes(j, g->volid, &nodes, err));
+        TRY(add_holders_of_namesakes(j, g->request, &nodes, err));
         INVENTORY_EACH (guest, &confs) {
                 const DiskRef *n = guest_find_disk_ref(guest, g->volid);
                 bool may_write = n && disk_ref_is_current(n) && disk_ref_is_exclusive(n);

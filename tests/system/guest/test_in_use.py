@@ -14,7 +14,7 @@ import unittest
 import urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from hangfs import CaselessFs
+from hangfs import CaselessFs, dead_mount
 from harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
 from qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
 
@@ -304,11 +304,22 @@ class OneNode(Refusals, DaemonTest):
         other = self.d.alloc("st", 101)
         self.conf(f"mp0: {nas}/media,mp=/media\n", 200, kind="lxc")
         QemuGuest(self, self.d, 100, [self.path], more=["-S"])
-        with open("/dev/fuse", "r+b", buffering=0) as fuse:  # nobody ever answers
-            subprocess.run(["mount", "-i", "-t", "fuse", "-o", "fd=0,rootmode=40000,user_id=0,group_id=0", "dead", nas], stdin=fuse, check=True)
-            self.addCleanup(run, "umount", "-l", nas)
+        with dead_mount(nas):
             self.d.pvesm("deactivate", other)
             self.d.pvesm("free", other)
+
+    def test_a_disk_on_a_hanging_mount_is_known_under_another_mount(self):
+        top, second = self.path.split("/images/")[0], self.tmp + "/second"
+        os.mkdir(second)
+        run("mount", "--bind", top, second)
+        self.addCleanup(run, "umount", "-l", second)
+        self.d.add_dir("second", second)
+        self.d.add_dir("apart")
+        alias, namesake = self.volid.replace("st:", "second:"), self.d.alloc("apart", 100, format="qcow2")
+        QemuGuest(self, self.d, 100, [self.path], more=["-S"])
+        with dead_mount(top):
+            self.all_refused(self.d, [("resize", alias, "+4M"), ("snapshot", alias, "one"), ("free", alias)], "is in use by guest 100")
+            self.d.pvesm("free", namesake)
 
     def test_a_mounted_logical_volume_is_seen(self):
         with open(self.root + "/etc/pve/storage.cfg", "a", encoding="utf-8") as f:

@@ -10,7 +10,9 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
+from hangfs import dead_mount
 from harness import main, qemu_reads, qemu_write, run, wait_until
+from qemuguest import QemuGuest
 from release import ReleaseNode, previous_release
 
 NAME = "100/vm-100-disk-0.qcow2"
@@ -100,6 +102,20 @@ class OneWriter(ClusterfsTest):
             self.denied(n2, "is outdated", "activate", f"hand:{NAME}")
             n2.d.pvesm("unmark", f"hand:{NAME}")
             n2.d.pvesm("activate", f"again:{NAME}")
+
+    def test_an_id_that_is_added_while_the_storage_hangs_gives_no_second_writer(self):
+        n1, n2, _ = self.nodes
+        os.mkdir(self.tmp + "/bound")
+        run("mount", "--bind", self.pool, self.tmp + "/bound")
+        self.add("apart")
+        namesake = n1.d.alloc("apart", 100, "vm-100-disk-0.qcow2")
+        n1.d.pvesm("activate", self.volid)
+        QemuGuest(self, n1.d, 100, [n1.d.path(self.volid)], more=["-S"])
+        with dead_mount(self.pool):
+            self.add("bound")
+            for verb in "activate", "free":
+                self.denied(n2, "is in use by guest 100", verb, f"bound:{NAME}")
+            n2.d.pvesm("activate", namesake)
 
     def test_the_marks_of_a_removed_storage_stay_with_its_data(self):
         d, new = self.n1.d, self.add("new")
