@@ -260,7 +260,10 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
         /* Check again, because the task that held the configuration's lock before may have started the guest. */
         if (r >= 0 && g->locks.n > 0)
                 r = job_check_in_use_locked(j, &g->query, intent, &again, err);
-        return r >= 0 && intent == IN_USE_RENAME && g->followers.n > 0 ? note_rename(j, g, err) : r;
+        if (r < 0 || intent != IN_USE_RENAME || g->followers.n == 0)
+                return r;
+        TRY(split_cluster_check_switch(job_get_core(j), err));
+        return note_rename(j, g, err);
 }
 
 static enum in_use_intent intent_of(const VolumeJob *request)

@@ -8,6 +8,35 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/inventory.h"
 
+static bool may_be_split(const Core *c)
+{
+        return c->members && membership_get_split_option(c->members) && !membership_is_majority(c->members);
+}
+
+static bool may_run_apart(const Member *m)
+{
+        return !m->is_online && !m->is_confirmed_off && !m->is_unexpected;
+}
+
+int split_cluster_check_switch(const Core *c, struct storaged_error *err)
+{
+        const Member *members;
+        size_t n = 0;
+
+        if (!may_be_split(c))
+                return 0;
+        members = membership_get_members(c->members, &n);
+        /* A fence does not help here, because a fenced node can still change its own cluster directory. */
+        for (const Member *m = members; m < members + n; m++)
+                if (may_run_apart(m))
+                        return error_set(err, -EROFS,
+                                         "node '%s' may be running with a quorum of its own, and could undo this "
+                                         "change when it returns: make sure that the missing nodes are off, then run "
+                                         "`pvecm expected %u`",
+                                         m->name, (unsigned) membership_count_votes(c->members, true));
+        return 0;
+}
+
 static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
 {
         return fenced_load(&c->paths, nodes, err);
@@ -25,12 +54,9 @@ static int list_missing_nodes(Job *j, const char *storage, StrList *ret, struct 
 
         TRY(job_in_io_thread(j, read_fenced, &fenced, err));
         members = membership_get_members(job_get_core(j)->members, &n);
-        for (const Member *m = members; m < members + n; m++) {
-                const bool is_declared_off = m->is_confirmed_off || m->is_unexpected;
-
-                if (!m->is_online && !is_declared_off && !fenced_is_proven(fenced, m->name, storage))
+        for (const Member *m = members; m < members + n; m++)
+                if (may_run_apart(m) && !fenced_is_proven(fenced, m->name, storage))
                         strlist_append(ret, m->name);
-        }
         return 0;
 }
 
@@ -57,7 +83,7 @@ int job_check_split_activation(Job *j, const char *storage, const char *volid, s
         AUTO(inventory_deinit) Inventory guests = { 0 };
         const Core *c = job_get_core(j);
 
-        if (!c->members || !membership_get_split_option(c->members) || membership_is_majority(c->members))
+        if (!may_be_split(c))
                 return 0;
         TRY(list_missing_nodes(j, storage, &missing, err));
         if (missing.n == 0)

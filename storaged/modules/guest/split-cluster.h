@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Keeps the two sides of a split cluster from both taking the lease of a stopped guest's disk.
+ * Protects the guests' disks while both sides of a split cluster have quorum.
  *
  * With Corosync's two_node and similar options, each side of a split has quorum and a cluster directory of its own, so
  * neither side sees the other's new leases. Both sides do know where each guest was defined before the split. So a side
  * without a majority leaves the disks of the missing nodes' guests to those nodes, and still starts its own guests.
+ *
+ * When the split ends, the cluster keeps the directory of only one side. So a side without a majority does not move or
+ * rename disks either: the guest's configuration could return to the old volume.
  */
 #include "core/job/job.h"
 
@@ -14,3 +17,8 @@
  * before this node takes the lease of a volume that has none.
  */
 int job_check_split_activation(Job *j, const char *storage, const char *volid, struct storaged_error *err);
+/*
+ * Fails with -EROFS if the end of a split may undo this node's changes to the cluster directory. Call this before a
+ * guest is switched to another volume.
+ */
+int split_cluster_check_switch(const Core *c, struct storaged_error *err);

@@ -29,6 +29,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/block-job.h"
 #include "modules/guest/control.h"
+#include "modules/guest/split-cluster.h"
 #include "modules/guest/switch.h"
 #include "modules/move/graph.h"
 #include "modules/move/outcome.h"
@@ -433,6 +434,7 @@ static int commit_switch(Session *s)
         GuestSwitch pairs[MOVE_DISKS_MAX];
 
         assert(m->state == MOVE_SWITCHING);
+        TRY(split_cluster_check_switch(job_get_core(s->job), s->err)); /* the cluster may have split during the copy */
         if (!guest_has_config(&m->disks[0]->source.use.guest)) {
                 s->notes->is_committed = true;
                 return save_journal(s);

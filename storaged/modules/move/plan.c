@@ -18,6 +18,7 @@
 #include "host/args.h"
 #include "modules/guest/domain/ceph-login.h"
 #include "modules/guest/places.h"
+#include "modules/guest/split-cluster.h"
 #include "modules/move/driver.h"
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
@@ -750,7 +751,8 @@ static int check_storages_usable(Core *c, const StorageConfig *from, const PlanT
 {
         TRY(draining_check(c, to->id, err));
         TRY(node_check_quorum(c, to->config, err));
-        return node_check_quorum(c, from, err);
+        TRY(node_check_quorum(c, from, err));
+        return split_cluster_check_switch(c, err);
 }
 
 /* Describes a target storage from its row of status_query(). The result borrows strings from `status` and `why`. */

@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/managed.h"
+#include "modules/guest/split-cluster.h"
 #include "modules/move/old-file.h"
 #include "modules/move/outcome.h"
 #include "wire/json-literal.h"
@@ -84,6 +85,7 @@ static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error
         if (!source_is_image(&d->source))
                 pair.format = "raw";
         pair.with_snapshots = d->plan.snapshots.fate != SNAPSHOTS_LOST;
+        TRY(split_cluster_check_switch(job_get_core(j), err)); /* the cluster may have split during the copy */
         TRY(move_announce_switch(j, m, err));
         TRY(check_untouched(j, d, err));
 

@@ -13,7 +13,7 @@ from cluster import ClusterTest, Witness, cluster_is_possible
 from fencecase import FenceCase
 from harness import main, needs_program, run, wait_until
 from monitoring import Inbox
-from qemuguest import write_conf
+from qemuguest import QemuGuest, write_conf
 
 
 class Watchdog(FenceCase):
@@ -160,6 +160,37 @@ class TwoNodes(Split):
         n2.d.pvesm("deactivate", disks[n2])
         n1.d.pvesm("cluster", "expected", 1)
         n1.d.pvesm("activate", disks[n2])
+
+    def test_no_side_switches_a_guest_to_another_volume(self):
+        """The other side's cluster directory may be the one that is kept, and has the old volume."""
+        n1, n2 = self.nodes
+        Path(n1.pve, "corosync.conf").write_text(Path(n1.conf).read_text())
+        run("install", "-D", "/bin/true", n1.root + "/etc/storaged/service-control")
+        self.hold_volume(n1)
+        n1.d.add_dir("other", self.tmp + "/other", shared=1)
+        stopped, running = (n1.d.alloc("plain", vmid, size="8192", format="raw") for vmid in (101, 102))
+        confs = {volume: Path(write_conf(n1.pve, vmid, f"virtio0: {volume}\n", node="n1")) for vmid, volume in ((101, stopped), (102, running))}
+        for volume in confs:
+            Path(n1.d.path(volume)).write_bytes(b"x" * (8 << 20))
+        QemuGuest(self, n1.d, 102, [n1.d.path(running)], more=["-S"])
+        moves = [n1.d.post(n1.d.at("plain", f"/content/{volume}/move"), target_storage="other", bwlimit=16) for volume in confs]
+        wait_until(lambda: len(list(Path(self.tmp, "other/images").glob("*/*"))) >= 2, "both copies have begun")
+        n1.wait_unlocked()
+        self.split(n1, n2)
+        wait_until(lambda: n1.online() == ["n1"] and n1.quorate() and n1.is_writable(), "n1 has a quorum of its own", 60)
+
+        refusal = "node 'n2' may be running with a quorum of its own, and could undo this change"
+        for upid in moves:
+            n1.d.pvesm("task", "limit", upid, "0")
+            self.assertIn(refusal, n1.d.wait_task(upid)["exitstatus"])
+        for words in ("move", stopped, "other"), ("move", running, "other"), ("rename", stopped, "--name", "vm-101-disk-7.raw"):
+            self.denied(refusal, *words, on=n1)
+        for volume, conf in confs.items():
+            self.assertIn(volume, conf.read_text())
+        n1.d.pvesm("cluster", "expected", 1)
+        for volume, conf in confs.items():
+            n1.d.pvesm("move", volume, "other")
+            self.assertIn("other:", conf.read_text())
 
     def test_on_proxmox_ve_the_administrator_vouches_for_a_node_that_is_off(self):
         n1, n2 = self.nodes
