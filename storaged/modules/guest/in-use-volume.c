@@ -404,9 +404,9 @@ static int add_holders_of_namesakes(Job *j, const VolumeJob *request, StrList *n
                 const Member *holder;
 
                 /* A damaged lease on another storage must not keep this guest from starting. */
-                if (job_recall_lease(j, namesake, &records, &ignored) < 0)
+                if (job_recall_lease(j, namesake, &records, &ignored) < 0 || !volume_get_holder(records))
                         continue;
-                holder = membership_find(job_get_core(j)->members, records->lease.node);
+                holder = membership_find(job_get_core(j)->members, volume_get_holder(records));
                 if (!holder || !holder->is_online)
                         continue;
                 if (!holder->is_local && !strlist_has(nodes, holder->name))
