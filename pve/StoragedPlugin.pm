@@ -23,7 +23,7 @@ BEGIN {
 
 use parent 'PVE::Storage::Plugin';
 
-our $VERSION = '0.5.0';
+our $VERSION = '0.6.0';
 
 my $NEWEST_API = 17;
 

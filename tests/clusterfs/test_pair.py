@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from cluster import NODE, Witness
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import main, needs_program, run, wait_until
-from release import previous_release
+from release import release
 
 
 def log_of(node):
@@ -119,10 +119,10 @@ class Pair(ClusterfsTest):
         n1.start_fs()
         self.wait_writable(n1)
 
-    def test_the_previous_release_makes_no_promise(self):
+    def test_release_0_4_0_makes_no_promise(self):
         n1, n2 = self.nodes
         n2.stop_fs()
-        with mock.patch("clusterfs.BUILD", previous_release()):
+        with mock.patch("clusterfs.BUILD", release("0.4.0")):
             n2.start_fs()
         self.wait_writable(n2, n1)
         n2.stop_fs(signal.SIGKILL)

@@ -14,7 +14,7 @@ def first_release(*more):
 
 def previous_release(*more):
     """The only other release that a cluster may run."""
-    return release("0.4.0", *more)
+    return release("0.5.0", *more)
 
 
 def release(name, *more):

@@ -13,8 +13,8 @@ ALWAYS, SOAK = "always", "soak"
 GATE = {ALWAYS, "1"}  # the tiers that every commit must pass: one with sanitizers, one without
 GATE_BUDGET, CHECK_BUDGET = 1650, 13000  # CPU seconds
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd", "site"}
-NEEDS = IMAGES | {"release", "0.2.0", "0.3.0", "0.4.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian",
-                  "backup", "alone", "idle", "once"}
+NEEDS = IMAGES | {"release", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian",
+                  "lintian", "backup", "alone", "idle", "once"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",

@@ -23,11 +23,11 @@ bool release_is_too_old(const char *version)
 
 /*
  * Returns whether the record that the node publishes for fencing shows a supported release, which sets the flag
- * "volume-locks" there. Releases before 0.4.0 rewrite the record without this flag when they start.
+ * "volume-types" there. Releases before 0.5.0 rewrite the record without this flag when they start.
  */
 bool release_is_announced(const Core *c, const char *node)
 {
-        return json_get_bool(json_get(c->node_records, node), "volume-locks", false);
+        return json_get_bool(json_get(c->node_records, node), "volume-types", false);
 }
 
 bool release_is_absent(const Core *c, const char *node)
@@ -35,15 +35,27 @@ bool release_is_absent(const Core *c, const char *node)
         return c->node_records && !json_get(c->node_records, node) && !json_get(old_versions, node);
 }
 
-bool releases_are_announced(const Core *c)
+const char *releases_find_unannounced(const Core *c)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
 
         for (const Member *m = members; m < members + n; m++)
                 if (!m->is_local && !release_is_announced(c, m->name))
-                        return false;
-        return true;
+                        return m->name;
+        return NULL;
+}
+
+bool releases_are_announced(const Core *c)
+{
+        return !releases_find_unannounced(c);
+}
+
+bool release_is_current(const Core *c, const char *node)
+{
+        const char *release = json_get_string(json_get(c->node_records, node), "release");
+
+        return str_eq(node, c->node) || (release && strverscmp(release, STORAGED_VERSION) >= 0);
 }
 
 const char *releases_find_older(const Core *c)
@@ -52,7 +64,7 @@ const char *releases_find_older(const Core *c)
         const Member *members = membership_get_members(c->members, &n);
 
         for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && !json_get_bool(json_get(c->node_records, m->name), "volume-types", false))
+                if (!m->is_local && !release_is_current(c, m->name))
                         return m->name;
         return NULL;
 }

@@ -12,7 +12,7 @@
  */
 #include "core/job/background-task.h"
 
-#define RELEASE_PREVIOUS "0.4.0"
+#define RELEASE_PREVIOUS "0.5.0"
 
 /* Tells whether a version is older than the previous release. Returns false for NULL. */
 bool release_is_too_old(const char *version);
@@ -27,6 +27,10 @@ bool release_is_absent(const Core *c, const char *node);
  * Returns whether the records of all other members, including offline ones, show the previous release or a newer one.
  */
 bool releases_are_announced(const Core *c);
+/* Returns another member whose record does not show the previous release or a newer one, or NULL. */
+const char *releases_find_unannounced(const Core *c);
+/* Returns whether the node's record shows this release or a newer one. This node itself always does. */
+bool release_is_current(const Core *c, const char *node);
 /*
  * Returns a member that last ran an older release than this one, or has never run storaged. Returns NULL if there is
  * none.

@@ -154,7 +154,7 @@ static int check_volume_types(const Edit *e, struct storaged_error *err)
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
         const StorageConfig *s = config_find(e->after, e->id);
         const char *content = s && pairs_get(&e->pairs, "content") ? storage_config_get(s, "content") : NULL;
-        const char *older = releases_find_older(e->core);
+        const char *older = releases_find_unannounced(e->core);
         bool has_volume_type = false;
 
         if (content && strlist_split(&words, content, ",") < 0)

@@ -345,12 +345,12 @@ int fencing_state_make_record(bool has_watchdog, json_object **ret)
         addresses = strlist_join(&list, ",");
         alloc_check(addresses);
         /*
-         * The flags "volume-locks" and "volume-types" tell other nodes which features this release supports. They are
-         * read by core/nodes/releases.c, core/storage/definition.c and nodes with release 0.4.0. Older releases rewrite
-         * this record without them.
+         * The last three members tell other nodes which release this is; see core/nodes/releases.c. "volume-locks" came
+         * with 0.4.0, "volume-types" with 0.5.0, and "release" with 0.6.0. An older release rewrites this record
+         * without the members that it does not know.
          */
         *ret = JSON_OBJECT(J_STRING("boot", boot), J_STRING("addresses", addresses), J_STRING("nvme-host", nvme_host),
                            J_BOOL01("watchdog", has_watchdog), J_BOOL01("volume-locks", true),
-                           J_BOOL01("volume-types", true));
+                           J_BOOL01("volume-types", true), J_STRING("release", STORAGED_VERSION));
         return 0;
 }

@@ -93,7 +93,7 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
                 step = xasprintf("asking %s", subject);
         }
         if (agent == AGENT_LIBVIRT)
-                JSON_SET(all, J_BOOL01("has-older-nodes", releases_find_older(c) != NULL));
+                JSON_SET(all, J_BOOL01("has-older-nodes", releases_find_unannounced(c) != NULL));
         call.label = programs[agent];
         call.step = step ?: "looking for guests";
         call.subject = subject;

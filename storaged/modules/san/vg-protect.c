@@ -41,7 +41,7 @@ static int check_pve(Job *j, const char *storage, struct storaged_error *err)
         if (r == 0)
                 return error_set(err, -EOPNOTSUPP, "storage '%s' is not managed: run `pvesm manage %s` first", storage,
                                  storage);
-        older = releases_find_older(job_get_core(j));
+        older = releases_find_unannounced(job_get_core(j));
         if (older)
                 return error_set(err, -EOPNOTSUPP, "node '%s' does not run this release of storaged: upgrade it first",
                                  older);

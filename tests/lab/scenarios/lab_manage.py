@@ -11,7 +11,7 @@ from labcase import LabCase
 from lablvm import LvmWords
 from labkit import san
 
-LOADED = json.dumps({"api": 15, "plugin": "0.5.0", "types": {"lvm": 1}, "problems": []})
+LOADED = json.dumps({"api": 15, "plugin": "0.6.0", "types": {"lvm": 1}, "problems": []})
 CHECK = "/usr/share/storaged/pve-check"
 NODES = (1, 2)
 

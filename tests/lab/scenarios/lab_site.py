@@ -13,7 +13,7 @@ from manual import Manual
 from sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
 from labkit import cluster, systemd  # sitecase has added its folder to the path
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION = "efb497d7256b557b86c7574da8a2c121490eb97c", "0.4.0"
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "ae39b4dccc8f0ae2eb0fdb40b1b34929bcb32c0f", "0.5.0"
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
 
 

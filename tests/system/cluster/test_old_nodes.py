@@ -14,7 +14,7 @@ from release import ReleaseNode, previous_release, release
 
 NAME = "100/vm-100-disk-0.qcow2"
 VOLUME = "pool:" + NAME
-TOO_OLD = "node 'n3' runs storaged 0.3.0, which is too old for this cluster: upgrade it to 0.4.0 or newer"
+TOO_OLD = "node 'n3' runs storaged 0.4.0, which is too old for this cluster: upgrade it to 0.5.0 or newer"
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
@@ -82,11 +82,11 @@ class OldNodes(ClusterfsTest):
         d.pvesm("free", d.alloc("pool", 101))
         self.assertEqual(self.reported(), [])
 
-    def test_a_node_of_0_3_0_is_reported_until_it_is_upgraded(self):
+    def test_a_node_of_0_4_0_is_reported_until_it_is_upgraded(self):
         self.begin(BUILD)
         n1, n3 = self.n1, self.n3
         self.add("twin")
-        self.run_on_n3(release("0.3.0"))
+        self.run_on_n3(release("0.4.0"))
         self.wait_reported(TOO_OLD)
         self.assertIn(TOO_OLD, self.reported("/cluster/doctor"))
         self.assertIn(TOO_OLD, n1.d.pvesm("cluster", "upgrade-check", check=False).out)
@@ -110,6 +110,7 @@ class OldNodes(ClusterfsTest):
             n3.d.pvesm("deactivate", "twin:" + NAME)
 
         with self.subTest("two holders that 0.3.0 has made"):
+            self.run_on_n3(release("0.3.0"))
             n1.d.pvesm("activate", VOLUME)
             n3.d.pvesm("activate", "twin:" + NAME)
             self.denied(n1, "on both node 'n1' and node 'n3'", "activate", VOLUME)
@@ -120,9 +121,9 @@ class OldNodes(ClusterfsTest):
         self.wait_reported()
         self.assert_all_works()
 
-    def test_an_offline_node_of_0_3_0_is_in_nobodys_way(self):
+    def test_an_offline_node_of_0_4_0_is_in_nobodys_way(self):
         self.begin(BUILD)
-        self.run_on_n3(release("0.3.0"))
+        self.run_on_n3(release("0.4.0"))
         self.wait_reported(TOO_OLD)
         self.n3.d.stop()
         self.n3.kill_corosync()
@@ -130,11 +131,11 @@ class OldNodes(ClusterfsTest):
         self.assert_all_works()
         self.assert_takes_the_storages_lock()
 
-    def test_a_node_that_only_votes_is_in_nobodys_way_until_0_3_0_starts_there(self):
+    def test_a_node_that_only_votes_is_in_nobodys_way_until_0_4_0_starts_there(self):
         self.begin(None)
         self.assert_all_works()
         self.assert_takes_the_storages_lock()
-        self.n3.build = release("0.3.0")
+        self.n3.build = release("0.4.0")
         self.n3.start()
         self.wait_reported(TOO_OLD)
         self.n3.d.stop()

@@ -57,6 +57,9 @@ class OldPlugins(DaemonTest):
     def test_plugin_of_0_4_0(self):
         self.check_life_of_a_volume("0.4.0")
 
+    def test_plugin_of_0_5_0(self):
+        self.check_life_of_a_volume("0.5.0")
+
 
 if __name__ == "__main__":
     main()

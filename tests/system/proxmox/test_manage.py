@@ -20,7 +20,7 @@ from harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait
 from lockd import Lockd
 from qemuguest import QemuGuest, counts, write_conf
 
-LOADED = {"api": 15, "plugin": "0.5.0", "types": dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1), "problems": []}
+LOADED = {"api": 15, "plugin": "0.6.0", "types": dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1), "problems": []}
 RBD = ("--pool", "p", "--monhost", "127.0.0.1:1", "--disable", 1)
 
 

@@ -490,13 +490,13 @@ class MixedReleases(SeparateTest):
     n_nodes = 2
 
     def test_a_node_of_the_previous_release_may_stay_but_an_older_one_blocks(self):
-        old = release("0.3.0")
+        old = release("0.4.0")
         self.begin()
         self.add_guest(101)
         self.first.d.stop()
         self.first.start(build=old)
         self.wait_cluster(self.nodes)
-        self.assertIn("node 'n1' runs storaged 0.3.0", self.node.d.pvesm("separate", "plan", "n1", *options(TARGET), check=False).out)
+        self.assertIn("node 'n1' runs storaged 0.4.0", self.node.d.pvesm("separate", "plan", "n1", *options(TARGET), check=False).out)
         self.first.d.stop()
         self.first.start(build=previous_release())
         self.wait_cluster(self.nodes)

@@ -22,7 +22,7 @@ from migrating import Migrating
 from monitoring import Clock, Inbox, RecordedSan, replace, run_round
 from qemuguest import QEMU, QemuGuest, write_conf
 from recorded import FIRST
-from release import ReleaseNode, previous_release
+from release import ReleaseNode, release
 
 SECOND = FIRST[:-1] + "2"
 
@@ -204,7 +204,7 @@ class Cluster(ClusterfsTest):
             n.start_fs()
         for n in self.nodes:
             wait_until(n.is_writable, f"{n.name}: clusterfs is quorate", 60)
-        n3.build = previous_release()
+        n3.build = release("0.4.0")
         for n in self.nodes:
             Traffic(self, n.root, {"dm-0": 10 * n.id})
             n.start()
