@@ -76,6 +76,23 @@ int domain_xml_read_pid(const char *xml)
         return (int) strtol(find_value(strstr(xml, "<domstatus "), " pid='") ?: "", NULL, 10);
 }
 
+enum domain_copy domain_xml_read_copy(const char *status)
+{
+        const char *state = status ? strstr(status, "<domstatus ") : NULL,
+                   *job = status ? strstr(status, "<job ") : NULL;
+        const bool is_paused_for_it = find_value(state, " state='paused' reason='migration'");
+
+        if (!status)
+                return DOMAIN_COPY_NONE;
+        if (find_value(state, " state='shutdown'"))
+                return DOMAIN_COPY_ENDING;
+        if (is_paused_for_it && find_value(job, " async='migration in'"))
+                return DOMAIN_COPY_WAITING;
+        if (find_value(job, " async='migration "))
+                return DOMAIN_COPY_MIGRATING;
+        return is_paused_for_it ? DOMAIN_COPY_LEFT_PAUSED : DOMAIN_COPY_ACTIVE;
+}
+
 bool domain_xml_is_taking_snapshot(const char *xml)
 {
         return find_value(strstr(xml, "<job "), " async='snapshot'") != NULL;

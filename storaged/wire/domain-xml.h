@@ -21,6 +21,16 @@ typedef struct DomainDisks {
         bool is_taking_snapshot; /* each disk may be about to get an overlay */
 } DomainDisks;
 
+/* What a status file shows of a node's copy of a guest. During a migration, two nodes have a copy. */
+enum domain_copy {
+        DOMAIN_COPY_NONE,
+        DOMAIN_COPY_ENDING,
+        DOMAIN_COPY_WAITING,     /* libvirt is migrating the guest to this node, where it has not run yet */
+        DOMAIN_COPY_MIGRATING,   /* libvirt is migrating the guest away, or to this node by post-copy */
+        DOMAIN_COPY_LEFT_PAUSED, /* a migration has paused the guest, and its job has ended */
+        DOMAIN_COPY_ACTIVE,      /* the guest runs, or is paused for another reason */
+};
+
 extern const JsonField domain_disks_fields[];
 
 void domain_disks_deinit(DomainDisks *d);
@@ -39,5 +49,7 @@ bool domain_xml_has_source(const char *xml, const char *image);
 void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE]);
 /* Returns QEMU's process id from a status file, or 0. */
 int domain_xml_read_pid(const char *xml);
+/* `status` is NULL if the guest has no status file. */
+enum domain_copy domain_xml_read_copy(const char *status);
 bool domain_xml_is_taking_snapshot(const char *xml);
 void domain_xml_unescape(char *text);

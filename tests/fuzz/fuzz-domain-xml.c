@@ -16,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (!xml || domain_xml_read_disks(xml, &d) < 0)
                 return 0;
         (void) domain_xml_read_pid(xml);
+        assert(domain_xml_read_copy(xml) != DOMAIN_COPY_NONE);
         assert(!domain_xml_has_source(xml, "/disk") || strstr(xml, "<source "));
         assert(!strchr(d.uuid, '/'));
         VEC_EACH (disk, &d.all)

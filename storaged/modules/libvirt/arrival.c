@@ -6,11 +6,11 @@
  */
 #include "modules/libvirt/arrival.h"
 
-#include <assert.h>
 #include <errno.h>
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/background-task.h"
 #include "core/job/record.h"
@@ -20,14 +20,18 @@
 #include "core/volume/state.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/control.h"
+#include "modules/guest/domain/domain.h"
 #include "modules/guest/incidents.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/record-kinds.h"
 #include "modules/ha-state/survivor.h"
+#include "modules/libvirt/copy.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define SEARCH_PAUSE_USEC USEC_PER_SEC
 #define POLL_USEC (200 * USEC_PER_MSEC)
+#define UNSEEN_USEC USEC_PER_SEC /* the longest gap between two checks in which a copy counts as not having run */
 
 typedef struct Arrival {
         Ticket ticket;
@@ -36,6 +40,7 @@ typedef struct Arrival {
         ArrivalFacts facts;
         uint64_t source_since_usec;
         uint64_t searched_usec;
+        uint64_t waiting_usec;  /* when the copy here was last seen before its first run; 0 if it is past that */
         bool is_failure_logged; /* the last check has failed, and the failure is logged */
 } Arrival;
 
@@ -51,9 +56,19 @@ enum arrival_source arrival_judge_copy(const Guest *copy)
 
 enum arrival_step arrival_next(const ArrivalFacts *f)
 {
+        const bool may_end_source = !f->needs_source && !f->is_aborted && !f->is_source_old;
+        const bool replaces_source = f->has_run && may_end_source;
+
         switch (f->source) {
         case SOURCE_RUNNING:
-                return ARRIVAL_END;
+                /* If storaged has paused the copy here, the source's has written since, and has the newer memory. */
+                return replaces_source && !f->is_held ? ARRIVAL_END_SOURCE : ARRIVAL_END;
+        case SOURCE_ABANDONED:
+                if (replaces_source)
+                        return ARRIVAL_END_SOURCE;
+                return f->has_run || f->needs_source ? ARRIVAL_WAIT : ARRIVAL_END;
+        case SOURCE_PAUSED:
+                return replaces_source && f->source_usec >= ARRIVAL_CONFIRM_USEC ? ARRIVAL_END_SOURCE : ARRIVAL_WAIT;
         case SOURCE_SILENT:
                 return f->is_running && f->source_usec >= ARRIVAL_SILENCE_USEC ? ARRIVAL_PAUSE : ARRIVAL_WAIT;
         case SOURCE_ENDED:
@@ -62,8 +77,6 @@ enum arrival_step arrival_next(const ArrivalFacts *f)
                         return ARRIVAL_RESUME;
                 return f->source == SOURCE_ENDED && f->source_usec >= ARRIVAL_COMMIT_USEC ? ARRIVAL_COMMIT
                                                                                           : ARRIVAL_WAIT;
-        case SOURCE_PAUSED:
-                break;
         }
         return ARRIVAL_WAIT;
 }
@@ -85,13 +98,25 @@ static bool is_open(Job *j, Arrival *a)
         if (job_read_lease(j, a->ticket.volume, &v, &ignored) < 0)
                 return true;
         a->place = volume_get_place(v, a->ticket.target);
+        a->facts.is_aborted = v->ticket.state == TICKET_ABORTING;
         return volume_is_migrating(v) && v->ticket.created == a->ticket.created &&
                str_eq(v->ticket.target, a->ticket.target) && v->ticket.state != TICKET_COMMITTING;
 }
 
 /* --- watching an arriving guest and its copy on the source node */
 
-static enum arrival_source ask_source(Job *j, const Arrival *a)
+/* Adds what libvirt's files on the source show to `source`, the state of a copy that is paused or running. */
+static enum arrival_source ask_for_job(Job *j, Arrival *a, enum arrival_source source)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the question is repeated in the next check */
+        const int copy = job_copy_ask_state(j, a->ticket.source, a->guest.uuid, &ignored);
+        const bool is_left_alone = copy == DOMAIN_COPY_LEFT_PAUSED || copy == DOMAIN_COPY_ACTIVE;
+
+        a->facts.is_source_old = copy_is_unsupported(copy);
+        return source == SOURCE_PAUSED && is_left_alone ? SOURCE_ABANDONED : source;
+}
+
+static enum arrival_source ask_source(Job *j, Arrival *a)
 {
         const NodeCall call = { .node = a->ticket.source, .method = "GET", .path = { "guests" } };
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -103,13 +128,79 @@ static enum arrival_source ask_source(Job *j, const Arrival *a)
                                                                                                 : SOURCE_SILENT;
         if (guest_from_json(json_find_row(guests, "uuid", a->guest.uuid), &copy) < 0)
                 return SOURCE_SILENT;
-        return arrival_judge_copy(&copy);
+        const enum arrival_source source = arrival_judge_copy(&copy);
+        return source == SOURCE_PAUSED || source == SOURCE_RUNNING ? ask_for_job(j, a, source) : source;
 }
 
-static int call_libvirt(Job *j, const Arrival *a, const char *op, json_object **ret, struct storaged_error *err)
+static enum domain_copy read_status(const Core *c, const Arrival *a)
 {
-        assert(a->guest.uuid);
-        return job_agent(j, AGENT_LIBVIRT, op, &a->guest, NULL, ret, err);
+        AUTO(freep) char *status = domain_read_file(c, "run", a->guest.id);
+
+        return domain_xml_read_copy(status);
+}
+
+/*
+ * Returns whether the copy on this node still waits for libvirt to finish the migration. If virsh ends just after the
+ * memory is copied, libvirt ends that copy and leaves the source's paused, which is then resumed.
+ */
+static bool follow_waiting_copy(Core *c, Arrival *a)
+{
+        const enum domain_copy copy = read_status(c, a);
+        const bool is_waiting = copy == DOMAIN_COPY_WAITING || copy == DOMAIN_COPY_LEFT_PAUSED;
+        const bool has_just_waited = a->waiting_usec > 0 && now_usec() < a->waiting_usec + UNSEEN_USEC;
+
+        if (has_just_waited && (copy == DOMAIN_COPY_ENDING || copy == DOMAIN_COPY_NONE))
+                copy_resume_on_source(c, &a->ticket, a->guest.uuid);
+        a->waiting_usec = is_waiting ? now_usec() : 0;
+        if (is_waiting) {
+                a->facts.has_run = false;
+                a->source_since_usec = 0;
+        }
+        return is_waiting;
+}
+
+/* Updates the facts about the copy on this node. Returns 1 if the guest's memory has arrived, else 0, or an error. */
+static int read_own_copy(Job *j, Arrival *a, struct storaged_error *err)
+{
+        AUTO_JSON *args = JSON_OBJECT(J_BOOL01("with-disk-use", !a->facts.has_run)), *here = NULL;
+        int r = job_agent(j, AGENT_LIBVIRT, "state", &a->guest, args, &here, err);
+
+        if (r < 0 && r != -ESRCH)
+                return r;
+        if (!json_get_bool(here, "arrived", false))
+                return 0;
+        a->facts.is_running = str_eq(json_get_string(here, "status"), "running");
+        /* A paused copy may have run between two checks, or while storaged was down. Its disks then show that. */
+        if (!str_eq(json_get_string(here, "status"), "paused") || json_get_bool(here, "used-disks", false))
+                a->facts.has_run = true;
+        a->facts.needs_source = read_status(job_get_core(j), a) == DOMAIN_COPY_MIGRATING;
+        return 1;
+}
+
+static int end_own_copy(Job *j, Arrival *a, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+
+        if (a->facts.has_run)
+                incidents_note_double_run(c, a->guest.id, a->ticket.source);
+        TRY(job_agent(j, AGENT_LIBVIRT, "destroy", &a->guest, NULL, NULL, err));
+        a->facts.is_held = false;
+        log_error("guest %s: its migration has failed, and it stays on node '%s': ended the copy here", a->guest.id,
+                  a->ticket.source);
+        if (!a->facts.has_run)
+                copy_resume_on_source(c, &a->ticket, a->guest.uuid);
+        return 0;
+}
+
+/* libvirt's hook on the source then commits the migration tickets of all the guest's disks. */
+static int end_source_copy(Job *j, Arrival *a, struct storaged_error *err)
+{
+        if (a->facts.source == SOURCE_RUNNING)
+                incidents_note_double_run(job_get_core(j), a->guest.id, a->ticket.source);
+        TRY(job_copy_end_on_source(j, &a->ticket, a->guest.uuid, err));
+        log_warning("guest %s: its migration was not finished, but it has run here: ended the copy on node '%s'",
+                    a->guest.id, a->ticket.source);
+        return 0;
 }
 
 static int note_pause(Job *j, void *arrival, struct storaged_error *err)
@@ -141,14 +232,10 @@ static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged
                         log_warning("guest %s: resumed, because it no longer runs on node '%s'", id, source);
                 break;
         case ARRIVAL_END:
-                r = call_libvirt(j, a, "destroy", NULL, err);
-                if (r >= 0)
-                        log_error("guest %s: its migration has failed, and it runs on node '%s' again: ended the copy "
-                                  "here",
-                                  id, source);
-                if (a->facts.is_running || a->facts.is_held)
-                        incidents_note_double_run(job_get_core(j), id, source);
-                a->facts.is_held &= r < 0;
+                r = end_own_copy(j, a, err);
+                break;
+        case ARRIVAL_END_SOURCE:
+                r = end_source_copy(j, a, err);
                 break;
         case ARRIVAL_COMMIT:
                 r = job_migrate_volume(
@@ -160,20 +247,21 @@ static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged
 
 static int check_arrival(Job *j, Arrival *a, struct storaged_error *err)
 {
-        AUTO_JSON *here = NULL;
         enum arrival_source source;
-        int r = call_libvirt(j, a, "state", &here, err);
+        int r = read_own_copy(j, a, err);
 
-        if (r < 0 || !json_get_bool(here, "arrived", false)) {
+        if (r <= 0) {
                 a->source_since_usec = 0;
-                return r == -ESRCH ? 0 : r;
+                return r;
         }
         source = ask_source(j, a);
         if (source != a->facts.source || a->source_since_usec == 0)
                 a->source_since_usec = now_usec();
         a->facts.source = source;
         a->facts.source_usec = now_usec() - a->source_since_usec;
-        a->facts.is_running = str_eq(json_get_string(here, "status"), "running");
+        /* Somebody may have resumed the copy here while the source was asked. */
+        if (!a->facts.has_run && TRY(read_own_copy(j, a, err)) == 0)
+                return 0;
         /*
          * Check again that the migration is unfinished. The source's answer may have been slow, and the guest may have
          * migrated back meanwhile.
@@ -204,9 +292,10 @@ static bool is_ours(const Core *c, const Arrival *a)
 static int watch_guest(Job *j, void *data, struct storaged_error *err)
 {
         Arrival *a = data;
+        const bool needs_check = !is_ours(job_get_core(j), a) && !follow_waiting_copy(job_get_core(j), a);
 
         if (is_open(j, a)) {
-                if (!is_ours(job_get_core(j), a))
+                if (needs_check)
                         log_result(a, check_arrival(j, a, err), err);
                 return BACKGROUND_E_AGAIN;
         }
@@ -290,6 +379,15 @@ static const BackgroundTask ticket_background_task = {
         .retry_first_usec = POLL_USEC,
         .retry_max_usec = POLL_USEC,
 };
+
+void arrival_watch_guest(Core *c, const Ticket *t, const char *name, const char *uuid)
+{
+        const Guest g = { .id = (char *) name, .uuid = (char *) uuid };
+
+        /* A failure is ignored, because the ticket's own task finds the guest a little later. */
+        if (membership_find(c->members, t->source) && !background_task_has(c, &guest_background_task, uuid))
+                (void) add_background_task(c, &guest_background_task, t, &g);
+}
 
 void arrival_watch(Core *c, const Ticket *t)
 {

@@ -13,10 +13,12 @@
 #include "modules/guest/record-kinds.h"
 #include "modules/guest/resume.h"
 #include "modules/libvirt/command.h"
+#include "modules/libvirt/copy.h"
 #include "modules/libvirt/hook/hook.h"
 #include "modules/libvirt/new-disk.h"
 #include "modules/libvirt/recover.h"
 #include "modules/migration/autostart.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 static bool shows_volid(const Request *r, json_object *volid)
@@ -203,8 +205,37 @@ static void show_saved(Request *r)
                 request_reply(r, note);
 }
 
-static const ParamSpec saved_params[] = {
+static const ParamSpec uuid_params[] = {
         { .name = "uuid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The UUID of a libvirt guest." },
+        { 0 },
+};
+
+static void show_copy(Request *r)
+{
+        request_reply_take(
+                r, JSON_OBJECT(J_STRING("state", copy_states[copy_get_state(r->core, request_get(r, "uuid"))])));
+}
+
+static int run_copy_action(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        const enum copy_action action =
+                str_eq(request_get(r, "action"), copy_actions[COPY_END]) ? COPY_END : COPY_RESUME;
+
+        (void) ret;
+        return job_copy_act(j, action, request_get(r, "uuid"), request_get(r, "volume"), err);
+}
+
+static const ParamSpec copy_params[] = {
+        { .name = "uuid", .flags = PARAM_REQUIRED, .max_length = 36, .description = "The UUID of a libvirt guest." },
+        { .name = "volume",
+          .flags = PARAM_REQUIRED,
+          .max_length = 1024,
+          .description = "One of its volumes with a migration ticket." },
+        { .name = "action",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = copy_actions,
+          .description = "end: the guest has run on the target; resume: it has ended there without ever running." },
         { 0 },
 };
 
@@ -323,9 +354,16 @@ const Route guest_routes[] = {
         { "POST", "/nodes/{node}/guests/hook", hook_params, .permission = PERMIT_ROOT,
           .description = "For libvirt's hook: checks a guest, and takes or releases its leases.",
           .handler = report_event },
-        { "GET", "/nodes/{node}/guests/saved", saved_params, .permission = PERMIT_ROOT,
+        { "GET", "/nodes/{node}/guests/saved", uuid_params, .permission = PERMIT_ROOT,
           .description = "For other nodes: this node's note about a guest's saved memory, or null.",
           .handler = show_saved },
+        { "GET", "/nodes/{node}/guests/copy", uuid_params, .permission = PERMIT_ROOT,
+          .description =
+                  "For other nodes: whether a libvirt guest is active here, and whether libvirt is migrating it.",
+          .handler = show_copy },
+        { "POST", "/nodes/{node}/guests/copy", copy_params, .permission = PERMIT_ROOT,
+          .description = "For the target of a migration that virsh has abandoned: ends or resumes the source's copy.",
+          .job = { "copy", "{uuid}", run_copy_action } },
         { "POST", "/nodes/{node}/guests/resume", resume_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Resumes the guests that an I/O error has paused, if their storages are back.",
           .handler = resume },

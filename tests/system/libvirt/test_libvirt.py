@@ -2,13 +2,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Two real libvirtd with QEMU (TCG), the hook where an administrator puts it: it is libvirt that calls it, as guests are started,
 refused, live-migrated, fail to migrate, and end."""
+import contextlib
 import glob
 import os
 import pathlib
 import shutil
 import signal
 import socket
+import subprocess
 import sys
+import tempfile
 import threading
 import unittest
 import zlib
@@ -35,6 +38,9 @@ DOMAIN = """<domain type='qemu'>
 </domain>"""
 # The nodes share one list of processes: this tells a storaged which QEMU is its own.
 OF_NODE = "<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><env name='STORAGED_ROOT' value='{root}'/></commandline>"
+# The headers of MIGRATE_FINISH3_PARAMS, the last call to a migration's target: program, version, procedure, and call or reply.
+FINISH_CALL = bytes.fromhex("20008086 00000001 00000132 00000000")
+FINISH_REPLY = bytes.fromhex("20008086 00000001 00000132 00000001")
 
 
 @unittest.skipUnless(cluster_is_possible() and has_libvirt(), "needs root, corosync, libvirtd, virsh and qemu-system-x86_64")
@@ -560,18 +566,19 @@ class Libvirt(ClusterTest):
     def state(self, node):
         return self.virsh(node, "domstate", "--reason", "web", check=False).out.strip()
 
-    def migrate_and_lose_the_answer(self, *options):
-        """From n1 to n2. The connection to the target's libvirtd breaks just before its answer to the last call."""
-        last_answer = bytes.fromhex("20008086 00000001 00000132 00000001")  # program, version, MIGRATE_FINISH3_PARAMS, reply
-        path, cut = f"{self.tmp}/relay{len(options)}", threading.Event()
+    def migrate_and_break(self, *options, at=FINISH_REPLY, signum=None):
+        """From n1 to n2, until the message `at` between virsh and the target. Then virsh gets the signal, or else loses that connection."""
+        path, cut = tempfile.mkdtemp(dir=self.tmp) + "/relay", threading.Event()
 
         def pump(source, target):
-            while data := source.recv(65536):
-                if last_answer in data:
+            with contextlib.suppress(OSError):
+                while (data := source.recv(65536)) and at not in data:
+                    target.sendall(data)
+                if data and signum:
+                    client.send_signal(signum)
+                if data:
                     cut.set()
-                    break
-                target.sendall(data)
-            target.shutdown(socket.SHUT_RDWR)
+                target.shutdown(socket.SHUT_RDWR)
 
         def relay(listener):
             with listener, listener.accept()[0] as near, socket.socket(socket.AF_UNIX) as far:
@@ -581,10 +588,21 @@ class Libvirt(ClusterTest):
                 pump(far, near)
                 requests.join()
 
-        threading.Thread(target=relay, args=(socket.create_server(path, family=socket.AF_UNIX),), daemon=True).start()
-        r = self.virsh(self.n1, "migrate", "--live", "--unsafe", *options, "web", f"qemu+unix:///system?socket={path}",
-                       f"unix://{path}-memory", check=False)
-        self.assertTrue(cut.is_set(), r.err)
+        listener = socket.create_server(path, family=socket.AF_UNIX)
+        client = subprocess.Popen(["virsh", "-c", self.libvirtds[self.n1].uri, "migrate", "--live", "--unsafe", *options, "web",
+                                   f"qemu+unix:///system?socket={path}", f"unix://{path}-memory"], stderr=subprocess.DEVNULL)
+        self.addCleanup(client.wait)
+        self.addCleanup(client.kill)
+        threading.Thread(target=relay, args=(listener,), daemon=True).start()
+        self.assertTrue(cut.wait(120), "the migration reaches its last step")
+        if signum != signal.SIGSTOP:
+            client.wait(120)
+
+    def wait_only_copy(self, node, state="running"):
+        other = self.n2 if node is self.n1 else self.n1
+        wait_until(lambda: self.state(other) in ("", "shut off (destroyed)"), f"the copy on {other.name} is ended", 60, 0.1)
+        self.wait_held((node.name, 1))
+        wait_until(lambda: state in self.state(node), f"the guest is {state} on {node.name}", 60, 0.1)
 
     def hide_file_locks(self):
         """As with a logical volume, n2 does not see the locks that QEMU takes on n1."""
@@ -596,12 +614,65 @@ class Libvirt(ClusterTest):
         self.virsh(self.n1, "create", self.domain)
         self.hide_file_locks()
         inbox = Inbox(self.n2.d, self.tmp)
-        for options in ((), ("--suspend",)):
-            self.migrate_and_lose_the_answer(*options)
-            wait_until(lambda: not self.state(self.n2), "the target's copy is ended", 60, 0.1)
-            self.wait_held(("n1", 1))
-            self.assertIn("running", self.state(self.n1))
+        self.migrate_and_break("--suspend")
+        self.wait_only_copy(self.n1)
+        self.migrate_and_break()
+        self.wait_only_copy(self.n2)
         self.assertIn("has run on both 'n1' and 'n2'", inbox.expect("guest-data:web@n2", "raised", self.n2.d)["summary"])
+
+    def test_an_abandoned_migration_ends_on_the_target_if_the_guest_has_run_there(self):
+        self.virsh(self.n1, "create", self.domain)
+        self.migrate_and_break(signum=signal.SIGKILL)
+        self.wait_only_copy(self.n2)
+
+    def test_an_abandoned_migration_ends_on_the_source_otherwise(self):
+        self.virsh(self.n1, "create", self.domain)
+        self.migrate_and_break("--suspend", signum=signal.SIGKILL)
+        self.wait_only_copy(self.n1)
+        self.migrate_and_break(at=FINISH_CALL, signum=signal.SIGKILL)
+        self.wait_only_copy(self.n1)
+        self.virsh(self.n1, "suspend", "web")
+        self.migrate_and_break(signum=signal.SIGKILL)
+        self.wait_only_copy(self.n1, "paused (user)")
+
+    def test_an_abandoned_migration_ends_although_virsh_only_hangs(self):
+        self.virsh(self.n1, "create", self.domain)
+        self.migrate_and_break(signum=signal.SIGSTOP)
+        self.wait_only_copy(self.n2)
+
+    def abandon_unseen(self):
+        """The storaged of the target is down from the end of the migration."""
+        self.virsh(self.n1, "create", self.variant(self.n1, "web", self.n1.d.path(self.volid)))
+        self.n1.d.pvesm("migrate", "prepare", self.volid, "--target", "n2")
+        self.n2.d.pvesm("activate", self.volid)
+        self.n2.d.stop()
+        os.unlink(self.n2.root + "/etc/libvirt/hooks/qemu.d/storaged")  # it would only wait for its storaged
+        self.libvirtds[self.n2].stop()
+        self.libvirtds[self.n2].start()
+        self.hide_file_locks()
+        pathlib.Path(self.tmp, "far.xml").write_text(self.virsh(self.n1, "dumpxml", "web", "--migratable").out.replace(
+            f"value='{self.n1.root}'", f"value='{self.n2.root}'"))
+        self.migrate_and_break("--xml", self.tmp + "/far.xml", signum=signal.SIGKILL)
+
+    def test_an_abandoned_copy_that_is_resumed_by_hand_is_ended(self):
+        self.abandon_unseen()
+        self.virsh(self.n1, "resume", "web")
+        self.n2.start()
+        self.wait_only_copy(self.n2)
+
+    def test_an_abandoned_migration_is_not_undone_by_a_pause_on_the_target(self):
+        self.abandon_unseen()
+        self.virsh(self.n2, "qemu-monitor-command", "web", "--hmp", 'qemu-io -d virtio-disk0/virtio-backend "aio_write 0 512"')
+        self.virsh(self.n2, "suspend", "web")
+        self.n2.start()
+        self.wait_only_copy(self.n2, "paused")
+
+    def test_the_source_of_an_abandoned_migration_does_not_start_the_guest(self):
+        self.abandon_unseen()
+        self.virsh(self.n1, "destroy", "web")
+        self.assertIn("n2", self.virsh(self.n1, "create", self.domain, check=False).err)
+        self.n2.start()
+        self.wait_only_copy(self.n2)
 
     def test_the_target_is_paused_while_the_source_is_silent(self):
         self.virsh(self.n1, "create", self.domain)

@@ -232,6 +232,12 @@ class Hook(DaemonTest):
             wait_until(lambda: not os.listdir(self.tmp + "/cluster/priv/storaged/tickets"), "the source's half follows")
             self.assertEqual(self.held(), (["n1"], ["n1"]))
 
+    def test_no_start_on_the_source_while_the_target_has_joined(self):
+        self.hook("n1", "prepare", "begin", "-")
+        self.migrate("prepare", target="n2")
+        self.hook("n2", "prepare", "begin", "-")
+        self.assertIn("being migrated to node 'n2'", self.hook("n1", "prepare", "begin", "-", check=False).err)
+
     def test_a_guest_that_ends_before_the_target_came(self):
         self.hook("n1", "prepare", "begin", "-")
         self.migrate("prepare", target="n2")

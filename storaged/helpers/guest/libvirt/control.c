@@ -4,6 +4,7 @@
 #include <libvirt/virterror.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "wire/json-build.h"
 
 /*
@@ -20,6 +21,16 @@ static int await_suspension(virDomain *domain, struct storaged_error *err)
         return virDomainMemoryStats(domain, &unused, 1, 0) < 0 && virGetLastErrorCode() == VIR_ERR_OPERATION_TIMEOUT
                        ? domain_fail("read the state", err)
                        : 0;
+}
+
+/* Whether the guest has read or written a disk since its QEMU started. A migration does not carry these counters. */
+static int add_disk_use(virDomain *domain, json_object *o, struct storaged_error *err)
+{
+        virDomainBlockStatsStruct total;
+
+        if (virDomainBlockStats(domain, "", &total, sizeof(total)) < 0)
+                return domain_fail("read the state", err);
+        return json_add_bool01(o, "used-disks", total.rd_req > 0 || total.wr_req > 0);
 }
 
 int control_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
@@ -41,6 +52,8 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
         *ret = TEXTS("status", status);
         if (json_add_bool01(*ret, "arrived", state != VIR_DOMAIN_SHUTOFF && !is_waiting) < 0)
                 return -ENOMEM;
+        if (json_get_bool(args, "with-disk-use", false) && state == VIR_DOMAIN_PAUSED && !is_waiting)
+                TRY(add_disk_use(domain, *ret, err));
         return str_eq(op, "resume") && str_eq(status, json_get_string(args, "from")) ? domain_resume(domain, err) : 0;
 }
 

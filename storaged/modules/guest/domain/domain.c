@@ -99,12 +99,17 @@ char *domain_find_status(const Core *c, const char *text)
         return NULL;
 }
 
+char *domain_find_status_of(const Core *c, const char *uuid)
+{
+        AUTO(freep) char *element = xasprintf("<uuid>%s</uuid>", uuid);
+
+        return domain_find_status(c, element);
+}
+
 bool domain_is_staying(const Core *c, const char *uuid)
 {
-        AUTO(freep) char *element = NULL, *status = NULL;
+        AUTO(freep) char *status = domain_find_status_of(c, uuid);
 
-        if (str_printf(&element, "<uuid>%s</uuid>", uuid) >= 0)
-                status = domain_find_status(c, element);
         return status && !strstr(status, "async='migration out'");
 }
 

@@ -81,5 +81,7 @@ int job_domain_call(Job *j, const char *op, const char *name, json_object *args,
 char *domain_read_file(const Core *c, const char *top, const char *name);
 /* The first of libvirt's status files that contains the text, or NULL. The caller frees it. */
 char *domain_find_status(const Core *c, const char *text);
+/* The status file of the active guest with this UUID, or NULL. The caller frees it. */
+char *domain_find_status_of(const Core *c, const char *uuid);
 /* Whether libvirt's files show that this guest runs here, and is not being migrated away. */
 bool domain_is_staying(const Core *c, const char *uuid);

@@ -28,7 +28,9 @@
 #include "modules/guest/record-kinds.h"
 #include "modules/guest/volumes.h"
 #include "modules/ha/agent.h"
+#include "modules/libvirt/arrival.h"
 #include "modules/libvirt/checkpoints.h"
+#include "modules/libvirt/copy.h"
 #include "modules/libvirt/hook/definition.h"
 #include "modules/libvirt/hook/memory.h"
 #include "modules/libvirt/hook/conflicts.h"
@@ -173,6 +175,26 @@ static bool is_kept_for_another(Job *j, const Hook *h, const GuestVolume *v)
                saved_check_none(h->core, records, true, &ignored) < 0;
 }
 
+/*
+ * Decides the migration ticket of a guest that has ended on the source node. If libvirt does not say that the guest has
+ * migrated, the target may still run it, because virsh may have abandoned the migration.
+ */
+static int decide_on_source(Job *j, Hook *h, const GuestVolume *v, const Ticket *t, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        int copy = DOMAIN_COPY_NONE;
+
+        /* Older releases of libvirt don't say why a guest has ended. It is then assumed to have migrated. */
+        if (str_eq(h->event.reason, "migrated") || str_eq(h->event.reason, "-"))
+                return decide_ticket(j, v, MIGRATE_COMMIT, err);
+        if (membership_is_cluster(h->core->members) && t->state != TICKET_ABORTING)
+                copy = job_copy_ask_state(j, t->target, h->event.uuid, &ignored);
+        if (copy == DOMAIN_COPY_NONE)
+                return decide_ticket(j, v, MIGRATE_ABORT, err);
+        /* In any other case the target decides: it aborts if its copy ends, and otherwise commits (see arrival.h). */
+        return copy == DOMAIN_COPY_ACTIVE ? decide_ticket(j, v, MIGRATE_COMMIT, err) : 0;
+}
+
 static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
 {
         const char *here = h->core->node, *reason = h->event.reason;
@@ -186,16 +208,10 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
                 return 0;
         if (!has_ticket && is_kept_for_another(j, h, v))
                 return 0;
-        /*
-         * Commit the migration ticket if the guest has migrated. Older releases of libvirt don't say why a guest has
-         * ended (the reason is "-"). A guest that has ended on the source node is then assumed to have migrated.
-         */
-        if (place == HELD_LEAVING || place == HELD_ARRIVING)
-                return decide_ticket(j, v,
-                                     str_eq(reason, "migrated") || (str_eq(reason, "-") && place == HELD_LEAVING)
-                                             ? MIGRATE_COMMIT
-                                             : MIGRATE_ABORT,
-                                     err);
+        if (place == HELD_LEAVING)
+                return decide_on_source(j, h, v, &records->ticket, err);
+        if (place == HELD_ARRIVING)
+                return decide_ticket(j, v, str_eq(reason, "migrated") ? MIGRATE_COMMIT : MIGRATE_ABORT, err);
         /*
          * The guest was refused on this node. Abort its migration ticket to this node, which would otherwise keep the
          * guest from migrating elsewhere.
@@ -395,6 +411,20 @@ static bool is_plain_start(const Hook *h)
         return e->has_managed_save || (!is_restore && !may_be_revert(h));
 }
 
+/* Refuses a start on the source node of an unfinished migration, because the guest may be running on the target. */
+static int check_not_leaving(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
+                             struct storaged_error *err)
+{
+        (void) j;
+        if (!records || volume_get_place(records, h->core->node) != HELD_LEAVING ||
+            records->ticket.state == TICKET_ABORTING)
+                return 0;
+        return error_set(
+                err, -EBUSY,
+                "volume '%s' is being migrated to node '%s', where the guest may be running: see `pvesm work list`",
+                v->volid, volume_get_target(records));
+}
+
 static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const StartAttempt start = hook_event_get_start(&h->event);
@@ -403,6 +433,7 @@ static int check_start(Job *j, Hook *h, struct storaged_error *err)
         TRY(job_definition_check(j, &h->definition, err));
         if (!m->name)
                 TRY(job_conflicts_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
+        TRY(for_all(j, h, check_not_leaving, err));
         if (is_plain_start(h))
                 TRY(job_unsaved_check_start(j, h->event.name, &h->definition.guest, err));
         if (!is_migrating(h))
@@ -477,6 +508,15 @@ static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
         return r;
 }
 
+static int watch_if_arriving(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
+                             struct storaged_error *err)
+{
+        (void) j, (void) v, (void) err;
+        if (records && volume_get_place(records, h->core->node) == HELD_ARRIVING)
+                arrival_watch_guest(h->core, &records->ticket, h->event.name, h->event.uuid);
+        return 0;
+}
+
 /* Activates the volumes again once QEMU runs, because QEMU's identity as a client of the storage is known only then. */
 static int on_running(Job *j, Hook *h, struct storaged_error *err)
 {
@@ -490,6 +530,8 @@ static int on_running(Job *j, Hook *h, struct storaged_error *err)
                         TRY(warn(h, why.text, err));
         if (h->event.operation == HOOK_STARTED)
                 checkpoints_prune_soon(h->core, h->event.name);
+        if (h->event.operation == HOOK_STARTED && !h->event.was_booted)
+                TRY(try_all(j, h, watch_if_arriving, err));
         return try_all(j, h, may_take ? activate : activate_if_held, err);
 }
 
