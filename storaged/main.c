@@ -72,7 +72,7 @@ static void usage(FILE *f)
               "  --worker PATH        the storaged-worker program\n"
               "  --max-workers N      maximum number of worker processes (default 512)\n"
               "  --max-abandoned N    maximum number of workers that hang in the kernel (default 64)\n"
-              "  --gone-after SECONDS after which a node outside the cluster is presumed dead (default 150)\n"
+              "  --gone-after SECONDS that a takeover without a fence waits for a lost node (default 150)\n"
               "  --lock-life SECONDS  after which a cluster lock in a plain directory expires if it is not\n"
               "                       renewed; must be the same on all nodes (default 120)\n"
               "  --listen ADDRESS     for requests from other nodes (default: this node's address in the cluster)\n"

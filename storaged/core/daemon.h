@@ -21,7 +21,7 @@ typedef struct DaemonOptions {
         unsigned lock_life_s;    /* lifetime of cluster locks in a plain directory; 0: default */
         unsigned stall_wait_s;   /* how long starts and changes wait for an unresponsive storage */
         unsigned node_grace_s;   /* extra seconds that another node gets to show that it is alive */
-        unsigned gone_after_s;   /* after this time out of the cluster a node is presumed dead; 0: default */
+        unsigned gone_after_s;   /* a forced takeover waits this long for a lost node; 0: default */
         /*
          * Only read, alongside a running daemon. Such a "passive" core runs no storages or tasks, and takes no locks.
          */

@@ -7,6 +7,8 @@
  */
 #include "core/core.h"
 
+struct Evidence;
+struct ProofQuestion;
 struct Request;
 struct UserConfig;
 struct VolumeCall;
@@ -54,8 +56,8 @@ typedef struct ModuleHooks {
          * the node uses the volume.
          */
         int (*check_activation)(Job *j, const char *storage, struct storaged_error *err);
-        /* Returns -EBUSY if a node that has been absent for long may still write to the storage. Blocks. */
-        int (*check_node_is_reset)(const Paths *p, const char *node, const char *storage, struct storaged_error *err);
+        /* Adds what the module knows about a lost node (core/nodes/proof.h). It only sets members of `e`. */
+        void (*add_evidence)(Job *j, const struct ProofQuestion *q, struct Evidence *e);
 
         /* --- hooks by which modules extend the core's API routes */
 
@@ -89,6 +91,11 @@ typedef struct ModuleHooks {
 
         /* --- hooks that modules call in other modules */
 
+        /*
+         * Fences an offline node on these storages, because Proxmox VE's HA has recovered a guest from it. Fails, and
+         * fences nothing, if one of them is known not to be able to.
+         */
+        int (*fence_for_recovery)(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
         /* May refuse a new fencing mode. */
         int (*check_fencing_mode)(Job *j, const char *mode, struct storaged_error *err);
         /*

@@ -2,10 +2,12 @@
 /* Reads the record of fenced nodes. */
 #include "core/nodes/fenced.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err)
 {
@@ -43,4 +45,19 @@ bool fenced_has_rebooted(json_object *nodes, const char *node, const char *boot)
 bool fenced_is_automatic(json_object *nodes, const char *node)
 {
         return fenced_has(nodes, node) && json_get_int(json_get(nodes, node), "automatic", 0) == 1;
+}
+
+bool fenced_limit_storages(json_object *nodes, const char *node, StrList *storages)
+{
+        json_object *only = json_get(json_get(nodes, node), "only");
+        StrList kept = STRLIST_INIT;
+
+        if (!only)
+                return false;
+        JSON_EACH (storage, only)
+                if (strlist_has(storages, json_object_get_string(storage) ?: ""))
+                        strlist_append(&kept, json_object_get_string(storage));
+        strlist_deinit(storages);
+        *storages = kept;
+        return true;
 }

@@ -3,13 +3,14 @@
 /*
  * The record of fenced nodes, which modules/fencing writes:
  *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "by"?, "alone"?, "automatic"?,
- *                                   "storages": {ID: ROW}}}}
+ *                                   "only"?: [ID], "storages": {ID: ROW}}}}
  * `state` is fencing, incomplete, fenced or unfencing; or separated, if it was cut off single storages.
  * `by` is the node that has fenced it; `alone` is 1 if that node had no majority; `automatic` is 1 if HA has made
- * the fence, and so ends it, too.
+ * the fence, and so ends it, too. `only` limits such a fence to the storages of the guests that HA has recovered.
  * ROW is {"fenced", "method", "proof", "place", "params"}; it has `params` once the storage may have been changed.
  */
 #include "base/paths.h"
+#include "base/str.h"
 #include "wire/json.h"
 
 #include <storaged/error.h>
@@ -27,5 +28,7 @@ json_object *fenced_get_row(json_object *nodes, const char *node, const char *st
 bool fenced_is_proven(json_object *nodes, const char *node, const char *storage);
 /* Tells whether the node has rebooted since it was fenced. `boot` is its current boot id, or "" if unknown. */
 bool fenced_has_rebooted(json_object *nodes, const char *node, const char *boot);
+/* If the node's fence is limited to some storages, removes the others from the list, and returns true. */
+bool fenced_limit_storages(json_object *nodes, const char *node, StrList *storages);
 /* Whether the node is fenced by HA, and no administrator has fenced it since. */
 bool fenced_is_automatic(json_object *nodes, const char *node);

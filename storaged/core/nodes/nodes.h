@@ -7,7 +7,7 @@
 /* Results of node_locate(). */
 enum {
         NODE_E_OTHER = 1, /* another member */
-        NODE_E_GONE,      /* a member that is proven dead */
+        NODE_E_GONE,      /* a member that has been absent for the time of --gone-after */
 };
 
 /* 0: `name` is this node, or "localhost"; NODE_E_OTHER; -EINVAL, -ENOENT with `err` at `param`. */
@@ -22,9 +22,9 @@ int node_has_own_name(const Core *c, const Member *m);
 int node_check_no_member(const Core *c, const char *name, struct storaged_error *err);
 
 /*
- * Whether volumes and locks of node `name` may be taken over. NODE_E_GONE: yes, because the majority has not seen
- * it for c->gone_after_s, so it has been reset. 0: this node can't know, because it is not in a cluster with that node;
- * the caller decides. -EBUSY, -EROFS with `err`: no.
+ * Whether node `name` has been absent for long. That does not show that it has stopped: ask proof.h for that.
+ * NODE_E_GONE: the majority has not seen it for c->gone_after_s. 0: this node can't know, because it is not in a
+ * cluster with that node. -EBUSY, -EROFS with `err`: no.
  */
 int node_check_gone(const Core *c, const char *name, struct storaged_error *err);
 

@@ -44,6 +44,13 @@ size_t volume_list_other_holders(const VolumeRecords *v, const char *node, const
         return n;
 }
 
+const char *volume_get_holder_boot(const VolumeRecords *v, const char *node)
+{
+        if (str_eq(v->lease.node, node))
+                return v->lease.boot;
+        return str_eq(v->lease.partner, node) ? v->lease.partner_boot : "";
+}
+
 int volume_refuse(const VolumeRecords *v, struct storaged_error *err)
 {
         return lease_refuse(&v->lease, err);

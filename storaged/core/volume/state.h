@@ -25,6 +25,8 @@ const char *volume_get_holder(const VolumeRecords *v);
 const char *volume_get_target(const VolumeRecords *v);
 /* Stores in `ret` the nodes other than `node` that hold the volume's lease, and returns their number. */
 size_t volume_list_other_holders(const VolumeRecords *v, const char *node, const char *ret[static 2]);
+/* Returns the id of the boot in which the node has last activated the volume, or "" if that is not known. */
+const char *volume_get_holder_boot(const VolumeRecords *v, const char *node);
 /* Returns -EBUSY, with a message that names the volume's holder. */
 int volume_refuse(const VolumeRecords *v, struct storaged_error *err);
 

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Taking a lease over from nodes that are gone. Two things must be certain first: that the nodes are gone (the cluster
- * knows that, see core/nodes/nodes.c; without a cluster the caller vouches for it), and that they can no longer write
- * to the storage (the plugin fences them, if it can). Then this node becomes the holder with a new generation, which
- * makes tickets of the old lease void. If the plugin then refuses to activate the volume, the old record is restored.
+ * Taking a lease over from nodes that can no longer write to the storage. core/nodes/proof.h decides that for each
+ * holder, and the plugin then shuts the holder's clients out of the volume, if it can. This node becomes the holder
+ * with a new generation, which makes tickets of the old lease void. If the plugin then refuses to activate the volume,
+ * the old record is restored.
  *
  * A node that `pvesm fence` has cut off the storage need not be gone. But the storage must confirm that once more: an
  * array may have lost its reservations, or somebody may have changed an export. One confirmation serves all the
  * volumes that are taken over soon after it.
  */
-#include "core/module.h"
 #include "core/volume/activation.h"
 
 #include <errno.h>
@@ -19,11 +18,10 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/macro.h"
-#include "cluster/membership.h"
-#include "core/config/foreign.h"
+#include "base/try.h"
 #include "core/nodes/fenced.h"
-#include "core/nodes/nodes.h"
-#include "wire/command-name.h"
+#include "core/nodes/proof.h"
+#include "core/volume/state.h"
 #include "wire/json-build.h"
 
 #define CONFIRMATION_LIFE_USEC (30 * USEC_PER_SEC)
@@ -32,14 +30,15 @@
 typedef struct Confirmation {
         char storage[STORAGE_ID_MAX];
         char node[sizeof(((Lease *) NULL)->node)];
-        uint64_t end_usec; /* CLOCK_BOOTTIME */
+        uint64_t end_usec;   /* CLOCK_BOOTTIME */
+        bool is_short_lived; /* the storage will end the fence by itself */
 } Confirmation;
 
 static Confirmation confirmations[32]; /* the latest ones */
 
 typedef struct Holder {
         char node[NODE_NAME_MAX];
-        struct storaged_error survivor; /* with a code: why time does not show that it can't write */
+        enum proof proof;
 } Holder;
 
 typedef struct Takeover {
@@ -54,111 +53,71 @@ static void takeover_deinit(Takeover *t)
         json_object_put(t->fenced);
 }
 
-static int load(Core *c, void *data, struct storaged_error *err)
+static int load_fences(Core *c, void *data, struct storaged_error *err)
 {
         Takeover *t = data;
-        const char *const nodes[] = { t->request->records->lease.node, t->request->records->lease.partner };
 
         (void) err;
-        (void) fenced_load(&c->paths, &t->fenced, NULL); /* if this fails, no node counts as fenced */
-        for (size_t i = 0; i < ELEMENTSOF(nodes); i++) {
-                Holder *h = &t->holders[t->n_holders];
-
-                if (!*nodes[i] || str_eq(nodes[i], c->node))
-                        continue;
-                (void) snprintf(h->node, sizeof(h->node), "%s", nodes[i]);
-                (void) MODULES_CHECK(check_node_is_reset, &c->paths, h->node, t->request->storage, &h->survivor);
-                t->n_holders++;
-        }
+        (void) fenced_load(&c->paths, &t->fenced, NULL); /* if this fails, no fence can be confirmed */
         return 0;
 }
 
-/* --- are the holders gone? */
-
-/* The parameters with which the node was fenced from this storage; NULL: it is not. */
-static json_object *find_fence(const Takeover *t, const char *node)
-{
-        json_object *row = fenced_get_row(t->fenced, node, t->request->storage);
-
-        return fenced_is_proven(t->fenced, node, t->request->storage) ? json_get(row, "params") : NULL;
-}
+/* --- is there proof that the holders can't write? */
 
 /*
- * Proxmox VE's HA (modules/guest/claim/claim-ha.c) or ours has shown that it was reset or is off, or `guest recover
- * --force` says so. No parameter of a volume's routes sets this.
+ * Returns what the request says about the holders. Requests from the API have no argument "word": --force is the
+ * administrator's word there.
  */
-static bool was_reset(const Takeover *t, const char *node)
+static enum proof_word get_word(const VolumeJob *v, const StrList *named)
 {
-        return json_get(json_get(t->request->args, "reset_nodes"), node) != NULL;
+        return proof_word_from_name(json_get_string(v->args, "word"), named->n > 0 ? WORD_NAMED : WORD_VOUCHED);
 }
 
-/*
- * Without a majority, time proves nothing. Elsewhere the administrator vouches for a node by removing it, but a node of
- * Proxmox VE would have to be reinstalled after that.
- */
-static bool needs_word(const Core *c, const char *node)
+static int require_proof(Job *j, const VolumeJob *v, const char *node, enum proof_word word, struct storaged_error *err)
 {
-        const Member *m = membership_find(c->members, node);
+        const ProofQuestion q = { .node = node,
+                                  .storage = v->storage,
+                                  .word = word,
+                                  .volid = v->volid,
+                                  .boot = volume_get_holder_boot(v->records, node),
+                                  .is_for_ha_guest = json_get_bool(v->args, "for_ha", false) };
 
-        return schema_is_beside_pve(c->schema) && m && !m->is_online && membership_is_settled(c->members) &&
-               membership_is_quorate(c->members) &&
-               (!membership_is_majority(c->members) || membership_get_split_option(c->members));
+        return job_proof_require(j, &q, err);
 }
 
-static int check_gone(const Takeover *t, const char *node, struct storaged_error *err)
-{
-        if (find_fence(t, node) || was_reset(t, node))
-                return NODE_E_GONE;
-        return needs_word(t->request->core, node) ? 0 : node_check_gone(t->request->core, node, err);
-}
-
-/* `named`: the nodes that the caller vouches for. Without any, the cluster must know that the holder is gone. */
-static int check_holder(const Takeover *t, const Holder *h, const StrList *named, struct storaged_error *err)
-{
-        const VolumeJob *v = t->request;
-        int r = named->n > 0 ? NODE_E_GONE : check_gone(t, h->node, err);
-
-        if (r < 0)
-                return r;
-        if (r == 0 && needs_word(v->core, h->node))
-                return error_set_param(err, -EINVAL, "dead-node",
-                                       "node '%s' may be running with a quorum of its own: run `pvesm fence %s`, or "
-                                       "power it off and run `pvesm activate %s --force --dead-node %s`",
-                                       h->node, h->node, command_name_argument(v->volid, "VOLUME"), h->node);
-        if (r == 0)
-                return error_set_param(err, -EINVAL, "dead-node",
-                                       "--force needs --dead-node: volume '%s' is held by node '%s', and there "
-                                       "is no cluster that knows whether that node is gone",
-                                       v->volid, h->node);
-        /* A former member has been removed with the administrator's word that it is off. */
-        if (h->survivor.code < 0 && !find_fence(t, h->node) && !was_reset(t, h->node) &&
-            membership_find(v->core->members, h->node)) {
-                *err = h->survivor;
-                return err->code;
-        }
-        return 0;
-}
-
-static int check(const Takeover *t, struct storaged_error *err)
+static int find_proofs(Job *j, Takeover *t, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList named = STRLIST_INIT;
         const VolumeJob *v = t->request;
-        int r = strlist_split(&named, json_get_string(v->args, "dead_nodes") ?: "", ",; ") < 0 ? error_oom(err) : 0;
+        const char *holders[2];
 
-        for (size_t i = 0; r >= 0 && i < named.n; i++)
-                r = check_gone(t, named.items[i], err);
-        for (size_t i = 0; r >= 0 && i < t->n_holders; i++)
-                r = check_holder(t, &t->holders[i], &named, err);
-        return r < 0 || named.n == 0 ? r : lease_check_dead(&v->records->lease, v->core->node, &named, err);
+        if (strlist_split(&named, json_get_string(v->args, "dead_nodes") ?: "", ",; ") < 0)
+                return error_oom(err);
+        VEC_EACH (node, &named)
+                TRY(require_proof(j, v, *node, get_word(v, &named), err));
+        if (named.n > 0)
+                TRY(lease_check_dead(&v->records->lease, v->core->node, &named, err));
+        t->n_holders = volume_list_other_holders(v->records, v->core->node, holders);
+        for (size_t i = 0; i < t->n_holders; i++) {
+                Holder *h = &t->holders[i];
+
+                (void) snprintf(h->node, sizeof(h->node), "%s", holders[i]);
+                h->proof = (enum proof) TRY(require_proof(j, v, h->node, get_word(v, &named), err));
+        }
+        return 0;
 }
 
-/* --- can they still write? */
+/* --- shutting the holders out */
+
+/* The answer of confirm_fence() if the storage will end the fence by itself, as Ceph does with a short entry. */
+enum { FENCE_E_SHORT_LIVED = 1 };
 
 static int confirm_fence(Job *j, VolumeJob *v, const char *node, json_object *params, struct storaged_error *err)
 {
         static size_t n_confirmed;
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO_JSON *answer = NULL;
         char name[STORAGE_ID_MAX + 16];
         Confirmation *k;
         int r;
@@ -171,9 +130,10 @@ static int confirm_fence(Job *j, VolumeJob *v, const char *node, json_object *pa
                 return r;
         for (k = confirmations; k < confirmations + ELEMENTSOF(confirmations); k++)
                 if (str_eq(k->storage, v->storage) && str_eq(k->node, node) && clock_usec(CLOCK_BOOTTIME) < k->end_usec)
-                        return 0;
+                        return k->is_short_lived ? FENCE_E_SHORT_LIVED : 0;
         r = activation_call(j, v, v->op, "act",
-                            json_with(TEXTS("action", "fence-check"), "params", json_object_get(params)), NULL, &why);
+                            json_with(TEXTS("action", "fence-check"), "params", json_object_get(params)), &answer,
+                            &why);
         if (r < 0)
                 return error_set(err, r,
                                  "volume '%s' was not taken over: the storage does not confirm the fence "
@@ -184,21 +144,23 @@ static int confirm_fence(Job *j, VolumeJob *v, const char *node, json_object *pa
         (void) snprintf(k->storage, sizeof(k->storage), "%s", v->storage);
         (void) snprintf(k->node, sizeof(k->node), "%s", node);
         k->end_usec = clock_usec(CLOCK_BOOTTIME) + CONFIRMATION_LIFE_USEC;
-        return 0;
+        k->is_short_lived = json_get(answer, "ends") != NULL;
+        return k->is_short_lived ? FENCE_E_SHORT_LIVED : 0;
 }
 
 /* A plugin that records the holder's boot in "boot" also learns whether that node was reset. */
-static json_object *describe_client(const Takeover *t, const char *node, const char *recorded)
+static json_object *describe_client(const Holder *h, const char *recorded)
 {
         json_object *client = json_tokener_parse(recorded);
 
-        if (!json_get(client, "boot") || !was_reset(t, node))
+        if (!json_get(client, "boot") || !proof_shows_end(h->proof))
                 return client;
         return json_with(client, "was-reset", json_object_new_int(1));
 }
 
-static int fence(Job *j, const Takeover *t, const char *node, struct storaged_error *err)
+static int fence_clients(Job *j, const Takeover *t, const Holder *h, struct storaged_error *err)
 {
+        const char *node = h->node;
         VolumeJob *v = t->request;
         struct storaged_error why = STORAGED_ERROR_INIT;
         const StorageConfig *s = core_find_usable(v->core, v->storage, err);
@@ -210,7 +172,7 @@ static int fence(Job *j, const Takeover *t, const char *node, struct storaged_er
                 return s ? 0 : err->code;
         args = TEXTS("volume", v->volname, "node", node);
         if (*client)
-                args = json_with(args, "client", describe_client(t, node, client));
+                args = json_with(args, "client", describe_client(h, client));
         r = activation_call(j, v, v->op, "fence", args, NULL, &why);
         if (r < 0)
                 return error_set(err, r, "volume '%s' was not taken over: can't fence node '%s': %s", v->volid, node,
@@ -219,42 +181,57 @@ static int fence(Job *j, const Takeover *t, const char *node, struct storaged_er
         return 0;
 }
 
+/* The parameters with which the node was fenced from this storage; NULL: it is not. */
+static json_object *find_fence(const Takeover *t, const char *node)
+{
+        json_object *row = fenced_get_row(t->fenced, node, t->request->storage);
+
+        return fenced_is_proven(t->fenced, node, t->request->storage) ? json_get(row, "params") : NULL;
+}
+
+static int shut_out(Job *j, const Takeover *t, const Holder *h, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const VolumeJob *v = t->request;
+        const Lease *lease = &v->records->lease;
+        json_object *params = find_fence(t, h->node);
+        int r;
+
+        if (params)
+                r = confirm_fence(j, t->request, h->node, params, &why);
+        else
+                r = error_set(&why, -EBUSY,
+                              "nothing proves that node '%s' can no longer write to storage '%s': run `pvesm fence %s`",
+                              h->node, v->storage, h->node);
+        if (r == 0)
+                return 0;
+        if (r == -ECANCELED || (r < 0 && h->proof == PROOF_FENCE))
+                return error_set(err, r, "%s", why.text);
+        /* A node that is off needs no fence, and this one could hit the guest that runs here. */
+        if (proof_shows_end(h->proof) && lease_holds(lease, v->core->node) && lease_has_one_address(lease))
+                return 0;
+        return fence_clients(j, t, h, err);
+}
+
 static void log_takeover(const Takeover *t)
 {
         const VolumeJob *v = t->request;
-        const Lease *l = &v->records->lease;
-        const char *names = json_get_string(v->args, "dead_nodes"), *proof = "the cluster knows that it is gone";
 
-        if (names)
-                proof = "given as dead: ";
-        else if (find_fence(t, l->node))
-                proof = "it is fenced";
-        else if (was_reset(t, l->node))
-                proof = schema_is_beside_pve(v->core->schema) ? "Proxmox VE's HA has fenced it"
-                                                              : "HA has shown that it can't write";
-        log_warning("volume '%s': taken over from node '%s'%s%s by '%s' for user '%s'; %s%s", v->volid, l->node,
-                    lease_is_shared(l) ? " and " : "", l->partner, v->core->node, v->user, proof, names ?: "");
+        for (const Holder *h = t->holders; h < t->holders + t->n_holders; h++)
+                log_warning("volume '%s': taken over from node '%s' by '%s' for user '%s'; %s", v->volid, h->node,
+                            v->core->node, v->user, proof_describe(h->proof));
 }
 
 int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         AUTO(takeover_deinit) Takeover t = { v };
-        int r = job_in_io_thread(j, load, &t, err) ?: check(&t, err);
+        int r;
 
-        for (size_t i = 0; r >= 0 && i < t.n_holders; i++) {
-                const char *node = t.holders[i].node;
-                json_object *params = find_fence(&t, node);
-
-                /* A node that is off needs no fence, and this one could hit the guest that runs here. */
-                if (!params && was_reset(&t, node) && lease_holds(&v->records->lease, v->core->node) &&
-                    lease_has_one_address(&v->records->lease))
-                        continue;
-                r = params ? confirm_fence(j, v, node, params, err) : fence(j, &t, node, err);
-        }
-        if (r >= 0)
-                r = volume_job_void_op_locks(j, v, err);
-        if (r < 0)
-                return r;
+        TRY(find_proofs(j, &t, err));
+        TRY(job_in_io_thread(j, load_fences, &t, err));
+        for (size_t i = 0; i < t.n_holders; i++)
+                TRY(shut_out(j, &t, &t.holders[i], err));
+        TRY(volume_job_void_op_locks(j, v, err));
         r = fault_point("takeover.fenced");
         if (r < 0)
                 return error_set(err, r, "volume '%s': can't take over its lease: %s", v->volid, strerror(-r));

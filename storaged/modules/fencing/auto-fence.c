@@ -6,6 +6,9 @@
  * node that returns within a minute. A node that has rebooted is unfenced, because the manager will give guests back to
  * it.
  *
+ * Apart from that, and even with manual fencing, a node is fenced on the storages of a guest that HA has recovered from
+ * it without waiting for a watchdog. The start of that guest asks for this.
+ *
  * Every node watches for these cases, and the one that gets the cluster's fencing lock acts. pmxcfs does not report
  * changes of the manager's status file, so the file is polled while a node is offline or fenced.
  */
@@ -27,7 +30,7 @@
 
 #define POLL_USEC (3 * USEC_PER_SEC)
 
-enum step { STEP_NONE, STEP_WATCH, STEP_FENCE, STEP_FENCE_SILENT, STEP_UNFENCE };
+enum step { STEP_NONE, STEP_WATCH, STEP_FENCE, STEP_FENCE_SILENT, STEP_FENCE_UNARMED, STEP_UNFENCE };
 
 static int read_status(Core *c, void *data, struct storaged_error *err)
 {
@@ -70,7 +73,24 @@ static bool is_gone_unfenced(const Core *c, const FencingState *fencing_state, c
 typedef struct Order {
         enum step step;
         char node[256];
+        StrList storages; /* for STEP_FENCE_UNARMED */
 } Order;
+
+static void order_free(void *data)
+{
+        Order *o = data;
+
+        strlist_deinit(&o->storages);
+        free(o);
+}
+
+static bool is_fenced_on_all(const FencingState *fencing_state, const char *node, const StrList *storages)
+{
+        VEC_EACH (storage, storages)
+                if (!fenced_is_proven(fencing_state->fenced, node, *storage))
+                        return false;
+        return true;
+}
 
 static int is_wanted(Job *j, const char *node, void *data, struct storaged_error *err)
 {
@@ -80,6 +100,9 @@ static int is_wanted(Job *j, const char *node, void *data, struct storaged_error
 
         TRY(job_fencing_state_load(j, &fencing_state, err));
         TRY(job_in_io_thread(j, read_status, &status, err));
+        if (o->step == STEP_FENCE_UNARMED)
+                return !fencing_state_is_online(job_get_core(j), node) &&
+                       !is_fenced_on_all(&fencing_state, node, &o->storages);
         if (o->step == STEP_FENCE_SILENT)
                 return is_gone_unfenced(job_get_core(j), &fencing_state, node);
         return judge(job_get_core(j), &fencing_state, status, node) == o->step;
@@ -90,10 +113,11 @@ static int run_order(Job *j, void *data, json_object **ret, struct storaged_erro
         static const char *const reasons[] = {
                 [STEP_FENCE] = "is about to be recovered by Proxmox VE's HA",
                 [STEP_FENCE_SILENT] = "answers at none of its addresses, and its unfinished change blocks a storage",
+                [STEP_FENCE_UNARMED] = "had no armed watchdog, and Proxmox VE's HA has recovered a guest from it",
                 [STEP_UNFENCE] = "has rebooted",
         };
         Order *o = data;
-        const FenceOrder order = { o->node, is_wanted, o };
+        const FenceOrder order = { o->node, is_wanted, o, o->storages.n > 0 ? &o->storages : NULL };
         int r;
 
         (void) ret;
@@ -106,7 +130,7 @@ static int run_order(Job *j, void *data, json_object **ret, struct storaged_erro
         return 0;
 }
 
-static int run_task(Job *j, enum step step, const char *node, struct storaged_error *err)
+static int run_task(Job *j, enum step step, const char *node, const StrList *storages, struct storaged_error *err)
 {
         AUTO(freep) Order *o = xcalloc(1, sizeof(*o));
         JobSpec spec = { .name = step == STEP_UNFENCE ? "unfence" : "fence",
@@ -114,7 +138,7 @@ static int run_task(Job *j, enum step step, const char *node, struct storaged_er
                          .has_task = true,
                          .is_sync = true,
                          .run = run_order,
-                         .free_data = free };
+                         .free_data = order_free };
         JobCall *call;
 
         call = job_call_new(j, err, "waiting for the task %s", spec.name);
@@ -122,6 +146,8 @@ static int run_task(Job *j, enum step step, const char *node, struct storaged_er
                 return err->code;
         o->step = step;
         (void) snprintf(o->node, sizeof(o->node), "%s", node);
+        for (size_t i = 0; storages && i < storages->n; i++)
+                strlist_append(&o->storages, storages->items[i]);
         spec.data = TAKE(o);
         job_begin(job_get_core(j), &spec, job_call_on_reply, call);
         return job_call_wait(call, NULL, NULL, NULL, err);
@@ -181,7 +207,22 @@ int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struc
         if (r < 0 || able.n == 0)
                 return r;
         r = is_silent(j, &fencing_state, node, err);
-        return r <= 0 ? r : run_task(j, STEP_FENCE_SILENT, node, err);
+        return r <= 0 ? r : run_task(j, STEP_FENCE_SILENT, node, NULL, err);
+}
+
+int job_fence_for_recovery(Job *j, const char *node, const StrList *storages, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList able = STRLIST_INIT, silent = STRLIST_INIT;
+        int r;
+
+        /* If the guest can't start anyway, a fence on its other storages would only harm the node's other guests. */
+        TRY(job_fencing_list_able(j, storages, &able, &silent, err));
+        VEC_EACH (storage, storages)
+                if (!strlist_has(&able, *storage) && !strlist_has(&silent, *storage))
+                        return error_set(err, -EOPNOTSUPP, "storage '%s' can't fence", *storage);
+        r = run_task(j, STEP_FENCE_UNARMED, node, storages, err);
+        background_task_schedule(job_get_core(j), &auto_fence_background_task, POLL_USEC);
+        return r;
 }
 
 static int follow(Job *j, void *data, struct storaged_error *err)
@@ -203,7 +244,7 @@ static int follow(Job *j, void *data, struct storaged_error *err)
 
                 is_watching |= step != STEP_NONE;
                 if (step >= STEP_FENCE && membership_is_majority(c->members) &&
-                    run_task(j, step, fencing_state.nodes.items[i], &why) < 0)
+                    run_task(j, step, fencing_state.nodes.items[i], NULL, &why) < 0)
                         r = error_set(err, why.code, "%s", why.text);
         }
         if (r >= 0 && is_watching)
@@ -213,8 +254,10 @@ static int follow(Job *j, void *data, struct storaged_error *err)
 
 static void on_event(Core *c, const BackgroundEvent *e)
 {
+        const bool is_beside_pve = schema_is_beside_pve(c->schema) || pve_is_host(c);
+
         (void) e;
-        if (schema_is_beside_pve(c->schema) && membership_is_cluster(c->members) && membership_is_majority(c->members))
+        if (is_beside_pve && membership_is_cluster(c->members) && membership_is_majority(c->members))
                 background_task_schedule(c, &auto_fence_background_task, 0);
 }
 
@@ -222,7 +265,7 @@ const BackgroundTask auto_fence_background_task = {
         .name = "fencing",
         .id = "auto",
         .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS,
-        .files = WATCHED_FILES("cluster.cfg"),
+        .files = WATCHED_FILES("cluster.cfg", "priv/storaged/fencing/state.json"),
         .on_event = on_event,
         .run = follow,
         .retry_first_usec = POLL_USEC,

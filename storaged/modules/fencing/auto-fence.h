@@ -15,3 +15,5 @@ int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struc
 
 /* Fences the node that Proxmox VE's HA is about to recover, and ends automatic fences after a reboot. */
 extern const BackgroundTask auto_fence_background_task;
+/* The hook `fence_for_recovery`. */
+int job_fence_for_recovery(Job *j, const char *node, const StrList *storages, struct storaged_error *err);

@@ -29,6 +29,8 @@
 #include "modules/fencing/step.h"
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/store.h"
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 typedef struct FenceNode {
         enum fence_node_work work;
@@ -331,9 +333,12 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, open = STRLIST_INIT, done = STRLIST_INIT;
         const Membership *members = job_get_core(j)->members;
-        bool is_retry = kind == FENCE_KIND_RETRY;
+        bool is_retry = kind == FENCE_KIND_RETRY, is_limited;
 
+        if (kind == FENCE_KIND_NEW && json_get(fencing_state->fenced, node))
+                json_object_object_del(json_get(fencing_state->fenced, node), "only");
         TRY(list_storages(j, node, &storages, err));
+        is_limited = fenced_limit_storages(fencing_state->fenced, node, &storages);
         if (str_eq(json_get_string(json_get(fencing_state->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
         if (is_retry)
@@ -343,7 +348,7 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
         TRY(sweep(j, &(Sweep) { fencing_state, node, is_retry ? &open : &storages, cut_off_storage }, err));
         TRY(filter_proven(fencing_state, node, &storages, true, &done, err));
         release_locks(j, fencing_state, node, &done);
-        break_locks(j, node, &done, done.n == storages.n);
+        break_locks(j, node, &done, !is_limited && done.n == storages.n);
         log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
         TRY(set_state(j, fencing_state, node, done.n == storages.n ? "fenced" : "incomplete", err));
         if (done.n < storages.n)
@@ -686,15 +691,36 @@ static int begin_order(Job *j, const FenceOrder *order, FencingState *ret, struc
         return r == 0 ? FENCE_E_UNWANTED : 0;
 }
 
+/* Records to which storages the node's automatic fence is limited, if it is. */
+static void record_limit(FencingState *fencing_state, const FenceOrder *order)
+{
+        json_object *entry = json_get(fencing_state->fenced, order->node);
+        const bool is_unlimited = fenced_has(fencing_state->fenced, order->node) && !json_get(entry, "only");
+
+        if (!order->only && entry)
+                json_object_object_del(entry, "only");
+        if (!order->only || is_unlimited)
+                return;
+        if (!entry) {
+                entry = JSON_OBJECT(J_VALUE("storages", json_empty_object()));
+                JSON_SET(fencing_state->fenced, J_VALUE(order->node, entry));
+        }
+        VEC_EACH (storage, order->only)
+                alloc_check(json_push_unique(json_ensure(entry, "only", json_array), *storage) >= 0);
+}
+
 int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const char *node = order->node;
+        bool is_fenced;
         int r = begin_order(j, order, &fencing_state, err);
 
         if (r != 0)
                 return r;
-        if (!fenced_has(fencing_state.fenced, node))
+        is_fenced = fenced_has(fencing_state.fenced, node);
+        record_limit(&fencing_state, order);
+        if (!is_fenced)
                 return fence(j, &fencing_state, node, FENCE_KIND_AUTOMATIC, err);
         if (!str_eq(json_get_string(json_get(fencing_state.fenced, node), "state"), "unfencing"))
                 return fence(j, &fencing_state, node, FENCE_KIND_RETRY, err);

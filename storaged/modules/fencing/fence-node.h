@@ -34,6 +34,8 @@ typedef struct FenceOrder {
          */
         int (*is_wanted)(Job *j, const char *node, void *data, struct storaged_error *err);
         void *data;
+        /* Optional: fences only these storages. A node that is fenced already stays fenced on its other storages. */
+        const StrList *only;
 } FenceOrder;
 
 enum {

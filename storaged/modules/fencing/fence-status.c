@@ -7,11 +7,14 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/fencing/fencing-state.h"
+#include "modules/guest/inventory.h"
 #include "wire/json-literal.h"
+#include "wire/volname.h"
 
 /* --- building the reply of GET /cluster/fence */
 
@@ -94,6 +97,52 @@ static void add_incomplete(Problems *list, const FencingState *fencing_state, co
                     find_failure(list, entry));
 }
 
+/* Returns the node's guests that have a disk on a storage that refuses the node, as a text. */
+static const char *list_cut_off_guests(Problems *list, const FencingState *fencing_state, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        AUTO(freep) char *text = NULL;
+
+        (void) job_read_configs(list->job, node, &guests, &ignored);
+        INVENTORY_EACH (g, &guests) {
+                bool is_cut_off = false;
+
+                GUEST_EACH_DISK_REF (n, g) {
+                        char storage[STORAGE_ID_MAX];
+                        const char *volname;
+
+                        if (n->volid && disk_ref_is_current(n) && volid_split(n->volid, storage, &volname, NULL) >= 0)
+                                is_cut_off |= fenced_is_proven(fencing_state->fenced, node, storage);
+                }
+                if (is_cut_off && !g->is_template)
+                        strlist_append(&ids, g->id);
+        }
+        text = ids.n > 0 ? strlist_join(&ids, ", ") : NULL;
+        return text ? problem_text(list, "%s", text) : NULL;
+}
+
+/* Reports a fence that storaged has made unasked, for a guest that Proxmox VE's HA has recovered. */
+static void add_fenced_for_recovery(Problems *list, const FencingState *fencing_state, const char *node)
+{
+        const char *guests = list_cut_off_guests(list, fencing_state, node);
+        const Problem p = { "NODE_FENCED_FOR_RECOVERY", SEVERITY_ERROR, .member = node,
+                            .remedy = "reboot that node; storaged then unfences it",
+                            .alarm = { "node-fenced", .is_shared = true } };
+
+        if (guests)
+                problem_add(list, &p,
+                            "node '%s' was fenced, because HA has recovered a guest that may still run there. These "
+                            "guests of that node lose their writes until you reboot it: %s",
+                            node, guests);
+        else
+                problem_add(list, &p,
+                            "node '%s' was fenced, because HA has recovered a guest that may still run there: reboot "
+                            "that node",
+                            node);
+}
+
 static void add_fenced(Problems *list, const FencingState *fencing_state, const char *node, json_object *entry)
 {
         bool is_back = has_returned(list->core, fencing_state, node, entry);
@@ -139,6 +188,8 @@ static void check_record(Problems *list, const FencingState *fencing_state)
 
                 if (str_eq(state, "fencing") || str_eq(state, "incomplete"))
                         add_incomplete(list, fencing_state, node, entry);
+                else if (str_eq(state, "fenced") && json_get(entry, "only"))
+                        add_fenced_for_recovery(list, fencing_state, node);
                 else if (fenced_has(fencing_state->fenced, node))
                         add_fenced(list, fencing_state, node, entry);
         }

@@ -10,6 +10,7 @@
 #include "modules/fencing/record-kinds.h"
 #include "modules/fencing/fencing-state.h"
 #include "modules/fencing/upkeep.h"
+#include "modules/fencing/watchdog-proof.h"
 
 extern const Route fence_routes[];        /* fence-api.c */
 extern const Route fence_device_routes[]; /* fence-device-api.c */
@@ -36,6 +37,10 @@ const Module fencing_module = {
         .records = fencing_record_kinds,
         .problem_checks = problem_checks,
         .state = &state,
+        .hooks = {
+                .add_evidence = watchdog_add_evidence,
+                .fence_for_recovery = job_fence_for_recovery,
+        },
         .open = fencing_open,
         .close = fencing_close,
 };

@@ -59,6 +59,7 @@ typedef struct Fencing {
         IdleWatchdog idle;
         bool is_guarded; /* storaged-guard is in charge of the watchdog */
         bool is_guard_armed;
+        bool is_disarming;     /* the watchdog stays armed only until this node's record no longer promises a reset */
         bool is_watchdog_busy; /* another program has the watchdog open */
         bool is_recorded;      /* the record with this node's addresses and boot id is published and current */
         bool has_enabled_keys; /* multipathd was configured to register reservation keys */
@@ -521,7 +522,13 @@ static int keep_watchdog(Fencing *f, const FencingState *fencing_state, const ch
 
         if (o->error[0] && !str_eq(o->error, f->options.error))
                 log_error("%s; nodes are not fenced automatically", o->error);
-        if (!is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s)
+        const bool is_outdated =
+                !is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s;
+        f->is_disarming = f->watchdog && is_outdated && fencing_state->is_cluster &&
+                          json_get(json_get(fencing_state->records, f->core->node), "resets-after");
+        if (f->is_disarming)
+                return r;
+        if (is_outdated)
                 f->watchdog = watchdog_free(f->watchdog);
         if (!f->watchdog && !f->is_guarded)
                 idle_watchdog_adopt(&f->idle, f->core);
@@ -557,6 +564,7 @@ static int update_record(Job *j, Fencing *f, const FencingState *fencing_state, 
         plan_retries(f, fencing_state);
         r = follow_fences(f, fencing_state, err);
         JSON_SET(record, J_BOOL01("watchdog", f->watchdog || f->is_guard_armed),
+                 J_IF(f->watchdog && !f->is_disarming, J_UINT("resets-after", watchdog_get_timeout(f->watchdog))),
                  J_IF(pve_manages_multipath(c), J_BOOL01(PVE_MULTIPATH_ABILITY, true)));
         const bool may_write = r >= 0 && is_member && is_quorate;
         if (may_write && !json_object_equal(record, json_get(fencing_state->records, c->node))) {
@@ -734,9 +742,12 @@ void fencing_close(Core *c)
                 return;
         (void) follow_guard(f, NULL);
         const bool ends_disarmed = f->watchdog || (f->is_guarded && !f->is_guard_armed);
-        if (ends_disarmed && (fencing_state_make_record(false, &record) < 0 ||
-                              record_store(&c->paths, &fence_node_record_kind, c->node, record, FENCE_NONE, NULL) < 0))
+        if (ends_disarmed &&
+            (fencing_state_make_record(false, &record) < 0 ||
+             record_store(&c->paths, &fence_node_record_kind, c->node, record, FENCE_NONE, NULL) < 0)) {
                 log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
+                f->watchdog = watchdog_leave(f->watchdog); /* the other nodes rely on the reset */
+        }
         (void) watchdog_free(f->watchdog);
         idle_watchdog_deinit(&f->idle);
         (void) sd_event_source_disable_unref(f->addresses);

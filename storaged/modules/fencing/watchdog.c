@@ -21,7 +21,7 @@ struct Watchdog {
         char *device;
         int fd;
         sd_event_source *timer;
-        unsigned timeout_s;
+        unsigned timeout_s, set_timeout_s; /* as configured, and as the driver has rounded it */
         uint64_t armed_usec, files_usec;
         bool is_fenced, is_starving;
 };
@@ -79,6 +79,7 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
                 return error_set(err, -ERANGE,
                                  "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout", path,
                                  timeout_s);
+        w->set_timeout_s = timeout_s;
         r = sd_event_add_time_relative(c->event, &w->timer, CLOCK_MONOTONIC, FEED_USEC, 0, on_timer, w);
         if (r >= 0)
                 r = sd_event_source_set_enabled(w->timer, SD_EVENT_ON);
@@ -107,6 +108,11 @@ Watchdog *watchdog_free(Watchdog *w)
 int watchdog_get_fd(const Watchdog *w)
 {
         return w->fd;
+}
+
+unsigned watchdog_get_timeout(const Watchdog *w)
+{
+        return w->set_timeout_s;
 }
 
 Watchdog *watchdog_leave(Watchdog *w)

@@ -11,7 +11,9 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
 Watchdog *watchdog_free(Watchdog *w);
 /* Returns the device's descriptor, borrowed, to be passed to storaged-guard. */
 int watchdog_get_fd(const Watchdog *w);
-/* Frees the struct, but leaves the device armed, because storaged-guard now has the descriptor. */
+/* Returns the timeout in seconds, as the driver has set it. */
+unsigned watchdog_get_timeout(const Watchdog *w);
+/* Frees the struct, but leaves the device armed, as when storaged-guard has the descriptor now. */
 Watchdog *watchdog_leave(Watchdog *w);
 /* While this node is fenced, the watchdog is not fed. */
 void watchdog_set_fenced(Watchdog *w, bool is_fenced);

@@ -14,6 +14,7 @@ typedef struct GuestModuleState {
         uint64_t resume_checked_usec; /* when the guests were last checked for I/O errors (resume.h) */
         struct Pauses *pauses;      /* the guests that an I/O error has paused (pauses.h); NULL until the first check */
         struct Incident *incidents; /* cases of possible data damage, the newest first (incidents.h) */
+        json_object *lost_nodes;    /* when each other node was last seen and observed (claim/pve-ha.c) */
 } GuestModuleState;
 
 GuestModuleState *guest_module_state(const Core *c);

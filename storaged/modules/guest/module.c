@@ -9,6 +9,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/claim/double-use.h"
+#include "modules/guest/claim/pve-ha.h"
 #include "modules/guest/disk-rights.h"
 #include "modules/guest/domain/ceph-login.h"
 #include "modules/guest/domain/definitions.h"
@@ -80,6 +81,7 @@ static void deinit_module(Core *c)
         guest_agents_end(c);
         inventory_end(c);
         incidents_end(c);
+        pve_ha_end(c);
 }
 
 static const ProblemCheck problem_checks[] = {
@@ -88,6 +90,7 @@ static const ProblemCheck problem_checks[] = {
         { "guests", follow_report_conflicts, .order = 170 },
         { "guests", incidents_report, .order = 180 },
         { "paused guests", problems_of_paused_guests, .order = 190 },
+        { "guests", problems_of_blocked_starts, .order = 195 },
         { 0 },
 };
 
@@ -96,7 +99,7 @@ const Module guest_module = {
         .needs = MODULE_NEEDS("ha-state"),
         .routes = MODULE_ROUTES(claim_routes, uses_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(
-                &claim_ha_background_task, &double_use_background_task, &rename_background_task,
+                &pve_ha_background_task, &double_use_background_task, &rename_background_task,
                 &resume_background_task, &ceph_login_background_task, &configs_background_task,
                 &definitions_background_task, &superseded_background_task, &publish_running_background_task,
                 &follow_background_task),
@@ -106,6 +109,7 @@ const Module guest_module = {
         .hooks = {
                 .check_storage_change = check_storage_change,
                 .check_in_use = check_in_use,
+                .add_evidence = pve_ha_add_evidence,
                 .call_volume = claim_for_request,
                 .add_volume_details = add_volume_details,
                 .preview_removal = removal_preview_query,

@@ -200,9 +200,12 @@ static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, 
         state.is_held = strlist_has(&guest_module_state(job_get_core(j))->running_publisher->leased, key);
         if (!state.is_held && job_guest_volume_state(j, n->volid, &state, &ignored) < 0)
                 return job_check_stop(j, err);
-        if (state.is_held)
-                strlist_append(leased, key);
-        return state.is_held;
+        /* A lease from before a reboot does not count, because other nodes take the reboot as proof that it is unused.
+         */
+        if (!state.is_held || state.is_from_earlier_boot)
+                return 0;
+        strlist_append(leased, key);
+        return 1;
 }
 
 /*

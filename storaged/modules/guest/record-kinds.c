@@ -122,6 +122,16 @@ const RecordKind rename_record_kind = {
         .required = KEYS("volid"),
 };
 
+const RecordKind node_loss_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "lost-nodes/*.json",
+        ABOUT("0.6.0", "When another node was lost, and which guests were under Proxmox VE's HA since then. "
+                       "Written while that node is offline."),
+        .decision = "0118",
+        FATE(DROPPED, DROPPED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+};
+
 const RecordKind policy_record_kind = {
         .path = OURS "resume.json",
         ABOUT("0.2.0", "How paused guests are resumed. Written under the lock `storaged-resume`."),
@@ -134,11 +144,19 @@ const RecordKind policy_record_kind = {
 };
 
 const RecordKind *const guest_record_kinds[] = {
-        &double_use_record_kind,      &saved_guest_record_kind,
-        &unleased_guests_record_kind, &stored_definition_record_kind,
-        &guest_run_record_kind,       &volatile_guest_run_record_kind,
-        &migration_record_kind,       &export_record_kind,
-        &definitions_record_kind,     &domain_record_kind,
-        &superseded_record_kind,      &rename_record_kind,
-        &policy_record_kind,          NULL,
+        &double_use_record_kind,
+        &saved_guest_record_kind,
+        &unleased_guests_record_kind,
+        &stored_definition_record_kind,
+        &guest_run_record_kind,
+        &volatile_guest_run_record_kind,
+        &migration_record_kind,
+        &export_record_kind,
+        &definitions_record_kind,
+        &domain_record_kind,
+        &superseded_record_kind,
+        &rename_record_kind,
+        &node_loss_record_kind,
+        &policy_record_kind,
+        NULL,
 };

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "base/alloc.h"
+#include "base/boot-id.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "core/config/config.h"
@@ -130,9 +131,14 @@ int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged
 int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *v = NULL;
+        char boot[BOOT_ID_SIZE] = "";
+        const char *activated;
 
         TRY(job_read_records(j, volid, &v, err));
+        (void) boot_id_read(boot);
+        activated = volume_get_holder_boot(v, job_get_core(j)->node);
         *ret = (GuestVolumeState) { .is_held = volume_is_held_by(v, job_get_core(j)->node),
+                                    .is_from_earlier_boot = *activated && !str_eq(activated, boot),
                                     .is_contested = !v->is_local && !v->is_shared_disk,
                                     .is_moving = v->is_moving,
                                     .is_migrating = volume_is_migrating(v),

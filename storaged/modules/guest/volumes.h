@@ -28,6 +28,7 @@ typedef struct GuestVolumeState {
         bool is_held; /* this node holds the lease */
         /* Nodes may compete for the volume: its storage is shared, and it is not marked as a shared disk. */
         bool is_contested;
+        bool is_from_earlier_boot; /* this node has not activated the volume since it has booted */
         bool is_moving, is_migrating;
         bool is_followed; /* the lease is tied to a process, and lapses when that process ends */
 } GuestVolumeState;

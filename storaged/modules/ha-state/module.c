@@ -21,6 +21,6 @@ const Module ha_state_module = {
         .state = &state,
         .hooks = {
                 .check_activation = job_fenceable_check,
-                .check_node_is_reset = ha_check_no_survivor,
+                .add_evidence = ha_add_evidence,
         },
 };

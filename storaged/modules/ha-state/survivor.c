@@ -1,48 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides whether a lost node may still be running. storaged-guard spares its node the reset only if the node's HA
- * record lists all storages in use as able to fence it. So a node that holds a volume on an unlisted storage is certain
- * to reset itself.
+ * storaged-guard spares its node the reset only if the node's HA record lists all storages in use as able to fence it.
+ * So a node that holds a volume on an unlisted storage is certain to reset itself.
  */
 #include "modules/ha-state/survivor.h"
 
-#include "base/try.h"
-#include "cluster/membership.h"
-#include "core/nodes/fenced.h"
-#include "core/nodes/nodes.h"
 #include "modules/ha-state/store.h"
+#include "wire/json.h"
 #include "wire/volname.h"
-
-static bool may_be_running(const HaNodeRecord *n)
-{
-        if (!ha_node_is_guarded(n) || n->state == HA_NODE_LEFT)
-                return false;
-        return n->state != HA_NODE_DOWN || n->proof == HA_PROOF_NONE || n->proof == HA_PROOF_WATCHDOG;
-}
-
-int ha_check_no_survivor(const Paths *p, const char *node, const char *storage, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList can_fence = STRLIST_INIT;
-        AUTO_JSON *fenced = NULL;
-        HaNodeRecord n;
-
-        TRY(ha_store_read_node(p, node, &n, &can_fence, err));
-        if (!may_be_running(&n) || (!n.is_on_standby && !strlist_has(&can_fence, storage)))
-                return 0;
-        TRY(fenced_load(p, &fenced, err));
-        if (fenced_is_proven(fenced, node, storage))
-                return 0;
-        if (n.is_on_standby)
-                return error_set_param(
-                        err, -EBUSY, "dead-node",
-                        "node '%s' may still be running, because HA does not reset a node without HA guests: run "
-                        "`pvesm fence %s`, or power it off and run `ha-manager confirm-off %s`",
-                        node, node, node);
-        return error_set_param(err, -EBUSY, "dead-node",
-                               "node '%s' may still be running, because HA does not reset a node that storage '%s' "
-                               "can fence: run `pvesm fence %s`, or power it off and run `ha-manager confirm-off %s`",
-                               node, storage, node, node);
-}
 
 bool ha_can_fence_all(const StrList *can_fence, const StrList *volumes)
 {
@@ -56,40 +21,48 @@ bool ha_can_fence_all(const StrList *can_fence, const StrList *volumes)
         return true;
 }
 
-enum ha_end ha_read_end(const Paths *p, const char *node, const StrList *held)
+typedef struct Inquiry {
+        const ProofQuestion *question;
+        Evidence *evidence;
+        bool is_of_last_boot; /* the node has activated the volume in the last boot that it has reported */
+} Inquiry;
+
+static int read_node_record(Core *c, void *data, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList can_fence = STRLIST_INIT;
+        const Inquiry *in = data;
+        const ProofQuestion *q = in->question;
+        const bool has_boot = q->boot && *q->boot;
+        Evidence known;
         HaNodeRecord n;
 
-        if (ha_store_read_node(p, node, &n, &can_fence, &ignored) < 0 || n.state != HA_NODE_DOWN)
-                return HA_END_UNKNOWN;
-        if (n.proof == HA_PROOF_WATCHDOG && !n.is_on_standby && !ha_can_fence_all(&can_fence, held))
-                return HA_END_RESET;
-        return n.proof == HA_PROOF_POWER || n.proof == HA_PROOF_CONFIRMED ? HA_END_OFF : HA_END_UNKNOWN;
+        if (ha_store_read_node(&c->paths, q->node, &n, &can_fence, err) < 0) {
+                in->evidence->is_spared = true; /* a record that can't be read may say so */
+                return 0;
+        }
+        /* The record says nothing about a boot in which the node has not joined HA. */
+        if (in->is_of_last_boot && n.boot_id[0] && !str_eq(q->boot, n.boot_id))
+                return 0;
+        known = ha_node_get_evidence(&n, q->held ? ha_can_fence_all(&can_fence, q->held)
+                                                 : strlist_has(&can_fence, q->storage));
+        in->evidence->is_powered_off |= known.is_powered_off;
+        in->evidence->is_declared_off |= known.is_declared_off;
+        in->evidence->was_reset |= known.was_reset;
+        in->evidence->is_spared |= known.is_spared;
+        /* A shutdown and a reboot are known to have ended only the guests of HA, and only those from before. */
+        if (!q->is_for_ha_guest)
+                return 0;
+        in->evidence->has_shut_down |= known.has_shut_down;
+        in->evidence->has_rebooted |= known.has_rebooted && !(has_boot && str_eq(q->boot, n.boot_id));
+        return 0;
 }
 
-typedef struct Question {
-        const char *node;
-        char storage[STORAGE_ID_MAX];
-} Question;
-
-static int ask(Core *c, void *data, struct storaged_error *err)
+void ha_add_evidence(Job *j, const ProofQuestion *q, Evidence *e)
 {
-        const Question *q = data;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const char *last_boot = json_get_string(json_get(job_get_core(j)->node_records, q->node), "boot");
+        Inquiry in = { q, e, last_boot && str_eq(q->boot, last_boot) };
 
-        return ha_check_no_survivor(&c->paths, q->node, q->storage, err);
-}
-
-int job_check_gone_from(Job *j, const char *node, const char *volid, struct storaged_error *err)
-{
-        Question q = { node };
-        const char *volname;
-        int r = node_check_gone(job_get_core(j), node, err);
-
-        if (r != NODE_E_GONE || !membership_find(job_get_core(j)->members, node))
-                return r;
-        TRY(volid_split(volid, q.storage, &volname, err));
-        TRY(job_in_io_thread(j, ask, &q, err));
-        return NODE_E_GONE;
+        if (job_in_io_thread(j, read_node_record, &in, &ignored) < 0)
+                e->is_spared = true;
 }

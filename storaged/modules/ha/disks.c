@@ -11,6 +11,7 @@
 #include "core/config/config.h"
 #include "core/job/each.h"
 #include "core/nodes/node-call.h"
+#include "core/nodes/proof.h"
 #include "core/volume/access.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
@@ -21,15 +22,6 @@
 #define TAKEOVERS_AT_ONCE 8
 /* the name under which file storages list QEMU's lock among a volume's holders */
 #define IMAGE_LOCK "QEMU (image lock)"
-
-enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence)
-{
-        if (n->state == HA_NODE_LEFT)
-                return HA_HOLDER_GONE;
-        if (n->state != HA_NODE_DOWN || n->proof == HA_PROOF_NONE)
-                return HA_HOLDER_ASK;
-        return n->proof == HA_PROOF_WATCHDOG && (can_fence || n->is_on_standby) ? HA_HOLDER_FENCED : HA_HOLDER_GONE;
-}
 
 static int call(Job *j, enum volume_op op, const char *volid, json_object *args, struct storaged_error *err)
 {
@@ -46,41 +38,39 @@ typedef struct Taking {
         StrList *active;
 } Taking;
 
-static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *active, struct storaged_error *err)
+/* Returns a positive value if the volume must be taken over from `holder`, and 0 once that node has released it. */
+static int ask_or_prove(Job *j, const VolumeRecords *v, const char *holder, struct storaged_error *err)
 {
-        const char *holders[2], *volname;
-        size_t n = volume_list_other_holders(v, job_get_core(j)->node, holders);
-        AUTO_JSON *args = json_empty_object();
         char storage[STORAGE_ID_MAX];
+        const ProofQuestion q = { holder, storage, .volid = v->volid, .boot = volume_get_holder_boot(v, holder),
+                                  .is_for_ha_guest = true };
+        const NodeCall release = { holder, "POST", { "storage", storage, "release" }, { { "volume", v->volid } } };
+        const char *volname;
+        enum proof proof;
 
         TRY(volid_split(v->volid, storage, &volname, err));
-        for (size_t i = 0; i < n; i++) {
-                int node = ha_policy_find_node(&s->policy, holders[i]);
-                enum ha_holder verdict;
-
-                /*
-                 * If the lease's holder was removed from the cluster, it can't be asked to release the volume. Take the
-                 * volume over instead; the takeover itself checks whether that node is gone.
-                 */
-                verdict = node == HA_NONE ? HA_HOLDER_FENCED
-                                          : ha_judge_holder(&s->nodes[node], strlist_has(&s->can_fence[node], storage));
-                job_log(j, "node '%s' holds volume '%s': %s", holders[i], v->volid,
-                        verdict == HA_HOLDER_ASK ? "asking it to release that" : "taking it over");
-                if (verdict == HA_HOLDER_ASK) {
-                        TRY(job_node_call(j,
-                                          &(NodeCall) { holders[i],
-                                                        "POST",
-                                                        { "storage", storage, "release" },
-                                                        .form = { { "volume", v->volid } } },
-                                          NULL, err));
-                } else {
-                        JSON_SET(args, J_BOOL01("force", true));
-                        if (verdict == HA_HOLDER_GONE)
-                                JSON_SET(json_ensure(args, "reset_nodes", json_empty_object),
-                                         J_BOOL01(holders[i], true));
-                }
+        proof = (enum proof) TRY(job_proof_find(j, &q, err));
+        if (proof != PROOF_NONE) {
+                job_log(j, "node '%s' holds volume '%s': taking it over", holder, v->volid);
+                return 1;
         }
-        if (!json_get(args, "force"))
+        if (!fencing_state_is_online(job_get_core(j), holder))
+                return job_proof_require(j, &q, err);
+        job_log(j, "node '%s' holds volume '%s': asking it to release that", holder, v->volid);
+        return job_node_call(j, &release, NULL, err);
+}
+
+static int take(Job *j, const VolumeRecords *v, StrList *active, struct storaged_error *err)
+{
+        AUTO_JSON *args = JSON_OBJECT(J_BOOL01("force", true), J_BOOL01("for_ha", true),
+                                      J_STRING("word", proof_word_names[WORD_NONE]));
+        const char *holders[2];
+        const size_t n = volume_list_other_holders(v, job_get_core(j)->node, holders);
+        bool needs_takeover = false;
+
+        for (size_t i = 0; i < n; i++)
+                needs_takeover |= TRY(ask_or_prove(j, v, holders[i], err)) > 0;
+        if (!needs_takeover)
                 return 0;
         TRY(call(j, VOLUME_ACTIVATE, v->volid, args, err));
         strlist_append(active, v->volid);
@@ -94,17 +84,13 @@ static bool is_elsewhere(const VolumeRecords *v, const char *node)
 
 static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
 {
-        AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(freep) VolumeRecords *v = NULL;
         const Taking *t = data;
-        int none;
 
         TRY(job_read_records(j, t->volumes->items[i], &v, err));
         if (!is_elsewhere(v, job_get_core(j)->node))
                 return 0;
-        /* The nodes' records are read anew each time, since a takeover may take long. */
-        TRY(job_ha_store_load_one(j, "", &s, &none, err));
-        return take(j, &s, v, t->active, err);
+        return take(j, v, t->active, err);
 }
 
 int job_ha_disks_take(Job *j, const StrList *volumes, StrList *ret_active, struct storaged_error *err)
@@ -122,22 +108,16 @@ static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
 static int end_ticket(Job *j, const char *volid, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList active = STRLIST_INIT;
-        AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(freep) VolumeRecords *v = NULL;
         const char *here = job_get_core(j)->node, *other;
-        int none, node, r = job_read_records(j, volid, &v, err);
+        const int r = job_read_records(j, volid, &v, err);
 
         if (r < 0 || !volume_is_held_by(v, here))
                 return r;
         other = volume_get_leaver(v, TICKET_NONE);
-        if (!other || str_eq(other, here))
+        if (!other || str_eq(other, here) || fencing_state_is_online(job_get_core(j), other))
                 return 0;
-        r = job_ha_store_load_one(j, "", &s, &none, err);
-        node = r < 0 ? HA_NONE : ha_policy_find_node(&s.policy, other);
-        if (node == HA_NONE || fencing_state_is_online(job_get_core(j), other) ||
-            ha_judge_holder(&s.nodes[node], true) == HA_HOLDER_ASK)
-                return r;
-        return take(j, &s, v, &active, err);
+        return take(j, v, &active, err);
 }
 
 /* Ends the migrations of volumes that wait for a dead node. One volume's failure does not stop the others. */

@@ -6,18 +6,6 @@
 #include "core/job/background-task.h"
 #include "modules/ha-state/store.h"
 
-enum ha_holder {
-        HA_HOLDER_ASK,    /* the holder may be alive, and has to release the volume itself */
-        HA_HOLDER_FENCED, /* the storage must confirm that the holder can't write */
-        HA_HOLDER_GONE,   /* the holder is off, was reset, or has shut down */
-};
-
-/*
- * Decides how to get a volume from the node that holds its lease. `n` is that node's record, and `can_fence` says
- * whether the record lists the volume's storage as able to fence the node.
- */
-enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence);
-
 /*
  * Gets the volumes from the nodes that hold their leases. `ret_active` lists the volumes that a takeover has already
  * activated. An error postpones the guest's start.

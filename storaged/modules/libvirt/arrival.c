@@ -15,7 +15,7 @@
 #include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
-#include "core/nodes/nodes.h"
+#include "core/volume/lost-holder.h"
 #include "core/volume/migrate.h"
 #include "core/volume/state.h"
 #include "modules/guest/agent.h"
@@ -24,7 +24,6 @@
 #include "modules/guest/incidents.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/record-kinds.h"
-#include "modules/ha-state/survivor.h"
 #include "modules/libvirt/copy.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -124,8 +123,8 @@ static enum arrival_source ask_source(Job *j, Arrival *a)
         AUTO_JSON *guests = NULL;
 
         if (job_node_call(j, &call, &guests, &why) < 0)
-                return job_check_gone_from(j, call.node, a->ticket.volume, &why) == NODE_E_GONE ? SOURCE_DEAD
-                                                                                                : SOURCE_SILENT;
+                return job_volume_find_proof(j, a->ticket.volume, call.node, WORD_NONE, &why) > 0 ? SOURCE_DEAD
+                                                                                                  : SOURCE_SILENT;
         if (guest_from_json(json_find_row(guests, "uuid", a->guest.uuid), &copy) < 0)
                 return SOURCE_SILENT;
         const enum arrival_source source = arrival_judge_copy(&copy);

@@ -9,8 +9,8 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
-#include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
+#include "core/volume/lost-holder.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "modules/guest/domain/newest.h"
@@ -34,9 +34,7 @@ typedef struct Recovery {
         json_object *record; /* the cluster's copy of the guest */
         Portable portable;   /* the definition in that copy */
         GuestVolumes volumes;
-        json_object *fenced;  /* the record of fenced nodes (core/nodes/fenced.h) */
         FsSeen published;     /* the offline node's record of definitions */
-        bool is_node_off;     /* the administrator has stated that the node is off */
         bool is_defined_here; /* the guest is already defined here; many sites define each guest on all nodes */
 } Recovery;
 
@@ -51,7 +49,6 @@ static void recovery_free(void *data)
         json_object_put(rec->record);
         portable_deinit(&rec->portable);
         guest_volumes_deinit(&rec->volumes);
-        json_object_put(rec->fenced);
         free(rec);
 }
 
@@ -83,7 +80,7 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
         if (record_path(&c->paths, &definitions_record_kind, rec->guest->node, &path) >= 0)
                 /* if the file's time is unknown, every overlay counts as newer */
                 (void) fs_look(path, &rec->published);
-        return fenced_load(&c->paths, &rec->fenced, err);
+        return 0;
 }
 
 static int read_guest(Job *j, Recovery *rec, struct storaged_error *err)
@@ -113,20 +110,23 @@ static int check_name_is_free(Job *j, Recovery *rec, struct storaged_error *err)
         return 0;
 }
 
+static enum proof_word get_word(const Recovery *rec)
+{
+        return rec->options.is_forced ? WORD_OFF : WORD_NONE;
+}
+
 /*
  * Fails unless this node can take the volume over. Returns 1 if the volume's state also proves that the guest no longer
  * writes on its old node, else 0.
  */
 static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, struct storaged_error *err)
 {
-        const char *here = job_get_core(j)->node, *node = rec->guest->node, *holders[2], *volname;
+        const char *here = job_get_core(j)->node, *node = rec->guest->node, *holders[2];
         AUTO(freep) VolumeRecords *v = NULL;
-        char storage[STORAGE_ID_MAX];
         bool is_cut_off;
 
-        TRY(volid_split(volume->volid, storage, &volname, err));
         TRY(job_read_records(j, volume->volid, &v, err));
-        is_cut_off = rec->is_node_off || fenced_is_proven(rec->fenced, node, storage);
+        is_cut_off = TRY(job_volume_find_proof(j, volume->volid, node, get_word(rec), err)) != PROOF_NONE;
         if (volume_is_held_by(v, node) && !is_cut_off)
                 return error_set(err, -EBUSY,
                                  "node %s may still write to '%s': run `pvesm fence %s`, or power it off and run "
@@ -148,10 +148,8 @@ static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, 
 static int check_volumes(Job *j, Recovery *rec, struct storaged_error *err)
 {
         const Member *m = membership_find(job_get_core(j)->members, rec->guest->node);
-        bool is_proven;
+        bool is_proven = rec->options.is_forced || (m && m->is_confirmed_off);
 
-        rec->is_node_off = rec->options.is_forced || (m && m->is_confirmed_off);
-        is_proven = rec->is_node_off;
         VEC_EACH (volume, &rec->volumes) {
                 int r = volume->lease == DISK_REF_LEASE_READ ? 0 : check_volume(j, rec, volume, err);
 
@@ -233,7 +231,7 @@ static int check(Job *j, Recovery *rec, struct storaged_error *err)
 static int take_volume(Job *j, const Recovery *rec, const char *volid, struct storaged_error *err)
 {
         const char *node = rec->guest->node;
-        AUTO_JSON *args = TEXTS("dead_nodes", rec->is_node_off ? node : NULL);
+        AUTO_JSON *args = TEXTS("dead_nodes", node, "word", proof_word_names[get_word(rec)]);
         AUTO(freep) VolumeRecords *v = NULL;
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { VOLUME_ACTIVATE, storage, .args = args };
@@ -242,9 +240,7 @@ static int take_volume(Job *j, const Recovery *rec, const char *volid, struct st
         TRY(job_read_records(j, volid, &v, err));
         if (!volume_is_held_by(v, node))
                 return 0;
-        if (json_add_bool01(args, "force", true) < 0 ||
-            (rec->is_node_off &&
-             json_add_bool01(json_ensure(args, "reset_nodes", json_object_new_object), node, true) < 0))
+        if (json_add_bool01(args, "force", true) < 0)
                 return error_oom(err);
         return job_volume(j, &call, NULL, err);
 }

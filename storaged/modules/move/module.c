@@ -10,7 +10,7 @@ extern const Route next_id_routes[]; /* defined in next-id-api.c */
 
 const Module move_module = {
         .name = "move",
-        .needs = MODULE_NEEDS("guest", "ha-state", "thin"),
+        .needs = MODULE_NEEDS("guest", "thin"),
         .routes = MODULE_ROUTES(move_routes, next_id_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&move_reconcile_background_task, &move_lost_background_task),
         .records = move_record_kinds,

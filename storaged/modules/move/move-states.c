@@ -10,9 +10,9 @@
 #include "core/config/config.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/lock.h"
+#include "core/volume/lost-holder.h"
 #include "core/volume/records.h"
 #include "modules/guest/in-use.h"
-#include "modules/ha-state/survivor.h"
 #include "modules/move/file.h"
 #include "modules/move/outcome.h"
 #include "wire/json-literal.h"
@@ -226,7 +226,7 @@ int job_move_unmark(Job *j, const char *volid, struct storaged_error *err)
         if (move_is_running(volid))
                 return error_set(err, -EBUSY, "volume '%s' is being moved: stop the task instead", volid);
         if (f.move_state.state != MOVE_PHASE_MOVED && !str_eq(f.move_state.node, job_get_core(j)->node)) {
-                TRY(job_check_gone_from(j, f.move_state.node, volid, err));
+                TRY(job_volume_require_proof(j, volid, f.move_state.node, WORD_NAMED, err));
                 TRY(refuse_outdated(j, &f.move_state, err));
         }
         return file_remove(j, &f, err);

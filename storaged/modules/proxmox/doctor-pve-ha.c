@@ -121,6 +121,19 @@ static bool check_guest(Doctor *d, const PveHa *h, const Guest *g, const HaNodeR
         return false;
 }
 
+/* HA's verdict on a lost node counts only where that node can't have a quorum of its own. */
+static void check_split_option(Doctor *d, const PveHa *h)
+{
+        const char *option = membership_get_split_option(d->core->members);
+
+        if (option && h->config.files[HA_FILE_RESOURCES].n > 0)
+                doctor_row(d, "warning", "HA_GUESTS_WAIT_FOR_FENCE", option,
+                           "remove that option from corosync.conf; until then, run `pvesm fence` for a lost node",
+                           "with %s both sides of a split can have quorum, so HA's guests on managed storages don't "
+                           "return by themselves after a node is lost",
+                           option);
+}
+
 void check_pve_ha(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -133,6 +146,7 @@ void check_pve_ha(Doctor *d)
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
                 return;
         }
+        check_split_option(d, &h);
         INVENTORY_EACH (g, &h.inventory) {
                 char sid[32];
                 int i;

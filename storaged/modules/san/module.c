@@ -59,7 +59,7 @@ static const DoctorCheck doctor_checks[] = {
 
 const Module san_module = {
         .name = "san",
-        .needs = MODULE_NEEDS("fencing", "guest", "ha-state", "proxmox"),
+        .needs = MODULE_NEEDS("fencing", "guest", "proxmox"),
         .routes = MODULE_ROUTES(lun_routes, vg_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&multipath_config_background_task, &recheck_background_task,
                                                     &lun_parked_background_task, &lun_remove_background_task,

@@ -17,14 +17,11 @@
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
-#include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
 #include "core/record-kinds.h"
 #include "core/storage/storage.h"
 #include "core/volume/held.h"
 #include "modules/fencing/auto-fence.h"
-#include "modules/guest/claim/claim-parts.h"
-#include "modules/ha-state/survivor.h"
 
 #define DELAY_USEC (2 * USEC_PER_SEC) /* most writer locks are released within this time */
 #define FENCE_PAUSE_USEC (15 * USEC_PER_SEC)
@@ -39,8 +36,8 @@ typedef struct Writer {
         uint64_t fence_usec; /* the earliest time for the next attempt to fence the node */
         /* One of the storages has thin disks. They can't grow while the lock remains, so their guests will pause. */
         bool is_thin;
-        bool was_left; /* this node's own writer lock was left over, and has just been removed */
-        WriterFacts facts;
+        bool was_left;    /* this node's own writer lock was left over, and has just been removed */
+        bool is_physical; /* the lock's node is a physical machine */
 } Writer;
 
 static void writer_free(void *data)
@@ -52,9 +49,9 @@ static void writer_free(void *data)
         free(m);
 }
 
-bool vg_writer_is_gone(const WriterFacts *f)
+bool vg_writer_is_gone(enum proof proof, bool is_physical)
 {
-        return f->is_fenced || (!f->is_online && (f->is_removed || f->is_off || (f->was_reset && f->is_physical)));
+        return proof != PROOF_NONE && (proof != PROOF_WATCHDOG || is_physical);
 }
 
 static int list_writer_locks(Core *c, void *names, struct storaged_error *err)
@@ -82,22 +79,17 @@ static int remove_own(Core *c, void *data, struct storaged_error *err)
         return record_remove(&c->paths, &vg_writer_record_kind, m->name, FENCE_NONE, err);
 }
 
-static int read_proofs(Core *c, void *data, struct storaged_error *err)
+/* The writer lock is an empty file only if its node is known to be a physical machine. */
+static int read_lock(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO_JSON *fenced = NULL;
         AUTO(freep) char *mark = NULL;
         Writer *m = data;
         struct stat st;
-        enum ha_end end = ha_read_end(&c->paths, m->node, &m->held);
-        int r = fenced_load(&c->paths, &fenced, err);
 
-        for (size_t i = 0; r >= 0 && i < m->storages.n; i++)
-                m->facts.is_fenced |= fenced_is_proven(fenced, m->node, m->storages.items[i]);
-        m->facts.is_off = end == HA_END_OFF;
-        m->facts.was_reset |= end == HA_END_RESET;
-        m->facts.is_physical = record_path(&c->paths, &vg_writer_record_kind, m->name, &mark) >= 0 &&
-                               stat(mark, &st) == 0 && st.st_size == 0;
-        return r;
+        (void) err;
+        m->is_physical = record_path(&c->paths, &vg_writer_record_kind, m->name, &mark) >= 0 && stat(mark, &st) == 0 &&
+                         st.st_size == 0;
+        return 0;
 }
 
 static int find_storages(const Config *config, Writer *m, struct storaged_error *err)
@@ -152,27 +144,41 @@ static int remember_held(Job *j, Writer *m, struct storaged_error *err)
 
 static int fence_for_guests(Job *j, Writer *m, struct storaged_error *err)
 {
-        if (!m->is_thin || m->facts.is_online || now_usec() < m->fence_usec)
+        if (!m->is_thin || now_usec() < m->fence_usec)
                 return 0;
         m->fence_usec = now_usec() + FENCE_PAUSE_USEC;
         return job_fence_if_silent(j, m->node, &m->storages, err);
 }
 
-static int recover_other(Job *j, Writer *m, struct storaged_error *err)
+/* Returns 1 if the lock's node can't finish its change. All storages on a volume group share its LUNs, and its fence.
+ */
+static int is_writer_gone(Job *j, const Writer *m, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
-        const Member *member;
+        const bool is_former_member = membership_is_cluster(c->members) && !membership_find(c->members, m->node) &&
+                                      node_check_no_member(c, m->node, &ignored) == 0;
+        ProofQuestion q = { m->node, "", is_former_member ? WORD_OFF : WORD_NONE, .held = &m->held };
+        size_t i = 0;
 
-        m->facts = (WriterFacts) { .was_reset = pve_is_host(c) && job_claim_judge_ha(j, m->node) == HA_FENCED };
-        TRY(find_storages(c->config, m, err));
+        do {
+                enum proof proof;
+
+                if (i < m->storages.n)
+                        q.storage = m->storages.items[i];
+                proof = (enum proof) TRY(job_proof_find(j, &q, err));
+                if (vg_writer_is_gone(proof, m->is_physical))
+                        return 1;
+        } while (++i < m->storages.n);
+        return 0;
+}
+
+static int recover_other(Job *j, Writer *m, struct storaged_error *err)
+{
+        TRY(find_storages(job_get_core(j)->config, m, err));
         TRY(remember_held(j, m, err));
-        TRY(job_in_io_thread(j, read_proofs, m, err));
-        member = membership_find(c->members, m->node);
-        m->facts.is_online = member && member->is_online;
-        m->facts.is_removed =
-                !member && membership_is_cluster(c->members) && node_check_no_member(c, m->node, &ignored) == 0;
-        if (!vg_writer_is_gone(&m->facts))
+        TRY(job_in_io_thread(j, read_lock, m, err));
+        if (!TRY(is_writer_gone(j, m, err)))
                 return fence_for_guests(j, m, err);
         log_warning("node '%s' can no longer finish its change of a volume group; removing its mark %s", m->node,
                     m->name);

@@ -2,18 +2,12 @@
 #pragma once
 /* Removes the writer locks of volume groups (plugins/common-lvm/writer.c) whose writers can no longer write. */
 #include "core/job/background-task.h"
+#include "core/nodes/proof.h"
 
-typedef struct WriterFacts {
-        bool is_online;
-        bool is_fenced;  /* a LUN of the volume group has confirmed that it rejects the node's writes */
-        bool is_removed; /* the node was removed from the cluster */
-        bool is_off;     /* the node's power agent or the administrator says that it is off */
-        /* Our HA or that of Proxmox VE has shown that the node's watchdog has expired, which resets the node. */
-        bool was_reset;
-        bool is_physical; /* the node is a physical machine; a virtual machine's watchdog could be paused */
-} WriterFacts;
-
-/* Whether another node certainly can't write any more. How long it has been away proves nothing. Pure. */
-bool vg_writer_is_gone(const WriterFacts *f);
+/*
+ * Whether a node with this proof can no longer finish its change. The watchdog counts only on a physical machine: a
+ * virtual machine may be paused together with its watchdog, and write the metadata when it continues. Pure.
+ */
+bool vg_writer_is_gone(enum proof proof, bool is_physical);
 
 extern const BackgroundTask vg_writers_background_task;

@@ -339,8 +339,14 @@ class OnCeph(LosingNode):
         recover(first)
         recover(of_this_boot)  # its watchdog has failed
         assert_stays_fenced()
+        status = Path(self.shared, "nodes/n3/lrm_status")
+        armed = status.read_text("ascii")
+        # Without these two files only the administrator's word counts, which does not say that n3 was reset.
+        status.unlink()
+        Path(self.shared, "priv/storaged/running/n3.json").unlink(missing_ok=True)
         wait_until(lambda: self.n1.d.pvesm("activate", by_hand, "--force", check=False).rc == 0, "n3 counts as gone", 60, 1)
         assert_stays_fenced()
+        status.write_text(armed, "ascii")
         recover(last)
         self.assertEqual(len(self.blocklist()), 1)
         self.n3.start()
@@ -355,7 +361,7 @@ class Dead(LosingNode):
         self.configure(self.n1)
         self.activate(self.n1)
         self.ends_with(self.n1)
-        self.assertIn("HA has shown that it can't write", self.n1.d.log)
+        self.assertIn("its watchdog has reset it", self.n1.d.log)
 
     def test_dlm_is_told_without_an_activation(self):
         """No DLM runs here, so this ends with the plugin's attempt to reach it."""
@@ -370,20 +376,12 @@ class Dead(LosingNode):
             return any(j["name"] == "await-ha n3" for j in self.n1.d.get("/nodes/n1/workers")["jobs"])
 
         self.lose_n3()
-        wait_until(is_watching, "n1 waits for HA")
+        wait_until(Path(self.n1.root, "var/lib/storaged/lost-nodes/n3.json").exists, "n1 waits for HA")
         self.assertNotIn("DLM", self.n1.d.log)
         self.fence_by_ha("active")
-        wait_until(lambda: not is_watching(), "it has ended")
-        self.assertIn("DLM no longer has to wait", self.n1.d.log)
+        wait_until(lambda: "DLM no longer has to wait" in self.n1.d.log, "DLM is told")
+        wait_until(lambda: not is_watching(), "the attempt has ended")
         self.assertNotIn("can't tell DLM", self.n1.d.log)
-
-    def test_without_an_armed_watchdog_it_waits_until_the_node_is_gone(self):
-        self.lose_n3()
-        self.fence_by_ha("wait_for_agent_lock")
-        self.configure(self.n1)
-        self.activate(self.n1)
-        self.ends_with(self.n1)
-        self.assertIn("the cluster knows that it is gone", self.n1.d.log)
 
 
 if __name__ == "__main__":

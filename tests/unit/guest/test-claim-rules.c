@@ -140,10 +140,11 @@ static void only_an_armed_watchdog_and_a_lost_lock_prove_fencing(void **state)
         };
 
         (void) state;
-        assert_int_equal(claim_judge_ha(&(HaFacts) { .node = "s", .left_s = NOW, .lock_s = NOW + 115 }), HA_UNARMED);
+        assert_int_equal(claim_judge_ha(&(HaFacts) { .node = "s", .loss.left_s = NOW, .lock_s = NOW + 115 }),
+                         HA_UNARMED);
         for (size_t i = 0; i < LENGTH(rows); i++) {
                 AUTO_JSON *agent = json_object_new_object(), *manager = json_object_new_object();
-                HaFacts f = { "s", NOW, agent, manager, NOW + (uint64_t) rows[i].lock };
+                HaFacts f = { "s", { .left_s = NOW }, true, agent, manager, NOW + (uint64_t) rows[i].lock };
 
                 assert_int_equal(json_add_string(agent, "state", rows[i].state), 0);
                 assert_int_equal(json_add_string(agent, "mode", rows[i].mode), 0);

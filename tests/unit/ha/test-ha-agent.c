@@ -105,30 +105,26 @@ static void a_profile_shows_what_was_added_after_the_check(void **state)
 static void a_lease_is_taken_only_with_a_proof(void **state)
 {
         static const struct {
-                enum ha_node_state state;
-                enum ha_proof proof;
+                HaNodeRecord node;
                 bool can_fence;
-                enum ha_holder verdict;
+                enum proof verdict;
         } rows[] = {
-                { HA_NODE_NEW, HA_PROOF_NONE, false, HA_HOLDER_ASK },
-                { HA_NODE_UP, HA_PROOF_REBOOT, false, HA_HOLDER_ASK },
-                { HA_NODE_DOWN, HA_PROOF_NONE, true, HA_HOLDER_ASK },
-                { HA_NODE_DOWN, HA_PROOF_WATCHDOG, true, HA_HOLDER_FENCED },
-                { HA_NODE_DOWN, HA_PROOF_WATCHDOG, false, HA_HOLDER_GONE },
-                { HA_NODE_DOWN, HA_PROOF_POWER, true, HA_HOLDER_GONE },
-                { HA_NODE_LEFT, HA_PROOF_NONE, true, HA_HOLDER_GONE },
+                { { .state = HA_NODE_NEW }, false, PROOF_NONE },
+                { { .state = HA_NODE_UP, .proof = HA_PROOF_REBOOT }, false, PROOF_NONE },
+                { { .state = HA_NODE_DOWN }, true, PROOF_NONE },
+                { { .state = HA_NODE_DOWN, .proof = HA_PROOF_WATCHDOG }, true, PROOF_NONE },
+                { { .state = HA_NODE_DOWN, .proof = HA_PROOF_WATCHDOG, .is_on_standby = true }, false, PROOF_NONE },
+                { { .state = HA_NODE_DOWN, .proof = HA_PROOF_WATCHDOG }, false, PROOF_WATCHDOG },
+                { { .state = HA_NODE_DOWN, .proof = HA_PROOF_POWER }, true, PROOF_POWER_OFF },
+                { { .state = HA_NODE_LEFT }, true, PROOF_SHUTDOWN },
         };
 
         (void) state;
-        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-                assert_int_equal(ha_judge_holder(&(HaNodeRecord) { .state = rows[i].state, .proof = rows[i].proof },
-                                                 rows[i].can_fence),
-                                 rows[i].verdict);
-        assert_int_equal(
-                ha_judge_holder(
-                        &(HaNodeRecord) { .state = HA_NODE_DOWN, .is_on_standby = true, .proof = HA_PROOF_WATCHDOG },
-                        false),
-                HA_HOLDER_FENCED);
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+                const Evidence e = ha_node_get_evidence(&rows[i].node, rows[i].can_fence);
+
+                assert_int_equal(proof_judge(&e), rows[i].verdict);
+        }
 }
 
 static void the_clients_of_a_target_behind_the_same_address_are_ambiguous(void **state)

@@ -279,6 +279,7 @@ static void leftovers_in_the_cluster_directory(void **state)
 
         (void) state;
         make("lock/storage-a", NULL, 1000);
+        make("lock/ha_agent_n2_lock", NULL, 1000); /* Proxmox VE's HA never removes it */
         make("storaged/leases/a/one",
              "{\"volume\":\"a:one\",\"node\":\"gone\",\"mode\":\"exclusive\",\"generation\":1}", 0);
         make("storaged/leases/a/broken", "{", 0);

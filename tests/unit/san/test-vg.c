@@ -167,13 +167,11 @@ static void a_refused_lun_is_not_left_allowed(void **state)
 static void a_writer_is_gone_only_with_proof(void **state)
 {
         (void) state;
-        assert_false(vg_writer_is_gone(&(WriterFacts) { .is_online = false }));
-        assert_false(vg_writer_is_gone(&(WriterFacts) { .is_online = true, .was_reset = true, .is_physical = true }));
-        assert_true(vg_writer_is_gone(&(WriterFacts) { .is_online = true, .is_fenced = true }));
-        assert_false(vg_writer_is_gone(&(WriterFacts) { .was_reset = true }));
-        assert_true(vg_writer_is_gone(&(WriterFacts) { .was_reset = true, .is_physical = true }));
-        assert_true(vg_writer_is_gone(&(WriterFacts) { .is_off = true }));
-        assert_true(vg_writer_is_gone(&(WriterFacts) { .is_removed = true }));
+        assert_false(vg_writer_is_gone(PROOF_NONE, true));
+        assert_true(vg_writer_is_gone(PROOF_FENCE, false));
+        assert_false(vg_writer_is_gone(PROOF_WATCHDOG, false));
+        assert_true(vg_writer_is_gone(PROOF_WATCHDOG, true));
+        assert_true(vg_writer_is_gone(PROOF_POWER_OFF, false));
 }
 
 static void steps_in_order(void **state)

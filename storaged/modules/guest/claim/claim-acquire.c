@@ -11,7 +11,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <sys/param.h>
 
 #include "base/boot-id.h"
 #include "base/log.h"
@@ -24,13 +23,12 @@
 #include "core/volume/lapse.h"
 #include "core/volume/migrate.h"
 #include "core/volume/volume-job.h"
-#include "modules/ha-state/survivor.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define SETTLE_WAIT_USEC (10 * USEC_PER_SEC)
 #define BOOT_WAIT_USEC (30 * USEC_PER_SEC)
 #define UNFENCE_WAIT_USEC (90 * USEC_PER_SEC)
-#define RETRY_USEC (30 * USEC_PER_SEC) /* the longest pause between attempts to take over a lost node's lease */
 /* Limits how many obstacles are cleared, because another node may take the volume again and again. */
 #define CLEARINGS_MAX 8
 
@@ -42,6 +40,11 @@ static bool is_online(const Core *c, const char *node)
         const Member *m = membership_find(c->members, node);
 
         return m && m->is_online && !m->is_local;
+}
+
+static bool is_held_by_online_node(const Core *c, const VolumeRecords *v)
+{
+        return is_online(c, volume_get_holder(v) ?: "") || is_online(c, volume_get_target(v) ?: "");
 }
 
 static uint64_t elapsed_usec(const Claim *c)
@@ -76,51 +79,49 @@ static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_erro
         return err->code = -EBUSY;
 }
 
-/*
- * Returns whether another attempt to take the lease from the node `holder` could end differently. The check only reads,
- * so that guests that wait to start cause no writes to the cluster directory.
- */
-static bool is_worth_retrying(Job *j, const Claim *c, const char *holder)
+/* Tells whether both records have the same holders, in the same tenure. */
+static bool has_same_holders(const VolumeRecords *a, const VolumeRecords *b)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *fences = NULL;
+        const char *holder = volume_get_holder(a);
 
-        if (is_online(c->core, holder) || job_check_gone_from(j, holder, c->volid, &ignored) >= 0 ||
-            job_claim_judge_ha(j, holder) == HA_FENCED)
-                return true;
-        return job_record_read(j, &fenced_record_kind, NULL, &fences, &ignored) < 0 ||
-               fenced_has(json_get(fences, "nodes"), holder);
+        return str_eq(holder, volume_get_holder(b)) && str_eq(volume_get_target(a) ?: "", volume_get_target(b) ?: "") &&
+               volume_get_tenure(a, holder).generation == volume_get_tenure(b, holder).generation;
 }
 
 /*
- * Takes the volume over from the nodes that hold its lease. Unless Proxmox VE's HA has fenced those nodes, the takeover
- * applies its own rules, and refuses until they count as gone.
+ * Takes the volume over from the lost nodes that hold its lease. Waiting for a proof only reads, so guests that wait to
+ * start cause no writes to the cluster directory.
  */
 static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
 {
-        const char *holders[2];
-        size_t n = volume_list_other_holders(v->records, c->core->node, holders);
-        AUTO_JSON *args = json_object_new_object();
-        json_object *reset = json_ensure(args, "reset_nodes", json_object_new_object);
-        int r = reset ? json_add_bool01(args, "force", true) : -ENOMEM;
-        uint64_t end_usec = MIN(now_usec() + RETRY_USEC, c->begin_usec + CLAIM_WAIT_USEC);
+        AUTO(claim_view_deinit) ClaimView now = { 0 };
+        AUTO_JSON *args = NULL;
+        enum proof_word word = WORD_NONE;
+        int r;
 
-        assert(n > 0);
-        for (size_t i = 0; r >= 0 && i < n; i++)
-                if (job_claim_judge_ha(j, holders[i]) == HA_FENCED)
-                        r = json_add_bool01(reset, holders[i], true);
-        if (r < 0)
-                return error_oom(err);
-        r = claim_run(j, c, v, VOLUME_ACTIVATE, args, err);
+        v->lock = cluster_lock_release(v->lock);
+        while ((r = TRY(claim_prove_holders_gone(j, c, v->records, &word, err))) == CLAIM_E_WAIT) {
+                AUTO(freep) VolumeRecords *latest = NULL;
+
+                if (elapsed_usec(c) >= CLAIM_WAIT_USEC)
+                        return -EBUSY;
+                TRY(wait_round(j, err));
+                TRY(job_read_lease(j, c->volid, &latest, err));
+                if (!has_same_holders(v->records, latest) || is_held_by_online_node(c->core, latest))
+                        return ROUND_WAITED;
+        }
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        TRY(claim_view_open(j, c, &now, err));
+        if (!has_same_holders(v->records, now.records))
+                return ROUND_CLEARED;
+        args = JSON_OBJECT(J_BOOL01("force", true), J_STRING("word", proof_word_names[word]));
+        r = claim_run(j, c, &now, VOLUME_ACTIVATE, args, err);
         if (r >= 0)
                 return ROUND_DONE; /* the new lease has invalidated any migration ticket */
+        /* The storage itself may refuse for a while, as a lock manager does until the lost node's lock has expired. */
         if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC)
                 return r;
-        v->lock = cluster_lock_release(v->lock);
-        do
-                r = wait_round(j, err);
-        while (r >= 0 && now_usec() < end_usec && !is_worth_retrying(j, c, holders[0]));
-        return r;
+        return wait_round(j, err);
 }
 
 static enum claim_step choose_step(const Claim *c, const ClaimView *v)
@@ -133,8 +134,7 @@ static enum claim_step choose_step(const Claim *c, const ClaimView *v)
                 .target = c->options.kind == CLAIM_HANDOFF ? c->peer : NULL,
                 .guest = volume_is_migrating(r) ? claim_locate(&v->configs, &r->ticket) : TICKET_GUEST_STAYED,
                 .is_configured_here = inventory_find_configured(&v->configs, c->volid, c->core->node),
-                .is_other_online = is_online(c->core, volume_get_holder(r) ?: "") ||
-                                   is_online(c->core, volume_get_target(r) ?: ""),
+                .is_other_online = is_held_by_online_node(c->core, r),
         });
 }
 
@@ -344,7 +344,7 @@ static int check_lost_partner(Job *j, const Claim *c, const char *node, struct s
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (is_worth_retrying(j, c, node) || job_check_gone_from(j, node, c->volid, &why) >= 0)
+        if (job_proof_require(j, &(ProofQuestion) { node, c->storage, .volid = c->volid }, &why) >= 0)
                 return 0;
         return error_set(err, -EBUSY, "volume '%s' is part of an interrupted migration: %.700s", c->volid, why.text);
 }
@@ -380,7 +380,8 @@ static bool may_drop_partner(Job *j, const Claim *c, const VolumeRecords *v)
         const StorageConfig *s = config_find(c->core->config, c->storage);
         const char *node = find_lost_partner(c, v);
 
-        return node && s && s->type && !type_has_op(s->type, SCHEMA_OP_FENCE) && is_worth_retrying(j, c, node);
+        return node && s && s->type && !type_has_op(s->type, SCHEMA_OP_FENCE) &&
+               check_lost_partner(j, c, node, NULL) >= 0;
 }
 
 int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err)

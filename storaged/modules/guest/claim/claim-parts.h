@@ -5,6 +5,7 @@
  * ClaimView is the volume's state as the request has read it while holding the volume's lock.
  */
 #include "base/clock.h"
+#include "core/nodes/proof.h"
 #include "core/volume/records.h"
 #include "modules/guest/claim/claim-rules.h"
 #include "modules/guest/claim/claim.h"
@@ -95,8 +96,13 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
 int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_unshare(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
+/* --- taking a volume over from a lost node (claim-takeover.c) */
+
+enum { CLAIM_E_WAIT = 1 };
+
 /*
- * Tells whether Proxmox VE's HA has fenced the node (claim-ha.c). An unreadable status file does not count as evidence
- * of a fence.
+ * Finds or gets the proof that the volume's other holders can't write, and sets *ret_word for the takeover. Returns
+ * CLAIM_E_WAIT, with the reason in `err`, if a proof may still come by itself. Don't hold the volume's lock.
  */
-enum ha_verdict job_claim_judge_ha(Job *j, const char *node);
+int claim_prove_holders_gone(Job *j, const Claim *c, const VolumeRecords *v, enum proof_word *ret_word,
+                             struct storaged_error *err);

@@ -2,6 +2,7 @@
 #include "modules/guest/claim/claim-rules.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 /*
  * The maximum age of an HA agent's last status when its node is lost. An agent writes its status every 10 s, and
@@ -51,6 +52,13 @@ bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion)
         return f->was_taken_by_task && f->has_guest_left;
 }
 
+static bool is_given_up(const HaFacts *f)
+{
+        const char *state = json_get_string(json_get(f->manager, "node_status"), f->node);
+
+        return str_eq(state, "unknown") || str_eq(state, "gone");
+}
+
 /*
  * Tells whether Proxmox VE's HA has fenced a node. This combines three facts, because none is enough alone: the status
  * of the node's HA agent, the agent's lock, and the HA manager's status.
@@ -62,13 +70,39 @@ bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion)
  */
 enum ha_verdict claim_judge_ha(const HaFacts *f)
 {
-        const char *state = json_get_string(json_get(f->manager, "node_status"), f->node);
         uint64_t last_s = json_get_uint(f->agent, "timestamp", 0);
 
         if (!str_eq(json_get_string(f->agent, "state"), "active") ||
-            !str_eq(json_get_string(f->agent, "mode"), "active") || last_s + HA_STATUS_AGE_S < f->left_s)
+            !str_eq(json_get_string(f->agent, "mode"), "active") || last_s + HA_STATUS_AGE_S < f->loss.left_s)
                 return HA_UNARMED;
-        if (f->lock_s <= f->left_s || f->lock_s < last_s + HA_LOCK_LIFE_S)
+        if (f->lock_s <= f->loss.left_s || f->lock_s < last_s + HA_LOCK_LIFE_S)
                 return HA_PENDING;
-        return str_eq(state, "unknown") || str_eq(state, "gone") ? HA_FENCED : HA_PENDING;
+        return is_given_up(f) ? HA_FENCED : HA_PENDING;
+}
+
+static json_object *find_service(const HaFacts *f, const char *type, const char *vmid)
+{
+        char sid[32];
+
+        (void) snprintf(sid, sizeof(sid), "%s:%s", type, vmid);
+        return json_get(json_get(f->manager, "service_status"), sid);
+}
+
+/* The manager takes the lost node's agent lock before it recovers a guest. An older lock is the agent's own. */
+bool claim_is_recovered(const HaFacts *f, const char *vmid, const char *node)
+{
+        json_object *service = find_service(f, "vm", vmid) ?: find_service(f, "ct", vmid);
+
+        if (!str_eq(json_get_string(service, "node"), node) || !str_eq(json_get_string(service, "state"), "started"))
+                return false;
+        return is_given_up(f) && f->lock_s > 0 && f->lock_s >= f->loss.earliest_s;
+}
+
+enum guest_mover claim_judge_mover(const MoverFacts *f)
+{
+        if (f->is_recovered)
+                return MOVER_HA;
+        if (f->is_named_on_holder)
+                return MOVER_NOBODY;
+        return f->has_ha_guest || !f->are_ha_guests_known ? MOVER_UNKNOWN : MOVER_ADMINISTRATOR;
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Decides when a volume may be released, and whether Proxmox VE's HA has fenced a node. These functions do no I/O.
- * obstacles.h decides how to clear the leases and migration tickets that block a guest.
+ * Decides when a volume may be released, whether Proxmox VE's HA has fenced a node, and who has moved a lost
+ * node's guest. These functions do no I/O. obstacles.h decides how to clear the leases and migration tickets that
+ * block a guest.
  */
 #include "core/volume/obstacles.h"
 #include "wire/json.h"
@@ -37,9 +38,21 @@ bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion);
 
 /* --- deciding whether Proxmox VE's HA has fenced a node; times are in seconds since 1970 */
 
+/* What this node has observed about one loss of another node. */
+typedef struct NodeLoss {
+        char *boot;            /* the lost node's boot id; with `agent_s`, it tells this loss from a later one */
+        uint64_t agent_s;      /* when its HA agent last wrote its status */
+        uint64_t earliest_s;   /* what happened to the agent's lock from then on was not the agent's doing */
+        uint64_t left_s;       /* by then, the node had left the cluster */
+        uint64_t resources_ns; /* the modification time of ha/resources.cfg at the last observation */
+        StrList ha_guests;     /* the VMIDs of all guests that were under HA at some time since the loss */
+        bool has_gap;          /* ha/resources.cfg has changed unobserved, so `ha_guests` may be incomplete */
+} NodeLoss;
+
 typedef struct HaFacts {
         const char *node;
-        uint64_t left_s;      /* when the node left the cluster */
+        NodeLoss loss;
+        bool is_readable;     /* HA's list of resources and its manager's status could be read, or don't exist */
         json_object *agent;   /* the status of the node's HA agent, from nodes/NODE/lrm_status; or NULL */
         json_object *manager; /* the status of the HA manager, from ha/manager_status; or NULL */
         uint64_t lock_s;      /* when priv/lock/ha_agent_NODE_lock was taken or renewed; 0: there is none */
@@ -52,3 +65,23 @@ enum ha_verdict {
 };
 
 enum ha_verdict claim_judge_ha(const HaFacts *f);
+/* Whether HA has given up the lost node, and wants the guest with this VMID to run on `node`. */
+bool claim_is_recovered(const HaFacts *f, const char *vmid, const char *node);
+
+/* --- deciding who has brought a guest here whose disk a lost node holds */
+
+typedef struct MoverFacts {
+        bool is_recovered;        /* claim_is_recovered() for the guest on this node */
+        bool is_named_on_holder;  /* a guest on the lost node names the disk */
+        bool has_ha_guest;        /* a guest that names the disk is under HA, or was since the loss */
+        bool are_ha_guests_known; /* all guests that were under HA since the loss are known */
+} MoverFacts;
+
+enum guest_mover {
+        MOVER_NOBODY, /* the disk's guest is still on the lost node */
+        MOVER_UNKNOWN,
+        MOVER_HA,
+        MOVER_ADMINISTRATOR,
+};
+
+enum guest_mover claim_judge_mover(const MoverFacts *f);

@@ -7,6 +7,7 @@
  */
 #include "core/job/background-task.h"
 #include "core/job/job.h"
+#include "core/problem/problem.h"
 #include "core/volume/ticket.h"
 #include "core/volume/volume.h"
 
@@ -44,5 +45,5 @@ void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata
 
 /* Finds out where the guest of a migration ticket is now, from the configurations that name the ticket's volume. */
 int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
-/* Tells DLM when Proxmox VE's HA has fenced a node that was lost. */
-extern const BackgroundTask claim_ha_background_task;
+/* Reports the guests of this node that can't start, because a lost node may still write to one of their disks. */
+void problems_of_blocked_starts(Problems *list);

@@ -129,6 +129,23 @@ bool ha_node_is_guarded(const HaNodeRecord *n)
         return n->watchdog_s > 0 || n->is_on_standby;
 }
 
+Evidence ha_node_get_evidence(const HaNodeRecord *n, bool can_be_fenced)
+{
+        const enum ha_proof proof = n->state == HA_NODE_DOWN ? n->proof : HA_PROOF_NONE;
+        const bool has_left = n->state == HA_NODE_LEFT;
+        const bool has_ended = has_left || (proof != HA_PROOF_NONE && proof != HA_PROOF_WATCHDOG);
+        const bool resets_itself = !n->is_on_standby && !can_be_fenced;
+
+        return (Evidence) {
+                .is_powered_off = proof == HA_PROOF_POWER,
+                .was_reset = proof == HA_PROOF_WATCHDOG && resets_itself,
+                .has_shut_down = has_left,
+                .has_rebooted = proof == HA_PROOF_REBOOT,
+                .is_declared_off = proof == HA_PROOF_CONFIRMED,
+                .is_spared = ha_node_is_guarded(n) && !has_ended && !resets_itself,
+        };
+}
+
 bool ha_waits_for_node(const HaRecord *r, const HaNodeRecord *n, int node)
 {
         const bool is_at_rest = r->state == HA_STATE_STOPPED || r->state == HA_STATE_ERROR;

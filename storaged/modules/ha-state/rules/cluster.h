@@ -7,6 +7,7 @@
  * deciding node's monotonic clock, unless stated otherwise.
  */
 #include "base/clock.h"
+#include "core/nodes/proof-rules.h"
 #include "modules/ha-state/rules/policy.h"
 
 #define HA_QUORUM_CHECK_INTERVAL_USEC (250 * USEC_PER_MSEC)
@@ -297,6 +298,11 @@ enum ha_outcome ha_get_outcome(const HaRecord *r, const HaFacts *f);
 bool ha_node_is_stopping(const HaNodeRecord *n);
 /* Returns whether waiting is enough to prove that a node that is down runs no HA guest, without fencing it. */
 bool ha_node_is_guarded(const HaNodeRecord *n);
+/*
+ * Translates a node's record for proof_judge(). `can_be_fenced` says whether the node had recorded that the storages in
+ * question can fence it; its watchdog has then not reset it.
+ */
+Evidence ha_node_get_evidence(const HaNodeRecord *n, bool can_be_fenced);
 /* Whether the loss of that node would hold up the resource until it is fenced. */
 bool ha_waits_for_node(const HaRecord *r, const HaNodeRecord *n, int node);
 /* Whether the node is up, and can be given work. */

@@ -286,20 +286,25 @@ static enum ha_proof prove_not_running(const Case *k)
 static enum ha_proof prove_not_writing(const Case *k, enum ha_proof does_not_run)
 {
         HaNodeSet node = ha_node_bit(k->record->owner);
+        const HaNodeRecord *n = &k->round->d->nodes[k->record->owner];
         enum ha_proof proof = k->facts->n_storages > 0 ? HA_PROOF_STORAGE : HA_PROOF_WATCHDOG;
 
         if (does_not_run != HA_PROOF_WATCHDOG)
                 return does_not_run;
         for (size_t i = 0; i < k->facts->n_storages; i++) {
                 const HaStorage *s = &k->round->c->storages[k->facts->storages[i]];
+                const bool can_be_fenced = s->can_fence & node;
+                Evidence e = ha_node_get_evidence(n, can_be_fenced);
 
-                if (s->fenced & node)
-                        continue;
-                if (s->can_fence & node) {
+                e.is_fenced = s->fenced & node;
+                /* A node goes on standby only after it has stopped its last HA guest, and released the disks. */
+                e.has_shut_down = n->is_on_standby && !can_be_fenced;
+                if (proof_judge(&e) == PROOF_NONE) {
                         *k->status = (HaStatus) { HA_REASON_MAY_WRITE, k->facts->storages[i] };
                         return HA_PROOF_NONE;
                 }
-                proof = HA_PROOF_WATCHDOG;
+                if (!e.is_fenced)
+                        proof = HA_PROOF_WATCHDOG;
         }
         return proof;
 }

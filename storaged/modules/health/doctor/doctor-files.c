@@ -114,6 +114,17 @@ typedef struct Found {
         unsigned n;
 } Found;
 
+/* Proxmox VE keeps locks in the same directory, and never removes some of them, such as those of its HA. */
+static bool is_taken_by_storaged(const char *name)
+{
+        static const char *const prefixes[] = { "storage", "file-", "pvecm" };
+
+        for (size_t i = 0; i < ELEMENTSOF(prefixes); i++)
+                if (str_skip(name, prefixes[i]))
+                        return true;
+        return false;
+}
+
 static int check_lock(Found *found, const char *path, const char *name)
 {
         FsSeen seen = { 0 };
@@ -135,7 +146,8 @@ static int read_locks(Core *c, void *data, struct storaged_error *err)
         int r = record_list(&c->paths, &lock_record_kind, &locks, err);
 
         for (size_t i = 0; r >= 0 && i < locks.n; i++)
-                r = check_lock(&found, locks.items[i].path, locks.items[i].name);
+                if (is_taken_by_storaged(locks.items[i].name))
+                        r = check_lock(&found, locks.items[i].path, locks.items[i].name);
         if (r >= 0 && found.n == 0)
                 doctor_row(data, "ok", "LOCKS", NULL, NULL, "no stale locks");
         return r;

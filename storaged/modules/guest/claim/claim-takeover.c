@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Takes a volume over from a lost node for a guest whose configuration is on this node.
+ *
+ * That configuration is no proof that the other node has stopped. It is the administrator's word only if the
+ * administrator has moved it here. If Proxmox VE's HA has moved it without waiting for a watchdog, this file gets the
+ * proof by fencing the node: HA expected that node to be reset, so the site has asked for that.
+ */
+#include "modules/guest/claim/claim-parts.h"
+
+#include "base/alloc.h"
+#include "base/try.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/nodes/fenced.h"
+#include "core/record-kinds.h"
+#include "core/volume/held.h"
+#include "core/volume/managed.h"
+#include "core/volume/state.h"
+#include "modules/guest/claim/pve-ha.h"
+#include "modules/guest/domain/definitions.h"
+#include "wire/command-name.h"
+#include "wire/json-literal.h"
+
+#define START_BLOCKED_ALARM "start-blocked"
+
+/* One volume that a lost node holds, and the guest of this node that needs it. */
+typedef struct Obstacle {
+        const char *volid, *holder;
+        const Guest *guest;
+        char storage[STORAGE_ID_MAX];
+        ProofQuestion question;
+        enum guest_mover mover;
+        enum ha_verdict verdict;
+} Obstacle;
+
+static bool names_volume(const Guest *g, const char *volid)
+{
+        return guest_find_disk_ref(g, volid) != NULL;
+}
+
+/* `guests` has the configurations of all nodes, and the guests that the holder has published. */
+static enum guest_mover find_mover(const Obstacle *o, const Inventory *guests, const HaFacts *ha)
+{
+        MoverFacts f = { .is_recovered = claim_is_recovered(ha, o->guest->id, o->guest->node),
+                         .are_ha_guests_known = ha->is_readable && !ha->loss.has_gap };
+
+        INVENTORY_EACH (g, guests) {
+                if (!names_volume(g, o->volid))
+                        continue;
+                f.is_named_on_holder |= str_eq(g->node, o->holder);
+                f.has_ha_guest |= strlist_has(&ha->loss.ha_guests, g->id);
+        }
+        return claim_judge_mover(&f);
+}
+
+static int read_guests(Job *j, const char *volid, const char *holder, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
+
+        strlist_append(&silent, holder);
+        TRY(job_inventory_of_configs(j, volid, ret, err));
+        return job_add_published_guests(j, &silent, ret, err);
+}
+
+/* Completes `o`, of which the first three members are set. */
+static int examine(Job *j, Obstacle *o, const VolumeRecords *v, const Inventory *guests, struct storaged_error *err)
+{
+        AUTO(ha_facts_deinit) HaFacts ha = { 0 };
+        const char *volname;
+
+        TRY(volid_split(o->volid, o->storage, &volname, err));
+        TRY(job_pve_ha_observe(j, o->holder, &ha, err));
+        /* Without a majority, or about a former member, nothing can be observed. The wait of --gone-after decides. */
+        ha.is_readable |= !ha.node;
+        o->mover = find_mover(o, guests, &ha);
+        o->verdict = claim_judge_ha(&ha);
+        o->question = (ProofQuestion) { .node = o->holder,
+                                        .storage = o->storage,
+                                        .word = o->mover == MOVER_ADMINISTRATOR ? WORD_VOUCHED : WORD_NONE,
+                                        .volid = o->volid,
+                                        .boot = volume_get_holder_boot(v, o->holder) };
+        return 0;
+}
+
+static int refuse(const Obstacle *o, struct storaged_error *err)
+{
+        const char *volid = command_name_argument(o->volid, "VOLUME");
+
+        if (o->mover == MOVER_NOBODY)
+                return error_set(err, -EBUSY,
+                                 "guest %s can't have volume '%s', because a guest on the lost node '%s' has it, too, "
+                                 "and may still be running: run `pvesm fence %s`, or power that node off and run "
+                                 "`pvesm activate %s --force`",
+                                 o->guest->id, o->volid, o->holder, o->holder, volid);
+        return error_set(err, -EBUSY,
+                         "guest %s can't have volume '%s', because the lost node '%s' may still write to it; no "
+                         "watchdog is known to have reset that node: run `pvesm fence %s`, or power it off and run "
+                         "`pvesm activate %s --force`",
+                         o->guest->id, o->volid, o->holder, o->holder, volid);
+}
+
+/* --- getting a proof for a guest's start */
+
+static int list_managed_storages(Job *j, const Guest *g, StrList *ret, struct storaged_error *err)
+{
+        GUEST_EACH_DISK_REF (n, g) {
+                char storage[STORAGE_ID_MAX];
+                const StorageConfig *s;
+                const char *volname;
+
+                if (!n->volid || !disk_ref_is_current(n) || !disk_ref_is_exclusive(n))
+                        continue;
+                if (volid_split(n->volid, storage, &volname, NULL) < 0 || strlist_has(ret, storage))
+                        continue;
+                s = config_find(job_get_core(j)->config, storage);
+                if (s && s->is_shared && TRY(job_managed_get(j, storage, err)))
+                        strlist_append(ret, storage);
+        }
+        return 0;
+}
+
+static int fence_holder(Job *j, const Obstacle *o, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory here = { 0 };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        /* The guest is read again, because an inventory for one volume may lack its other disks. */
+        TRY(job_read_configs(j, job_get_core(j)->node, &here, err));
+        strlist_append(&storages, o->storage);
+        INVENTORY_EACH (g, &here)
+                if (str_eq(g->id, o->guest->id))
+                        TRY(list_managed_storages(j, g, &storages, err));
+        r = MODULE_CALL(fence_for_recovery, -EOPNOTSUPP, j, o->holder, &storages, &why);
+        if (r >= 0 || r == -ECANCELED)
+                return job_check_stop(j, err);
+        return error_set(err, -EBUSY,
+                         "guest %s can't have volume '%s', because node '%s' had no armed watchdog and can't be "
+                         "fenced (%.400s): power it off, and run `pvesm activate %s --force`",
+                         o->guest->id, o->volid, o->holder, why.text, command_name_argument(o->volid, "VOLUME"));
+}
+
+static bool is_being_fenced(Job *j, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *record = NULL;
+
+        return job_record_read(j, &fenced_record_kind, NULL, &record, &ignored) >= 0 &&
+               str_eq(json_get_string(json_get(json_get(record, "nodes"), node), "state"), "fencing");
+}
+
+/* Returns 0 if there is a proof now, CLAIM_E_WAIT with the reason in `err` if one may come by itself, or an error. */
+static int get_proof(Job *j, const Claim *c, const Obstacle *o, struct storaged_error *err)
+{
+        int r = job_proof_require(j, &o->question, err);
+
+        if (r >= 0)
+                return 0;
+        if (r != -EBUSY)
+                return r;
+        if (o->mover == MOVER_ADMINISTRATOR)
+                return CLAIM_E_WAIT;
+        if (o->mover == MOVER_HA && c->call.op == VOLUME_ACTIVATE)
+                return fence_holder(j, o, err);
+        r = refuse(o, err);
+        return o->verdict == HA_PENDING || is_being_fenced(j, o->holder) ? CLAIM_E_WAIT : r;
+}
+
+int claim_prove_holders_gone(Job *j, const Claim *c, const VolumeRecords *v, enum proof_word *ret_word,
+                             struct storaged_error *err)
+{
+        const char *holders[2];
+        const size_t n = volume_list_other_holders(v, c->core->node, holders);
+        enum proof_word word = WORD_VOUCHED;
+
+        for (size_t i = 0; i < n; i++) {
+                AUTO(inventory_deinit) Inventory guests = { 0 };
+                Obstacle o = { c->volid, holders[i] };
+
+                TRY(read_guests(j, c->volid, o.holder, &guests, err));
+                o.guest = inventory_find_configured(&guests, c->volid, c->core->node);
+                if (!o.guest)
+                        return volume_refuse(v, err);
+                TRY(examine(j, &o, v, &guests, err));
+                if (TRY(get_proof(j, c, &o, err)) == CLAIM_E_WAIT)
+                        return CLAIM_E_WAIT;
+                if (o.question.word == WORD_NONE)
+                        word = WORD_NONE;
+        }
+        *ret_word = word;
+        return 0;
+}
+
+/* --- reporting the guests of this node that can't start, by a dry run of the code above */
+
+/* Returns 1 if it has reported the guest. */
+static int report_if_blocked(Problems *list, const Inventory *guests, const Guest *g, const char *volid,
+                             const char *holder, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        Obstacle o = { volid, holder, g };
+        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = holder, .object = g->id,
+                      .alarm = { START_BLOCKED_ALARM } };
+
+        TRY(job_recall_lease(list->job, volid, &v, err));
+        if (volume_is_held_by(v, list->core->node))
+                return 0; /* the guest may well run here, and only its migration is unfinished */
+        TRY(examine(list->job, &o, v, guests, err));
+        if (o.mover == MOVER_ADMINISTRATOR || TRY(job_proof_find(list->job, &o.question, err)) != PROOF_NONE)
+                return 0;
+        p.remedy =
+                problem_text(list, "run `pvesm fence %s`, or power that node off and run `pvesm activate %s --force`",
+                             holder, command_name_argument(volid, "VOLUME"));
+        problem_add(list, &p, "guest %s can't start, because the lost node '%s' may still write to its disk '%s': %s",
+                    g->id, holder, volid, p.remedy);
+        return 1;
+}
+
+static int report_guests_behind(Problems *list, const char *holder, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+
+        TRY(job_held_volumes(list->job, holder, &held, err));
+        if (held.n == 0)
+                return 0;
+        TRY(read_guests(list->job, NULL, holder, &guests, err));
+        INVENTORY_EACH (g, &guests) {
+                if (!str_eq(g->node, list->core->node))
+                        continue;
+                GUEST_EACH_DISK_REF (n, g) {
+                        const bool is_held = n->volid && disk_ref_is_current(n) && strlist_has(&held, n->volid);
+
+                        if (is_held && TRY(report_if_blocked(list, &guests, g, n->volid, holder, err)))
+                                break;
+                }
+        }
+        return 0;
+}
+
+void problems_of_blocked_starts(Problems *list)
+{
+        AUTO(strlist_deinit) StrList lost = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        size_t n = 0;
+        const Member *members = membership_get_members(list->core->members, &n);
+
+        if (!membership_is_quorate(list->core->members)) {
+                problem_undecided(list, START_BLOCKED_ALARM, NULL);
+                return;
+        }
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_online)
+                        strlist_append(&lost, m->name);
+        VEC_EACH (node, &lost)
+                if (report_guests_behind(list, *node, &ignored) < 0)
+                        problem_undecided(list, START_BLOCKED_ALARM, NULL);
+}
