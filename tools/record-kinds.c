@@ -26,13 +26,21 @@ static void print_kind(const RecordKind *kind, const char *owner)
                 [RESTORE_NAMED] = "if named",
                 [RESTORE_ALWAYS] = "yes",
         };
+        static const char *const settled[] = {
+                [0] = "",
+                [SETTLED_BY_OTHERS] = "the other nodes",
+                [SETTLED_BY_ANY_NODE] = "any node",
+                [SETTLED_ON_RETURN] = "the node, on its return",
+                [SETTLED_BY_COMMAND] = "a command",
+        };
 
         printf("%s/%s\t%s\t%s\t", places[kind->place], kind->path, kind->about ?: "", owner);
         printf("%s", kind->flags & RECORD_OPAQUE ? "its own" : "JSON");
         if (kind->version > 0)
                 printf(", version %u", kind->version);
         printf("\t%s\t", kind->since ?: "");
-        printf("%s\t%s\n", restored[kind->restore], kind->decision ?: "");
+        printf("%s\t%s\t", restored[kind->restore], kind->decision ?: "");
+        printf("%s\t%s\n", settled[kind->settlement.by], kind->settlement.how ?: "");
 }
 
 static bool can_read(const RecordKind *kind, const char *path)

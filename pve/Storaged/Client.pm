@@ -17,7 +17,7 @@ use Socket qw(MSG_NOSIGNAL);
 
 use Storaged::Node qw(is_daemon now root);
 
-our @EXPORT_OK = qw(change data_of escape is_refused must_change query route try_change volname_of);
+our @EXPORT_OK = qw(announce change data_of escape is_refused must_change query route try_change volname_of);
 
 # Seconds to wait for an answer, by kind of request.
 our %SECONDS = (
@@ -166,6 +166,16 @@ sub try_change {
     $params{pid}    = $$ if $verb =~ /^(?:de)?activate$/;
     $params{daemon} = 1  if $verb eq 'activate' && is_daemon();
     return change($kind, $method, route($storeid, $verb), volume => "$storeid:$volname", %params);
+}
+
+# Announces a step of a merge or rollback, and returns the reply. During an upgrade, storaged may not have the route yet;
+# the reply then has the member "unsent", too.
+sub announce {
+    my ($storeid, $volname, $step, $snapname, %params) = @_;
+    my @request = (route($storeid, 'announce-change'), volume => "$storeid:$volname", step => $step, snapname => $snapname);
+    my $reply   = change(change => POST => @request, %params);
+
+    return $reply->{status} == 404 ? { %$reply, unsent => 1 } : $reply;
 }
 
 # Asks for a change of one volume, and dies if storaged refuses it.

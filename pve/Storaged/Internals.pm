@@ -103,6 +103,14 @@ my %TABLE = (
         purpose   => "is called to read a guest's state, and to pause the guest",
         otherwise => 'snapshots of a running guest on a volume chain, and backups of thin disks, are refused',
     },
+    monitor_client => {
+        library   => $QEMU_SERVER,
+        function  => 'cmd',
+        packages  => ['PVE::QMPClient'],
+        arguments => { peer => { at => 1, named => qr/peer|vmid/ }, command => { at => 2, named => qr/cmd|command/ } },
+        purpose   => "is wrapped to record a guest's switch to the result of a move or a merge before the guest continues",
+        otherwise => "a guest does not fail over while storaged moves its disk, or while its only snapshot is being deleted",
+    },
 
     # --- backups
     qmeventd_connection => {

@@ -12,6 +12,7 @@ use warnings;
 use Storaged::Chain qw(chain_info);
 use Storaged::Client qw(try_change);
 use Storaged::Leases;
+use Storaged::MergeSwitch;
 use Storaged::Node qw(now succeeds);
 use Storaged::Reopening;
 
@@ -99,7 +100,9 @@ sub drop_merged {
             . " migration may get OLD DATA from '$path'. Before that, if the snapshot's image still exists, remove"
             . " '$path' and give that image its name (mv, or lvremove and lvrename). Do not delete the snapshot again";
     }
-    return step_after_merge($builtin, $scfg, $storeid, $volname, \%step);
+    step_after_merge($builtin, $scfg, $storeid, $volname, \%step);
+    Storaged::MergeSwitch::finish();
+    return 1;
 }
 
 sub rename_snapshot {

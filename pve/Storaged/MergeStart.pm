@@ -14,6 +14,7 @@ use Storaged::Client qw(must_change);
 use Storaged::GuestConfig;
 use Storaged::Internals;
 use Storaged::Leases;
+use Storaged::MergeSwitch;
 use Storaged::Node qw(task_type);
 use Storaged::Reopening;
 use Storaged::VolumeName qw(is_chain);
@@ -89,16 +90,20 @@ sub volume_snapshot_info {
 
     return chain_info(@volume) if !is_chain($builtin, $scfg, $volname);
     my $operation = "delete a snapshot of '$storeid:$volname' under its running guest";
+    my $is_deleting;
 
     if (!$scfg->{vgname}) {
-        my $is_deleting = Storaged::Internals::is_running('snapshot_deletion') || task_type() eq 'qmdelsnapshot';
-
+        $is_deleting = Storaged::Internals::is_running('snapshot_deletion') || task_type() eq 'qmdelsnapshot';
         Storaged::Reopening::check_internals($operation) if $is_deleting;
     } elsif (defined(my $snapname = snapshot_being_deleted($builtin, $storeid, $volname))) {
+        $is_deleting = 1;
         Storaged::Reopening::check_internals($operation);
         prepare_merge(@volume, $snapname);
     }
-    return chain_info(@volume);
+    my $chain = chain_info(@volume);
+
+    Storaged::MergeSwitch::prepare($storeid, $volname, $chain) if $is_deleting;
+    return $chain;
 }
 
 1;

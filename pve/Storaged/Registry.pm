@@ -12,6 +12,7 @@ use warnings;
 
 use Storaged::Glusterfs;
 use Storaged::Lvm;
+use Storaged::MoveSwitch;
 use Storaged::Properties;
 use Storaged::Subclass;
 

@@ -16,6 +16,7 @@ use Storaged::MergeEnd;
 use Storaged::MergeStart;
 use Storaged::Node qw(succeeds);
 use Storaged::Reopening;
+use Storaged::Rollback;
 use Storaged::VolumeName qw(is_chain);
 
 my $EMPTY_OVERLAY_BYTES = 512 * 1024;
@@ -89,7 +90,9 @@ sub volume_snapshot_rollback {
     my ($builtin, $scfg, $storeid, $volname, $snapname) = @_;
 
     Storaged::Leases::unmap_for_change($builtin, $storeid, $scfg, $volname);
-    return data_of(replace_top(rollback => $builtin, $scfg, $storeid, $volname, $snapname));
+    my $roll_back = sub { return replace_top(rollback => $builtin, $scfg, $storeid, $volname, $snapname) };
+
+    return data_of(Storaged::Rollback::run($storeid, $volname, $snapname, $roll_back));
 }
 
 # Only a write can tell whether there is room: the status leaves out root's reserve, and knows no quota.
@@ -118,6 +121,7 @@ sub volume_rollback_is_possible {
     my ($builtin, $scfg, $storeid, $volname, $snapname, $blockers) = @_;
 
     prepare_rollback($storeid, $volname) if !Storaged::Internals::is_running('rollback');
+    Storaged::Rollback::note_question($storeid, $volname, $snapname);
     return $builtin->volume_rollback_is_possible($scfg, $storeid, $volname, $snapname, $blockers)
         if !is_chain($builtin, $scfg, $volname);
     if (my $snapshot = thin_snapshots($scfg, $storeid, $volname)->{$snapname}) {

@@ -6,6 +6,7 @@
 #include "core/nodes/links.h"
 #include "core/nodes/releases.h"
 #include "core/nodes/running.h"
+#include "core/volume/settle.h"
 #include "core/record-kinds.h"
 #include "core/storage/group.h"
 #include "core/storage/proof.h"
@@ -21,6 +22,7 @@ const Module core_module = {
                 &cluster_files_background_task, &options_background_task, &links_background_task,
                 &group_background_task, &storage_aliases_background_task, &op_lock_background_task,
                 &proof_background_task, &removal_background_task, &wipe_leftovers_background_task,
-                &recovery_background_task, &releases_background_task, &running_records_background_task),
+                &recovery_background_task, &releases_background_task, &running_records_background_task,
+                &settle_background_task),
         .records = core_record_kinds,
 };

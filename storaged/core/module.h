@@ -33,6 +33,7 @@ typedef struct Module {
         const struct BackgroundTask *const
                 *background_tasks;               /* the background tasks that events wake; core/job/background-task.h */
         const struct RecordKind *const *records; /* what the module stores; core/job/record.h */
+        const struct Settler *settlers;          /* they settle the work of lost nodes; core/volume/settle.h */
         const struct ProblemCheck *problem_checks; /* cheap checks, which raise alarms; core/problem/problem.h */
         /* Checks that run only for the diagnostic command `doctor`; see core/problem/doctor.h. */
         const struct DoctorCheck *doctor_checks;

@@ -66,12 +66,16 @@ static int work_of_mark(json_object *record, Work w, WorkList *list)
         w.since = json_get_int(record, "since", w.since);
         w.state = WORK_UNKNOWN;
         w.undo = "pvesm unmark {name}";
-        if (str_eq(w.step, "rolling-back")) {
+        if (str_eq(w.step, "rolling-back") || str_eq(w.step, "merged")) {
                 resume = xasprintf("pvesm snapshot rollback {name} %s", WORK_TEXT(record, "id"));
                 w.resume = resume;
                 w.kind = "snapshot";
                 w.state = WORK_STOPPED;
         }
+        if (str_eq(w.step, "merging") || str_eq(w.step, "merged"))
+                w.kind = "snapshot";
+        if (str_eq(w.step, "merged"))
+                w.undo = NULL; /* that would bring old data back */
         return str_eq(w.step, "moved") || str_eq(w.step, "incomplete") ? 0 : work_list_add(list, &w);
 }
 
@@ -188,6 +192,7 @@ const RecordKind ticket_record_kind = {
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_ANY_NAME,
         .remedy = "make sure that only one node uses the volume, then remove it",
         WORK("migration", work_of_ticket, 10),
+        SETTLED(BY_OTHERS, "The node that is left commits a migration that has switched, and aborts any other."),
 };
 
 const RecordKind shared_disk_record_kind = {
@@ -243,24 +248,28 @@ const RecordKind removal_record_kind = {
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_DISPOSABLE,
         .required = KEYS("volume", "snapshot"),
         WORK("snapshot", work_of_removal, 40),
+        SETTLED(ON_RETURN, "The node finishes the removal. Each disk is usable with or without the snapshot."),
 };
 
 const RecordKind volume_move_state_record_kind = {
         .path = OURS "marks/*.json",
-        ABOUT("0.2.0", "Says that a shared volume is part of a move or of an unfinished rollback. Written "
+        ABOUT("0.2.0", "Says that a shared volume is part of a move, or of an unfinished merge or rollback. Written "
                        "under the volume's lock."),
         FATE(WITH_STORAGE, REPLACED),
         MARK,
         WORK("move", work_of_mark, 60),
+        SETTLED(BY_OTHERS, "A copy that the guest was not switched to is dropped. A switch, merge or rollback that "
+                           "took place is finished."),
 };
 
 const RecordKind local_volume_move_state_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "marks/*.json",
-        ABOUT("0.2.0", "Says that a local volume is part of a move or of an unfinished rollback."),
+        ABOUT("0.2.0", "Says that a local volume is part of a move, or of an unfinished merge or rollback."),
         FATE(WITH_STORAGE, KEPT),
         MARK,
         WORK("move", work_of_mark, 70),
+        SETTLED(ON_RETURN, "The journal of the move or rollback decides. No other node can use the volume."),
 };
 
 const RecordKind drain_record_kind = {
@@ -275,6 +284,7 @@ const RecordKind drain_record_kind = {
         .damage = "storage '{name}': the record of its drain is damaged",
         .remedy = "run 'pvesm undrain {name}' and drain it again",
         WORK("drain", work_of_drain, 80),
+        SETTLED(BY_COMMAND, "`pvesm drain` continues it. The disk that was being moved is settled like any move."),
 };
 
 const RecordKind change_record_kind = {
@@ -336,6 +346,7 @@ const RecordKind separation_record_kind = {
         .patience_s = 60,
         SEPARATION,
         WORK("separation", work_of_separation, 120),
+        SETTLED(BY_COMMAND, "`pvesm separate` continues or aborts it."),
 };
 
 const RecordKind separation_copy_record_kind = {
@@ -346,6 +357,7 @@ const RecordKind separation_copy_record_kind = {
         .flags = RECORD_HAS_MESSAGES,
         SEPARATION,
         WORK("separation", work_of_separation, 130),
+        SETTLED(BY_COMMAND, "`pvesm separate` continues or aborts it when the node is back."),
 };
 
 const RecordKind fenced_record_kind = {
@@ -358,6 +370,8 @@ const RecordKind fenced_record_kind = {
         .damage = "{path} is damaged or from a newer release",
         .remedy = "restore it, or remove it and fence the nodes again",
         WORK("fence", work_of_fences, 140),
+        SETTLED(BY_COMMAND, "`pvesm fence` or `pvesm unfence` repeats it on any node. HA and automatic fencing do that "
+                            "by themselves."),
 };
 
 const RecordKind fence_node_record_kind = {
@@ -373,6 +387,7 @@ const RecordKind leaving_record_kind = {
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
         WORK("node-removal", work_of_leaving, 160),
+        SETTLED(BY_ANY_NODE, "Any node finishes it once the removed node has left corosync.conf."),
 };
 
 const RecordKind removed_nodes_record_kind = {

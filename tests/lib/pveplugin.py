@@ -17,9 +17,11 @@ def needs_perl():
     return unittest.skipUnless(perl_loads("JSON"), "needs perl and libjson-perl")
 
 
-def command(*calls, top=REPO, is_real=False):
-    """Each call is a function's name and its arguments. `is_real`: with Proxmox VE's own library, and the plugin that it finds."""
-    return ["perl", "-T", *([] if is_real else [f"-I{top}/tests/pve/lib"]), f"{top}/tests/pve/call", *map(json.dumps, calls)]
+def command(*calls, top=REPO, is_real=False, has_monitor=False):
+    """Each call is a function's name and its arguments. `is_real`: with Proxmox VE's own library, and the plugin that it finds.
+    `has_monitor`: with a stand-in for qemu-server's client of QEMU's monitor."""
+    monitor = [f"-I{top}/tests/pve/monitor", "-MPVE::QemuServer::Monitor"] if has_monitor else []
+    return ["perl", "-T", *([] if is_real else [f"-I{top}/tests/pve/lib"]), *monitor, f"{top}/tests/pve/call", *map(json.dumps, calls)]
 
 
 def outcomes(text):
@@ -27,8 +29,9 @@ def outcomes(text):
     return [SimpleNamespace(**json.loads(line)) for line in text.splitlines() if line.startswith("{")]
 
 
-def calls(root, *wanted, is_real=False, **env):
-    return outcomes(run(*command(*wanted, is_real=is_real), env=dict(os.environ, STORAGED_ROOT=root, **env), timeout=300).out)
+def calls(root, *wanted, is_real=False, has_monitor=False, **env):
+    return outcomes(run(*command(*wanted, is_real=is_real, has_monitor=has_monitor),
+                        env=dict(os.environ, STORAGED_ROOT=root, **env), timeout=300).out)
 
 
 def result_of(outcome, what):

@@ -2,6 +2,7 @@
 """A real QEMU guest that writes 18 numbers a second to its first disk (tests/lab/counter.S)."""
 import json
 import os
+import signal
 import socket
 import struct
 import subprocess
@@ -158,6 +159,9 @@ class QemuGuest:
 
     def wait_state(self, state):
         wait_until(lambda: self.state() == state, f"the guest is {state}", PATIENCE, 0.05)
+
+    def freeze(self):
+        self.process.send_signal(signal.SIGSTOP)
 
     def kill(self):
         self.process.kill()

@@ -7,7 +7,7 @@ import os
 from harness import BUILD, run
 
 PROGRAM = os.path.join(BUILD, "record-kinds")
-Kind = collections.namedtuple("Kind", "number path about owner format since restored decision")
+Kind = collections.namedtuple("Kind", "number path about owner format since restored decision settled_by settlement")
 
 
 def version(release):

@@ -10,6 +10,7 @@
 #define OURS "priv/storaged/"
 #define ABOUT(release, text) .since = (release), .about = (text)
 #define WORK(name, fn, order) .work = (name), .describe = (fn), .work_order = (order)
+#define SETTLED(who, text) .settlement = { SETTLED_##who, (text) }
 #define FATE(on_leave, on_join) .leave = LEAVE_##on_leave, .join = JOIN_##on_join
 #define KEYS(...) ((const char *const[]) { __VA_ARGS__, NULL })
 

@@ -70,6 +70,19 @@ enum record_join {
         JOIN_DROPPED, /* the node deletes the records and their directory */
 };
 
+/* Who settles the unfinished work of a record when the node that does the work is lost. */
+enum settled_by {
+        SETTLED_BY_OTHERS = 1, /* the other nodes, with a Settler (core/volume/settle.h) */
+        SETTLED_BY_ANY_NODE,   /* the work belongs to no node, so the next one that gets its lock continues it */
+        SETTLED_ON_RETURN,     /* the node itself; until then, the work keeps no guest from running elsewhere */
+        SETTLED_BY_COMMAND,    /* the administrator; until then, the work keeps no guest from running elsewhere */
+};
+
+typedef struct Settlement {
+        enum settled_by by;
+        const char *how; /* for the manual */
+} Settlement;
+
 struct Work;
 struct WorkList;
 /* Adds the unfinished operation that a record describes to the list; see work.h. */
@@ -90,6 +103,7 @@ typedef struct RecordKind {
         const char *lock; /* optional: the cluster lock under which a restore writes the record */
         const char *work; /* optional: the type of operation that `pvesm work list` shows for such a record */
         record_describe_fn *describe;
+        Settlement settlement;       /* required together with `work` */
         unsigned work_order;         /* the sort position in `pvesm work list`; unique among all kinds of records */
         unsigned version;            /* the required value of the member "version"; 0 if there is none */
         const char *name_key;        /* the JSON member that must contain the record's own name */

@@ -130,11 +130,42 @@ static bool has_mover_lost_lease(const VolumeRecords *v, const VolumeAccess *a)
                (a->intent == TO_TAKE_OVER || !lease_holds(&v->lease, v->move_state.node));
 }
 
+/* Whether the node that may be merging still has the volume, and has neither died nor rebooted. */
+static bool is_merger_at_work(const VolumeRecords *v, const VolumeAccess *a)
+{
+        if (!lease_holds(&v->lease, v->move_state.node))
+                return false;
+        return str_eq(a->node, v->move_state.node) ? v->move_state.is_of_this_boot : a->intent != TO_TAKE_OVER;
+}
+
+static int check_merge(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
+{
+        const bool uses_top_image = (rules[a->intent] & NOT_OUTDATED) || a->intent == TO_COPY ||
+                                    (a->intent == TO_CHANGE && !a->discards_data);
+
+        if (!uses_top_image)
+                return 0;
+        if (v->move_state.state == MOVE_PHASE_MERGED)
+                return error_set(err, -EBUSY,
+                                 "volume '%s' was merged into its snapshot '%s', and node '%s' has not finished that: "
+                                 "wait, or stop its guest and roll the volume back to that snapshot",
+                                 v->move_state.volume, v->move_state.snapshot, v->move_state.node);
+        if (is_merger_at_work(v, a))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "volume '%s' was being merged into its snapshot '%s' when node '%s' failed: run `pvesm "
+                         "unmark`; and if the task's log shows a completed block job, roll the volume back to that "
+                         "snapshot",
+                         v->move_state.volume, v->move_state.snapshot, v->move_state.node);
+}
+
 static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
 {
         enum volume_move_phase state = a->is_move ? MOVE_PHASE_NONE : v->move_state.state;
         bool is_outdated = state == MOVE_PHASE_MOVED || state == MOVE_PHASE_ROLLING_BACK;
 
+        if (volume_move_phase_is_of_merge(state))
+                return check_merge(v, a, err);
         if (state == MOVE_PHASE_NONE || !(rules[a->intent] & (is_outdated ? NOT_OUTDATED : NOT_MOVING)))
                 return 0;
         if (state == MOVE_PHASE_ROLLING_BACK)

@@ -36,6 +36,7 @@ typedef struct VolumeAccess {
          */
         bool needs_lease;
         bool keeps_snapshots; /* a change that leaves the data of all snapshots where it is */
+        bool discards_data;   /* a rollback or removal, for which it does not matter which image is the newest */
         bool is_move;         /* the caller is the move that has set the volume's move state */
         bool has_op_lock;     /* the caller is the task that holds OP_LOCK_SNAPSHOTS */
 } VolumeAccess;

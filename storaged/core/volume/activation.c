@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
@@ -274,6 +275,10 @@ int activation_leave(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         if (!lease_leave(&v->records->lease, v->core->node))
                 return 0;
+        /* A merge that has failed leaves this state. It is only meant for the case that this node dies. */
+        if (v->records->move_state.state == MOVE_PHASE_MERGING && v->records->move_state.is_of_this_boot &&
+            str_eq(v->records->move_state.node, v->core->node))
+                TRY(job_store_records(j, v->records, RECORDS_NO_MOVE_STATE, v->lock, err));
         return job_store_records(j, v->records, RECORDS_LEASE, v->lock, err);
 }
 

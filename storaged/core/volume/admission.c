@@ -85,6 +85,8 @@ static void describe_access(VolumeJob *v)
         if (str_eq(mode, "shared"))
                 a->mode = MODE_SHARED;
         a->keeps_snapshots = keeps_snapshots(v);
+        a->discards_data = v->op == &volume_ops[VOLUME_ROLLBACK] || v->op == &volume_ops[VOLUME_CHECK_ROLLBACK] ||
+                           v->op == &volume_ops[VOLUME_FREE];
         a->is_new_guest = json_get(v->args, "reclaim");
 }
 
@@ -253,6 +255,21 @@ static int forget(Job *j, VolumeJob *v, struct storaged_error *err)
         return activation_leave(j, v, err);
 }
 
+/* Whether the success of this change shows that the volume's name leads to the guest's data again. */
+static bool ends_move_state(const VolumeJob *v)
+{
+        const enum volume_move_phase phase = v->records->move_state.state;
+        const char *step = json_get_string(v->args, "step");
+
+        if (v->op == &volume_ops[VOLUME_ROLLBACK])
+                return volume_move_phase_is_of_snapshot(phase);
+        if (v->op != &volume_ops[VOLUME_STEP_CHAIN] || !volume_move_phase_is_of_merge(phase))
+                return false;
+        if (str_eq(step, "drop"))
+                return str_eq(json_get_string(v->args, "snapshot"), STORAGED_CHAIN_TOP);
+        return str_eq(step, "add") || str_eq(json_get_string(v->args, "target"), STORAGED_CHAIN_TOP);
+}
+
 int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -271,9 +288,8 @@ int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_
          */
         if (v->failure.code == 0 && volume_op_has(v->op, OP_ENDS_VOLUME) && forget(j, v, &why) < 0)
                 log_warning("%s", why.text);
-        if (v->failure.code == 0 && v->op == &volume_ops[VOLUME_ROLLBACK] &&
-            v->records->move_state.state == MOVE_PHASE_ROLLING_BACK)
-                return job_store_records(j, v->records, RECORDS_NO_MOVE_STATE, v->lock, err);
+        if (v->failure.code == 0 && ends_move_state(v))
+                TRY(job_store_records(j, v->records, RECORDS_NO_MOVE_STATE, v->lock, err));
         return v->merge.is_borrowed ? activation_leave(j, v, err) : 0;
 }
 

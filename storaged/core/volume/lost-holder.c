@@ -19,9 +19,14 @@ static int ask(Job *j, ask_fn *fn, ProofQuestion q, struct storaged_error *err)
         return fn(j, &q, err);
 }
 
+int job_volume_ask_proof(Job *j, const ProofQuestion *q, struct storaged_error *err)
+{
+        return ask(j, job_proof_find, *q, err);
+}
+
 int job_volume_find_proof(Job *j, const char *volid, const char *node, enum proof_word word, struct storaged_error *err)
 {
-        return ask(j, job_proof_find, (ProofQuestion) { .node = node, .word = word, .volid = volid }, err);
+        return job_volume_ask_proof(j, &(ProofQuestion) { .node = node, .word = word, .volid = volid }, err);
 }
 
 int job_volume_require_proof(Job *j, const char *volid, const char *node, enum proof_word word,

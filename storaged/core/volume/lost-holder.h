@@ -9,3 +9,5 @@ int job_volume_find_proof(Job *j, const char *volid, const char *node, enum proo
 /* Like job_volume_find_proof(), but fails in place of PROOF_NONE. */
 int job_volume_require_proof(Job *j, const char *volid, const char *node, enum proof_word word,
                              struct storaged_error *err);
+/* Like job_proof_find(), but takes the question's `storage` and `boot` from its `volid`. */
+int job_volume_ask_proof(Job *j, const ProofQuestion *q, struct storaged_error *err);

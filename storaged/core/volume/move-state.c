@@ -13,7 +13,8 @@
 #include "core/record-kinds.h"
 #include "wire/json-struct.h"
 
-static const char *const states[] = { NULL, "moving", "incomplete", "switching", "moved", "rolling-back" };
+static const char *const states[] = { NULL,    "moving",       "incomplete", "switching",
+                                      "moved", "rolling-back", "merging",    "merged" };
 
 static const JsonField fields[] = {
         JSON_STRING(VolumeMoveState, volume, "volume", JSON_REQUIRED),
@@ -23,7 +24,10 @@ static const JsonField fields[] = {
         JSON_STRING(VolumeMoveState, node, "node", JSON_REQUIRED),
         JSON_STRING(VolumeMoveState, id, "id", JSON_REQUIRED),
         JSON_STRING(VolumeMoveState, last, "last", JSON_LENIENT),
+        JSON_STRING(VolumeMoveState, boot, "boot", JSON_LENIENT),
         JSON_UINT(VolumeMoveState, since, "since", JSON_LENIENT),
+        JSON_BOOL(VolumeMoveState, is_guarded, "guarded", JSON_LENIENT),
+        JSON_BOOL(VolumeMoveState, is_abandoned, "abandoned", JSON_LENIENT),
         JSON_INT(VolumeMoveState, identity, "identity", JSON_IF(VolumeMoveState, has_identity)),
         JSON_INT(VolumeMoveState, copy_identity, "copy_identity", JSON_LENIENT),
         { 0 },

@@ -10,6 +10,7 @@
 
 #include <assert.h>
 
+#include "base/boot-id.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "core/nodes/fenced.h"
@@ -152,6 +153,7 @@ static int load_move_state(const Paths *p, VolumeRecords *v, VolumeId *id, struc
 {
         AUTO(volume_move_state_deinit) VolumeMoveState m = { 0 };
         AUTO(freep) char *path = NULL;
+        char boot[BOOT_ID_SIZE];
 
         if (mark_path(p, id->volid, v->is_local, &path) < 0)
                 return error_oom(err);
@@ -167,7 +169,10 @@ static int load_move_state(const Paths *p, VolumeRecords *v, VolumeId *id, struc
         v->move_state.state = m.state;
         v->move_state.resumable_since = m.last ? m.since : 0;
         v->move_state.ctime = id->is_removed ? m.identity : 0;
-        v->is_moving = m.state != MOVE_PHASE_MOVED && m.state != MOVE_PHASE_ROLLING_BACK;
+        v->is_moving = m.state != MOVE_PHASE_MOVED && !volume_move_phase_is_of_snapshot(m.state);
+        v->move_state.is_guarded = m.is_guarded;
+        v->move_state.is_of_this_boot = m.boot && boot_id_read(boot) >= 0 && str_eq(m.boot, boot);
+        SET_TEXT(v->move_state.snapshot, m.id);
         SET_TEXT(v->move_state.volume, volid_is_same(m.volume, id->volid) ? m.volume : id->volid);
         SET_TEXT(v->move_state.to, m.to ?: "?");
         SET_TEXT(v->move_state.node, m.node);

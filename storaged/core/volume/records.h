@@ -29,6 +29,9 @@ typedef struct VolumeRecords {
         struct {
                 enum volume_move_phase state;
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
+                char snapshot[64];    /* of a merge */
+                bool is_of_this_boot; /* a merge: it has begun in the present boot of the node that reads this */
+                bool is_guarded;
                 int64_t ctime; /* the move state applies only if the volume has this ctime; 0 accepts any */
                 /*
                  * The start time of a rollback that storaged will finish by itself after a crash, or 0 if there is

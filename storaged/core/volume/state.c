@@ -56,6 +56,22 @@ int volume_refuse(const VolumeRecords *v, struct storaged_error *err)
         return lease_refuse(&v->lease, err);
 }
 
+bool volume_awaits_administrator(const VolumeRecords *v)
+{
+        switch (v->move_state.state) {
+        case MOVE_PHASE_SWITCHING:
+                return !v->move_state.is_guarded;
+        case MOVE_PHASE_ROLLING_BACK:
+                return v->move_state.resumable_since == 0;
+        case MOVE_PHASE_MERGING:
+        case MOVE_PHASE_MOVED:
+        case MOVE_PHASE_UNKNOWN:
+                return true;
+        default:
+                return false;
+        }
+}
+
 bool volume_is_migrating(const VolumeRecords *v)
 {
         return ticket_is_for(&v->ticket, &v->lease);

@@ -30,6 +30,9 @@ const char *volume_get_holder_boot(const VolumeRecords *v, const char *node);
 /* Returns -EBUSY, with a message that names the volume's holder. */
 int volume_refuse(const VolumeRecords *v, struct storaged_error *err);
 
+/* Tells whether the volume has a move state that nothing but `pvesm unmark` may end if the state's node is lost. */
+bool volume_awaits_administrator(const VolumeRecords *v);
+
 /* Tells whether the volume has a valid migration ticket. */
 bool volume_is_migrating(const VolumeRecords *v);
 /*

@@ -177,6 +177,13 @@ static void on_concluded(void *userdata, const Reply *reply, const struct storag
         job_answered(j, body, strlen(body), j->failure.code < 0 ? &j->failure : err);
 }
 
+/* Whether the operation's success may make records of the volume obsolete. */
+static bool changes_records(const VolumeJob *j)
+{
+        return volume_op_has(j->op, OP_ENDS_VOLUME) || j->op == &volume_ops[VOLUME_ROLLBACK] ||
+               j->op == &volume_ops[VOLUME_STEP_CHAIN];
+}
+
 static void on_done(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
         VolumeJob *j = userdata;
@@ -186,7 +193,7 @@ static void on_done(void *userdata, const char *body, size_t len, const struct s
         j->yield = sd_event_source_disable_unref(j->yield);
         volume_merge_end(j);
         if (!j->hold && !j->merge.is_noted &&
-            (err || !(volume_op_has(j->op, OP_ENDS_VOLUME) || j->op == &volume_ops[VOLUME_ROLLBACK]))) {
+            (err || !changes_records(j))) {
                 job_answered(j, body, len, err);
                 return;
         }

@@ -85,14 +85,20 @@ static int begin_release(Qmp *q, json_object *answer, struct storaged_error *err
         return json_add_string(answer, "status", "releasing");
 }
 
+/* Returns 1 if the guest's migration is the dummy one of begin_release(), and else 0. */
+static int is_releasing(Qmp *q, struct storaged_error *err)
+{
+        AUTO_JSON *parameters = NULL;
+
+        TRY(qmp_call(q, "query-migrate-parameters", NULL, &parameters, err));
+        return json_get_int(parameters, "max-bandwidth", 0) == RELEASE_BANDWIDTH;
+}
+
 /* Takes the next step towards resuming a guest that is in finish-migrate or postmigrate. */
 static int release(Qmp *q, bool is_migrating, json_object *answer, struct storaged_error *err)
 {
-        AUTO_JSON *parameters = NULL;
-        bool is_ours;
+        const bool is_ours = TRY(is_releasing(q, err)) > 0;
 
-        TRY(qmp_call(q, "query-migrate-parameters", NULL, &parameters, err));
-        is_ours = json_get_int(parameters, "max-bandwidth", 0) == RELEASE_BANDWIDTH;
         if (is_migrating)
                 return json_add_string(answer, "status", is_ours ? "releasing" : "migrating");
         if (str_eq(json_get_string(answer, "status"), "finish-migrate"))
@@ -128,9 +134,49 @@ static int resume(Qmp *q, json_object *args, json_object **ret, struct storaged_
         return qmp_call(q, "cont", NULL, NULL, err);
 }
 
+static int cancel_migration(Qmp *q, struct storaged_error *err)
+{
+        if (TRY(is_releasing(q, err)))
+                return error_set(err, -EBUSY, "QEMU has to read its memory once more: wait for that");
+        return qmp_call(q, "migrate_cancel", NULL, NULL, err);
+}
+
+/* Returns 1 if the guest has ever read, written or flushed a disk in this process, and else 0. */
+static int has_used_disks(Qmp *q, struct storaged_error *err)
+{
+        AUTO_JSON *disks = NULL;
+
+        TRY(qmp_call(q, "query-blockstats", NULL, &disks, err));
+        JSON_EACH (disk, disks) {
+                json_object *stats = json_get(disk, "stats");
+
+                if (json_get_uint(stats, "rd_operations", 0) > 0 || json_get_uint(stats, "wr_operations", 0) > 0 ||
+                    json_get_uint(stats, "flush_operations", 0) > 0)
+                        return 1;
+        }
+        return 0;
+}
+
+/* The run state is read last. If a migration ends meanwhile, the answer shows it as active, or shows its result. */
+static int read_state_in_migration(Qmp *q, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *migration = NULL;
+        const bool has_run = TRY(has_used_disks(q, err)) > 0;
+
+        TRY(qmp_call(q, "query-migrate", NULL, &migration, err));
+        TRY(qmp_call(q, "query-status", NULL, ret, err));
+        JSON_SET(*ret, J_BOOL01("used-disks", has_run),
+                 J_BOOL01("migrating", control_is_migrating(json_get_string(migration, "status"))));
+        return 0;
+}
+
 int control_run(Qmp *q, const char *op, json_object *args, json_object **ret, struct storaged_error *err)
 {
         if (str_eq(op, "resume"))
                 return resume(q, args, ret, err);
+        if (str_eq(op, "cancel-migration"))
+                return cancel_migration(q, err);
+        if (json_get_bool(args, "with-disk-use", false))
+                return read_state_in_migration(q, ret, err);
         return qmp_call(q, str_eq(op, "suspend") ? "stop" : "query-status", NULL, ret, err);
 }

@@ -14,6 +14,7 @@
 
 #include <systemd/sd-daemon.h>
 
+#include "base/alloc.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -59,6 +60,10 @@ int qm_start(const char *root, json_object *args, struct storaged_error *err)
                                   "systemd-run --quiet --collect --pipe --property=KillSignal=SIGKILL "
                                   "--property=KillMode=process --",
                                   " ");
+        if (r >= 0 && json_get_string(args, "variable")) {
+                strlist_append(&argv, "env");
+                strlist_append(&argv, json_get_string(args, "variable"));
+        }
         for (size_t i = 0; r >= 0 && i < json_count_rows(words); i++)
                 r = strlist_adds(&argv, json_object_get_string(json_get_row(words, i)));
         if (r >= 0)

@@ -17,6 +17,7 @@ const RecordKind new_pool_record_kind = {
         FATE(KEPT, REPLACED),
         .flags = RECORD_OPAQUE,
         WORK("pool-creation", work_of_new_pool, 110),
+        SETTLED(BY_COMMAND, "`pvesm ceph pool add` continues it on any node."),
 };
 
 const RecordKind blocklist_record_kind = {

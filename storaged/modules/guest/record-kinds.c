@@ -73,6 +73,8 @@ const RecordKind migration_record_kind = {
         .required = KEYS("guest", "uuid", "state", "source", "target"),
         .remedy = "make sure that only one node has its guest, then remove it",
         WORK("guest-migration", work_of_migration, 20),
+        SETTLED(BY_OTHERS, "The target ends a copy that still waits. The source takes the guest back unless it has "
+                           "handed it over."),
 };
 
 const RecordKind export_record_kind = {

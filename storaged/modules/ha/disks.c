@@ -12,6 +12,7 @@
 #include "core/job/each.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/proof.h"
+#include "core/volume/settle.h"
 #include "core/volume/access.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
@@ -62,8 +63,7 @@ static int ask_or_prove(Job *j, const VolumeRecords *v, const char *holder, stru
 
 static int take(Job *j, const VolumeRecords *v, StrList *active, struct storaged_error *err)
 {
-        AUTO_JSON *args = JSON_OBJECT(J_BOOL01("force", true), J_BOOL01("for_ha", true),
-                                      J_STRING("word", proof_word_names[WORD_NONE]));
+        AUTO_JSON *args = settle_make_takeover_args(&(Settling) { .is_for_ha_guest = true });
         const char *holders[2];
         const size_t n = volume_list_other_holders(v, job_get_core(j)->node, holders);
         bool needs_takeover = false;
@@ -87,6 +87,7 @@ static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
         AUTO(freep) VolumeRecords *v = NULL;
         const Taking *t = data;
 
+        TRY(job_settle_volume(j, &(Settling) { t->volumes->items[i], .is_for_ha_guest = true }, err));
         TRY(job_read_records(j, t->volumes->items[i], &v, err));
         if (!is_elsewhere(v, job_get_core(j)->node))
                 return 0;
@@ -97,70 +98,6 @@ int job_ha_disks_take(Job *j, const StrList *volumes, StrList *ret_active, struc
 {
         return job_each(j, volumes->n, TAKEOVERS_AT_ONCE, take_one, &(Taking) { volumes, ret_active }, err);
 }
-
-static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
-{
-        int r = ticket_list(&c->paths, volumes);
-
-        return r < 0 ? error_set(err, r, "can't read the migration tickets: %s", strerror(-r)) : 0;
-}
-
-static int end_ticket(Job *j, const char *volid, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList active = STRLIST_INIT;
-        AUTO(freep) VolumeRecords *v = NULL;
-        const char *here = job_get_core(j)->node, *other;
-        const int r = job_read_records(j, volid, &v, err);
-
-        if (r < 0 || !volume_is_held_by(v, here))
-                return r;
-        other = volume_get_leaver(v, TICKET_NONE);
-        if (!other || str_eq(other, here) || fencing_state_is_online(job_get_core(j), other))
-                return 0;
-        return take(j, v, &active, err);
-}
-
-/* Ends the migrations of volumes that wait for a dead node. One volume's failure does not stop the others. */
-static int end_tickets(Job *j, void *data, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
-        int r = job_in_io_thread(j, list_tickets, &volumes, err);
-
-        (void) data;
-        for (size_t i = 0; r != -ECANCELED && i < volumes.n; i++) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
-
-                if (end_ticket(j, volumes.items[i], &why) < 0)
-                        r = error_set(err, why.code, "%s", why.text);
-        }
-        return r;
-}
-
-static void on_event(Core *c, const BackgroundEvent *e)
-{
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-        bool is_any_away = false;
-
-        (void) e;
-        for (size_t i = 0; i < n; i++)
-                is_any_away |= !members[i].is_online;
-        if (is_any_away && ha_is_used(c))
-                background_task_schedule(c, &ha_tickets_background_task, 0);
-}
-
-const BackgroundTask ha_tickets_background_task = {
-        .name = "ha",
-        .id = "tickets",
-        .wake_on = WAKE_ON_MEMBERS,
-        /* This node's own join also changes a node record, and so wakes the task. */
-        .files = WATCHED_FILES("priv/storaged/tickets*", "priv/storaged/ha/nodes*"),
-        .on_event = on_event,
-        .run = end_tickets,
-        .retry_first_usec = USEC_PER_SEC,
-        .retry_max_usec = 30 * USEC_PER_SEC,
-        .failure = "can't end a migration with a dead node yet",
-};
 
 /* Whether QEMU has locked the image. Returns false if the storage can't tell, because the start will show it. */
 static bool is_locked(Job *j, const char *storage, const char *volname)

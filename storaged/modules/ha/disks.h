@@ -3,7 +3,7 @@
 /*
  * Acquires the volumes of an HA guest that this node is about to start, and releases them after the guest has stopped.
  */
-#include "core/job/background-task.h"
+#include "core/job/job.h"
 #include "modules/ha-state/store.h"
 
 /*
@@ -30,9 +30,3 @@ enum ha_disks_place {
 };
 
 int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret, struct storaged_error *err);
-
-/*
- * Takes over the volumes whose unfinished migration only waits for a dead node to release them. Without this, no other
- * node could get those volumes.
- */
-extern const BackgroundTask ha_tickets_background_task;

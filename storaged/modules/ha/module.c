@@ -49,10 +49,13 @@ static const DoctorCheck doctor_checks[] = {
 };
 
 static const BackgroundTask *const background_tasks[] = {
-        &ha_presence_background_task, &ha_manager_background_task,
-        &ha_agent_background_task,    &ha_can_fence_background_task,
-        &ha_suspend_background_task,  &ha_fitness_background_task,
-        &ha_tickets_background_task,  NULL,
+        &ha_presence_background_task,
+        &ha_manager_background_task,
+        &ha_agent_background_task,
+        &ha_can_fence_background_task,
+        &ha_suspend_background_task,
+        &ha_fitness_background_task,
+        NULL,
 };
 
 const Module ha_module = {

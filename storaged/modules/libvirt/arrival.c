@@ -15,7 +15,6 @@
 #include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
-#include "core/volume/lost-holder.h"
 #include "core/volume/migrate.h"
 #include "core/volume/state.h"
 #include "modules/guest/agent.h"
@@ -71,11 +70,9 @@ enum arrival_step arrival_next(const ArrivalFacts *f)
         case SOURCE_SILENT:
                 return f->is_running && f->source_usec >= ARRIVAL_SILENCE_USEC ? ARRIVAL_PAUSE : ARRIVAL_WAIT;
         case SOURCE_ENDED:
-        case SOURCE_DEAD:
                 if (f->is_held)
                         return ARRIVAL_RESUME;
-                return f->source == SOURCE_ENDED && f->source_usec >= ARRIVAL_COMMIT_USEC ? ARRIVAL_COMMIT
-                                                                                          : ARRIVAL_WAIT;
+                return f->source_usec >= ARRIVAL_COMMIT_USEC ? ARRIVAL_COMMIT : ARRIVAL_WAIT;
         }
         return ARRIVAL_WAIT;
 }
@@ -123,8 +120,8 @@ static enum arrival_source ask_source(Job *j, Arrival *a)
         AUTO_JSON *guests = NULL;
 
         if (job_node_call(j, &call, &guests, &why) < 0)
-                return job_volume_find_proof(j, a->ticket.volume, call.node, WORD_NONE, &why) > 0 ? SOURCE_DEAD
-                                                                                                  : SOURCE_SILENT;
+                return SOURCE_SILENT; /* if it is lost, the module `migration` settles the ticket, which ends the watch
+                                       */
         if (guest_from_json(json_find_row(guests, "uuid", a->guest.uuid), &copy) < 0)
                 return SOURCE_SILENT;
         const enum arrival_source source = arrival_judge_copy(&copy);

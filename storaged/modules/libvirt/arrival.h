@@ -32,7 +32,6 @@ enum arrival_source {
         SOURCE_ABANDONED, /* the source's copy is paused, and libvirt is no longer migrating it */
         SOURCE_RUNNING,   /* the source has resumed its copy */
         SOURCE_ENDED,     /* the source's copy is gone */
-        SOURCE_DEAD,      /* the node counts as gone */
 };
 
 enum arrival_step {

@@ -10,6 +10,7 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/nodes.h"
+#include "core/volume/settle.h"
 #include "core/volume/lost-holder.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
@@ -237,6 +238,7 @@ static int take_volume(Job *j, const Recovery *rec, const char *volid, struct st
         VolumeCall call = { VOLUME_ACTIVATE, storage, .args = args };
 
         TRY(volid_split(volid, storage, &call.volname, err));
+        TRY(job_settle_volume(j, &(Settling) { volid, get_word(rec) }, err));
         TRY(job_read_records(j, volid, &v, err));
         if (!volume_is_held_by(v, node))
                 return 0;

@@ -28,6 +28,7 @@ const RecordKind join_record_kind = {
         .required = KEYS("corosync_conf"),
         .remedy = "remove it, and repeat the command with --force",
         WORK("join", work_of_join, 150),
+        SETTLED(ON_RETURN, "The node continues when storaged starts."),
 };
 
 const RecordKind join_token_record_kind = {
@@ -44,6 +45,7 @@ const RecordKind renewal_record_kind = {
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
         WORK("renewal", work_of_renewal, 170),
+        SETTLED(BY_ANY_NODE, "The next node that gets the lock continues it."),
 };
 
 const RecordKind ring_key_record_kind = {

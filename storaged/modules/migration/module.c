@@ -12,6 +12,7 @@
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/inventory.h"
 #include "modules/migration/autostart.h"
+#include "modules/migration/lost-peer.h"
 #include "modules/migration/migration.h"
 #include "modules/migration/record-kinds.h"
 
@@ -66,5 +67,6 @@ const Module migration_module = {
         .routes = MODULE_ROUTES(migrate_routes, guest_migrate_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&migration_background_task, &autostart_background_task),
         .records = migration_record_kinds,
+        .settlers = migration_settlers,
         .start = start_module,
 };

@@ -15,7 +15,6 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/node-call.h"
-#include "core/nodes/nodes.h"
 #include "core/volume/state.h"
 #include "modules/migration/local-disks.h"
 #include "modules/migration/parts.h"
@@ -363,7 +362,7 @@ static int take_confirmation(Job *j, Receiver *v, json_object *answer, struct st
 
 /*
  * Returns whether the source still needs the target to take part in the migration. A source that does not answer is
- * assumed to need it, until that node counts as gone.
+ * assumed to need it. lost-peer.c decides when to give a lost source up.
  */
 static bool is_awaited(Job *j, const Migration *m)
 {
@@ -378,7 +377,7 @@ static bool is_awaited(Job *j, const Migration *m)
         if (migration_has_lost_peer(c, m))
                 return false;
         if (job_node_call(j, &call, &rows, &why) < 0)
-                return m->state == MIGRATION_TAKEN || node_check_gone(c, m->source, &why) != NODE_E_GONE;
+                return true;
         state = json_get_string(json_find_row(rows, "id", m->id), "state");
         return str_eq(state, "sending") || str_eq(state, "handing");
 }

@@ -3,9 +3,9 @@
  * Moves the disks of Proxmox VE's guests with `qm disk move`, one after another. The mirror is left to qm, because
  * Proxmox VE relies on the names that it gives to QEMU's block nodes.
  *
- * qm first switches the guest to the target, and writes the guest's configuration a second or two later. If qm dies in
- * between, this driver writes the configuration. The driver reads the progress and the result from QEMU, and does not
- * rely on qm's output.
+ * This driver switches the guest itself while qm waits (qm-handshake.h). A qm that can't be held back first switches
+ * the guest, and writes the configuration a second or two later. If it dies in between, this driver writes the
+ * configuration. The driver reads the progress and the result from QEMU, and does not rely on qm's output.
  */
 #include <inttypes.h>
 
@@ -15,10 +15,13 @@
 #include "base/try.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/block-job.h"
+#include "modules/guest/control.h"
 #include "modules/guest/places.h"
+#include "modules/guest/split-cluster.h"
 #include "modules/move/driver.h"
 #include "modules/move/outcome.h"
 #include "modules/move/parts.h"
+#include "modules/move/qm-handshake.h"
 #include "wire/config/guestconf.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
@@ -101,8 +104,9 @@ static int list_new_volumes(Job *j, const MoveDisk *d, StrList *ret, struct stor
 static int call_qm(Job *j, const MoveDisk *d, const char *op, json_object *argv, json_object **ret,
                    struct storaged_error *err)
 {
-        AUTO(freep) char *log = xasprintf("%s/qm-%s.log", job_get_core(j)->paths.run, d->id);
-        AUTO_JSON *args = JSON_OBJECT(J_STRING("log", log));
+        AUTO(freep) char *prefix = handshake_get_prefix(job_get_core(j), d);
+        AUTO(freep) char *log = xasprintf("%s.log", prefix), *variable = xasprintf(HANDSHAKE_VARIABLE "=%s", prefix);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("log", log), J_STRING("variable", variable));
 
         alloc_check(json_add(args, "argv", json_object_get(argv)) >= 0);
         return job_agent(j, AGENT_QEMU, op, &d->source.use.guest, args, ret, err);
@@ -214,19 +218,6 @@ static int cancel_early(Job *j, const MoveDisk *d, struct storaged_error *err)
         return r < 0 && r != -ESRCH ? r : 0;
 }
 
-static int end_qm(Job *j, const MoveDisk *d, struct storaged_error *err)
-{
-        for (;;) {
-                AUTO_JSON *status = NULL;
-
-                TRY(call_qm(j, d, "qm-status", NULL, &status, err));
-                if (!json_get_bool(status, "running", false))
-                        return 0;
-                TRY(cancel_early(j, d, err));
-                TRY(job_sleep(j, RETRY_USEC, err));
-        }
-}
-
 /* Removes the block job that a killed qm has left in QEMU. */
 static int end_orphan(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
@@ -244,23 +235,23 @@ static int delete_node(Job *j, const MoveDisk *d, const char *name, struct stora
         AUTO_JSON *args = JSON_OBJECT(J_STRING("node-name", name));
         int r = job_qmp(j, NULL, &d->source.use.guest, "blockdev-del", args, NULL, err);
 
-        return r == -EREMOTEIO ? 0 : r;
+        return r == -EREMOTEIO || r == -ESRCH ? 0 : r;
 }
 
-/* Deletes the block nodes that have the volume open, and counts them in *n_nodes. */
-static int delete_nodes(Job *j, const MoveDisk *d, const char *volid, int *n_nodes, struct storaged_error *err)
+/* Lists the names of the block nodes that have the volume open. QEMU lists parent nodes first. */
+static int list_nodes(Job *j, const MoveDisk *d, const char *volid, StrList *ret, struct storaged_error *err)
 {
         AUTO_JSON *args = JSON_OBJECT(J_BOOLEAN("flat", true)), *nodes = NULL;
+        const int r = job_qmp(j, NULL, &d->source.use.guest, "query-named-block-nodes", args, &nodes, err);
 
-        TRY(job_qmp(j, NULL, &d->source.use.guest, "query-named-block-nodes", args, &nodes, err));
-        JSON_EACH (node, nodes) { /* QEMU lists parent nodes first */
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        JSON_EACH (node, nodes) {
                 AUTO(disk_ref_deinit) DiskRef file = { 0 };
 
                 TRY(job_guest_locate(j, json_get_string(node, "file"), &file, err));
-                if (!disk_ref_has_id(&file, volid))
-                        continue;
-                ++*n_nodes;
-                TRY(delete_node(j, d, json_get_string(node, "node-name"), err));
+                if (disk_ref_has_id(&file, volid))
+                        strlist_append(ret, json_get_string(node, "node-name") ?: "");
         }
         return 0;
 }
@@ -268,12 +259,175 @@ static int delete_nodes(Job *j, const MoveDisk *d, const char *volid, int *n_nod
 /* Makes QEMU close a volume that a killed qm has left open. Returns the number of the volume's block nodes. */
 static int close_volume(Job *j, const MoveDisk *d, const char *volid, struct storaged_error *err)
 {
-        int n_nodes = 0;
-        int r = delete_nodes(j, d, volid, &n_nodes, err);
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
+        TRY(list_nodes(j, d, volid, &names, err));
+        VEC_EACH (name, &names)
+                TRY(delete_node(j, d, *name, err));
+        return (int) names.n;
+}
+
+/* --- switching the guest in place of qm */
+
+static int name_target(Job *j, Move *m, MoveDisk *d, const char *volid, struct storaged_error *err)
+{
+        str_assign(&d->notes.to, volid);
+        return move_save(j, m, err);
+}
+
+/*
+ * Gives the target of qm's running mirror its move state, so that other nodes can drop it if this node is lost. The
+ * target is the new volume that QEMU has open. qm holds the guest's lock, so nobody else has plugged a disk in.
+ */
+static int adopt_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volids = STRLIST_INIT;
+
+        TRY(list_new_volumes(j, d, &volids, err));
+        VEC_EACH (volid, &volids) {
+                AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+
+                TRY(list_nodes(j, d, *volid, &nodes, err));
+                if (nodes.n == 0)
+                        continue;
+                TRY(name_target(j, m, d, *volid, err));
+                return target_adopt(j, m, d, *volid, err);
+        }
+        return error_set(err, -EIO, "guest %s: can't find the volume to which qm copies its disk", get_guest_id(d));
+}
+
+static int announce(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        d->notes.is_announced = true;
+        return move_announce_disk(j, m, d, err);
+}
+
+static int note_pause(Job *j, void *move, struct storaged_error *err)
+{
+        Move *m = move;
+
+        m->disks[0]->notes.was_paused = m->disks[0]->notes.is_paused = true;
+        return move_save(j, m, err);
+}
+
+static int resume_guest(Job *j, Move *m, GuestControl *control, struct storaged_error *err)
+{
+        int r;
+
+        if (!m->disks[0]->notes.is_paused)
+                return 0;
+        r = job_guest_resume(j, control, err);
+        if (r < 0 && r != -EALREADY && r != -ESRCH)
+                return r;
+        m->disks[0]->notes.is_paused = false;
+        return move_save(j, m, err);
+}
+
+/*
+ * Ends a switch whose block job has ended. The guest continues only once its configuration names the volume that it
+ * uses. qm holds the lock of the configuration, and waits for the answer.
+ */
+static int finish_switch(Job *j, Move *m, MoveDisk *d, GuestControl *control, bool is_switched,
+                         struct storaged_error *err)
+{
+        const GuestSwitch pair = { .from = d->from, .to = d->to, .format = d->plan.format };
+
+        if (is_switched) {
+                TRY(job_guest_switch_locked(j, &d->source.use.guest, &pair, 1, err));
+                str_assign(&d->notes.live, d->to);
+                TRY(move_check_fault(fault_point("move.committed"), err));
+        }
+        TRY(resume_guest(j, m, control, err));
+        return handshake_advance(job_get_core(j), d, HANDSHAKE_SWITCHING,
+                                 is_switched ? HANDSHAKE_SWITCHED : HANDSHAKE_CANCELLED, err);
+}
+
+/* Returns 1 if the guest uses the target, and else 0. If the guest has ended, its configuration tells. */
+static int has_switched(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        AUTO(slot_deinit) Slot slot = { 0 };
+
+        TRY(read_slot(j, d, &slot, err));
+        return d->to && volid_is_same(slot.live ?: slot.configured, d->to);
+}
+
+static int switch_disk(Job *j, Move *m, MoveDisk *d, QmJob *q, struct storaged_error *err)
+{
+        AUTO(guest_control_deinit) GuestControl control = { &d->source.use.guest, PAUSE_MOVE };
+        bool is_switched;
+        uint64_t begun_usec;
+
+        TRY(split_cluster_check_switch(job_get_core(j), err)); /* the cluster may have split during the copy */
+        TRY(job_guest_await_turn(j, &control, err));
+        TRY(handshake_advance(job_get_core(j), d, HANDSHAKE_WAITING, HANDSHAKE_SWITCHING, err));
+        TRY(job_block_job_set_speed(j, &q->job, 0, &q->status, err)); /* the paused guest waits for the rest */
+        TRY(announce(j, m, d, err));
+
+        begun_usec = now_usec();
+        TRY(job_guest_pause(j, &control, note_pause, m, err));
+        TRY(job_block_job_pivot(j, &q->job, &q->status, err));
+        if (q->status.is_refused)
+                return error_set(err, -EIO, "guest %s: QEMU refuses to switch to '%s': check that storage",
+                                 get_guest_id(d), d->to);
+        TRY(job_block_job_await(j, &q->job, BLOCK_JOB_CONCLUDED, &q->status, err));
+        TRY(move_check_fault(fault_point("move.pending"), err));
+        if (q->status.state == BLOCK_JOB_CONCLUDED)
+                is_switched = !q->status.error;
+        else
+                is_switched = TRY(has_switched(j, d, err)) > 0;
+        TRY(finish_switch(j, m, d, &control, is_switched, err));
+        job_log(j, "the switch took %u ms", (unsigned) ((now_usec() - begun_usec) / USEC_PER_MSEC));
+        return 0;
+}
+
+/* Takes the next step of the handshake. `q` is qm's block job, or NULL if that does not run. */
+static int follow_handshake(Job *j, Move *m, MoveDisk *d, QmJob *q, struct storaged_error *err)
+{
+        const enum handshake_step step = handshake_read(job_get_core(j), d);
+
+        d->notes.is_guarded = step >= HANDSHAKE_GUARDED;
+        /* Such a qm may switch at any moment. */
+        if (!d->notes.is_guarded && !d->notes.is_announced && (q || step == HANDSHAKE_UNGUARDED))
+                TRY(announce(j, m, d, err));
+        if (!d->notes.is_guarded || !q || block_job_has_ended(&q->status))
+                return 0;
+        if (!d->has_target_state)
+                TRY(adopt_target(j, m, d, err));
+        return step == HANDSHAKE_WAITING ? switch_disk(j, m, d, q, err) : 0;
+}
+
+/* Answers a qm that waits for a switch which has failed, or was interrupted. */
+static int answer_qm(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        AUTO(guest_control_deinit) GuestControl control = { &d->source.use.guest, PAUSE_MOVE };
+        AUTO(qm_job_deinit) QmJob q = { 0 };
+        const enum handshake_step step = handshake_read(job_get_core(j), d);
+        int r;
+
+        if (step == HANDSHAKE_WAITING)
+                return handshake_advance(job_get_core(j), d, step, HANDSHAKE_CANCELLED, err);
+        if (step != HANDSHAKE_SWITCHING)
+                return 0;
+        r = find_job(j, NULL, d, &q, err);
+        if (r > 0 && !block_job_has_ended(&q.status))
+                r = job_block_job_end(j, &q.job, err);
         if (r < 0 && r != -ESRCH)
                 return r;
-        return n_nodes;
+        return finish_switch(j, m, d, &control, TRY(has_switched(j, d, err)) > 0, err);
+}
+
+static int end_qm(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        for (;;) {
+                AUTO_JSON *status = NULL;
+
+                TRY(answer_qm(j, m, d, err));
+                TRY(call_qm(j, d, "qm-status", NULL, &status, err));
+                if (!json_get_bool(status, "running", false))
+                        return 0;
+                TRY(cancel_early(j, d, err));
+                TRY(job_sleep(j, RETRY_USEC, err));
+        }
 }
 
 /* --- the MirrorDriver callbacks for Proxmox VE */
@@ -314,7 +468,7 @@ static int check_result(Job *j, MoveDisk *d, json_object *status, struct storage
  * Adds the progress of qm's mirror job to *p, and applies a changed speed. The job's length replaces the disk's size in
  * the total, because the length grows with the guest's writes.
  */
-static int poll_disk(Job *j, MoveDisk *d, MirrorProgress *p, struct storaged_error *err)
+static int poll_disk(Job *j, Move *m, MoveDisk *d, MirrorProgress *p, struct storaged_error *err)
 {
         AUTO(qm_job_deinit) QmJob q = { 0 };
         AUTO_JSON *status = NULL;
@@ -327,13 +481,15 @@ static int poll_disk(Job *j, MoveDisk *d, MirrorProgress *p, struct storaged_err
         }
         if (r == -ETIMEDOUT) /* Tolerate a timeout, because Proxmox VE's own tools may be occupying QEMU's monitor. */
                 return 0;
-        if (r <= 0)
-                return r;
+        TRY(r);
+        TRY(follow_handshake(j, m, d, r > 0 ? &q : NULL, err));
+        if (r == 0)
+                return 0;
         if (q.status.total > 0) {
                 p->done += q.status.done;
                 p->total = p->total - d->plan.size + q.status.total;
         }
-        if (q.status.speed == d->notes.speed)
+        if (q.status.speed == d->notes.speed || block_job_has_ended(&q.status))
                 return 0;
         return job_block_job_set_speed(j, &q.job, d->notes.speed, &q.status, err);
 }
@@ -344,7 +500,7 @@ static int poll_disks(Job *j, Move *m, MirrorProgress *ret, struct storaged_erro
         MOVE_EACH_DISK (d, m) {
                 ret->total += d->plan.size;
                 if (ret->is_ready && !d->notes.is_ended)
-                        TRY(d->notes.has_before ? poll_disk(j, d, ret, err) : start_disk(j, m, d, err));
+                        TRY(d->notes.has_before ? poll_disk(j, m, d, ret, err) : start_disk(j, m, d, err));
                 if (d->notes.is_ended)
                         ret->done += d->plan.size;
                 else
@@ -355,14 +511,8 @@ static int poll_disks(Job *j, Move *m, MirrorProgress *ret, struct storaged_erro
 
 static int complete(Job *j, Move *m, struct storaged_error *err)
 {
-        (void) j, (void) m, (void) err; /* nothing to do: qm has already switched the guest to the target */
+        (void) j, (void) m, (void) err; /* nothing to do: each disk was switched as soon as it was copied */
         return 0;
-}
-
-static int name_target(Job *j, Move *m, MoveDisk *d, const char *volid, struct storaged_error *err)
-{
-        str_assign(&d->notes.to, volid);
-        return move_save(j, m, err);
 }
 
 /*
@@ -376,7 +526,7 @@ static int check_leftover(Job *j, Move *m, MoveDisk *d, const Slot *slot, const 
         TRY(job_guest_which(j, &d->source.use.guest, volid, volid, &names, err));
         if (names != GUEST_NAMES_NEITHER || guest_find_drive(slot->guest, volid))
                 return 0;
-        if (!slot->live)
+        if (!slot->live && !d->notes.is_guarded)
                 return error_set(
                         err, -EBUSY,
                         "guest %s and qm both ended during the move, so '%s' is either incomplete or newer than "
@@ -384,7 +534,8 @@ static int check_leftover(Job *j, Move *m, MoveDisk *d, const Slot *slot, const 
                         get_guest_id(d), volid, d->from, get_guest_id(d), get_slot_name(d), volid);
         if (TRY(close_volume(j, d, volid, err)) > 0)
                 return name_target(j, m, d, volid, err);
-        job_log(j, "volume '%s' may be left over from qm: check it, then free it", volid);
+        if (!volid_is_same(volid, d->to))
+                job_log(j, "volume '%s' may be left over from qm: check it, then free it", volid);
         return 0;
 }
 
@@ -428,12 +579,13 @@ static int reconcile_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, str
 static int reconcile(Job *j, Move *m, enum move_side *ret, struct storaged_error *err)
 {
         MOVE_EACH_DISK (d, m)
-                TRY(end_qm(j, d, err));
+                TRY(end_qm(j, m, d, err));
         for (size_t i = 0; i < m->n_disks; i++) {
                 ret[i] = SIDE_FROM;
                 if (m->disks[i]->notes.has_before)
                         TRY(reconcile_disk(j, m, m->disks[i], &ret[i], err));
                 TRY(call_qm(j, m->disks[i], "qm-forget", NULL, NULL, err));
+                handshake_forget(job_get_core(j), m->disks[i]);
         }
         return 0;
 }

@@ -14,7 +14,10 @@ typedef struct MirrorProgress {
 } MirrorProgress;
 
 typedef struct MirrorDriver {
-        /* The guest's manager creates the target and switches to it. The driver puts the target's id into notes.to. */
+        /*
+         * The guest's manager creates the target, and each disk is switched as soon as it is copied. The driver puts
+         * the target's id into notes.to, and announces each switch itself.
+         */
         bool allocates;
         /* Optional. Returns 1 if the mirror would write out every zero of the raw target file, and 0 if not. */
         int (*fills_holes)(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);

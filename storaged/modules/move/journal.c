@@ -88,6 +88,8 @@ static const JsonField note_fields[] = {
         JSON_BOOL(DriverNotes, is_switched, "switched", JSON_IF(DriverNotes, has_switched)),
         JSON_UINT(DriverNotes, speed, "speed", JSON_IF(DriverNotes, has_speed)),
         JSON_STRINGS(DriverNotes, before, "before", JSON_IF(DriverNotes, has_before)),
+        JSON_BOOL(DriverNotes, is_guarded, "guarded"),
+        JSON_BOOL(DriverNotes, is_announced, "announced"),
         JSON_BOOL(DriverNotes, is_ended, "ended"),
         JSON_STRING(DriverNotes, live, "live"),
         JSON_STRING(DriverNotes, to, "to"),

@@ -44,10 +44,12 @@ typedef struct DriverNotes {
         bool has_before; /* `before` is filled in, so Proxmox VE's qm may have been started */
         StrList before;  /* the guest's volumes on the target storage before qm was started */
         bool has_speed;
-        uint64_t speed; /* the speed that the block job should have; driver-libvirt.c uses it too */
-        bool is_ended;  /* qm has succeeded */
-        char *live;     /* the new volume that the guest was seen to use, or NULL */
-        char *to;       /* the volume that qm has created */
+        uint64_t speed;    /* the speed that the block job should have; driver-libvirt.c uses it too */
+        bool is_guarded;   /* qm leaves the switch to storaged; see qm-handshake.h */
+        bool is_announced; /* the source's move state says that the switch may have begun */
+        bool is_ended;     /* qm has succeeded */
+        char *live;        /* the new volume that the guest was seen to use, or NULL */
+        char *to;          /* the volume that qm has created */
 } DriverNotes;
 
 typedef struct MoveDisk {

@@ -154,12 +154,9 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
         int r;
 
         assert(driver); /* the plan refuses a running guest without a driver */
-        if (driver->allocates) {
-                TRY(move_announce_switch(j, m, err));
-        } else {
+        if (!driver->allocates)
                 MOVE_EACH_DISK (d, m)
                         TRY(copy_prepare_mirror(j, m, d, err));
-        }
         m->is_started = true;
         TRY(move_save(j, m, err));
 
@@ -172,7 +169,6 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
 
         if (!driver->allocates)
                 TRY(prepare_switch(j, m, err));
-        assert(m->state == MOVE_SWITCHING);
         job_undo(j);
         TRY(driver->complete(j, m, err));
         MOVE_EACH_DISK (d, m)

@@ -12,6 +12,7 @@ const Module move_module = {
         .name = "move",
         .needs = MODULE_NEEDS("guest", "thin"),
         .routes = MODULE_ROUTES(move_routes, next_id_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&move_reconcile_background_task, &move_lost_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&move_reconcile_background_task),
+        .settlers = move_settlers,
         .records = move_record_kinds,
 };

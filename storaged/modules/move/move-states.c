@@ -128,6 +128,7 @@ int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side sid
         if (state == MOVE_PHASE_NONE)
                 return str_eq(f.move_state.id, m->id) ? file_remove(j, &f, err) : 0;
         TRY(outcome_check_move_state(m, d, side, state, &f.move_state, err));
+        move_state.is_guarded = state == MOVE_PHASE_SWITCHING && outcome_is_guarded(m, d);
         move_state.since = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
         o = volume_move_state_to_json(&move_state);
         /*
@@ -139,18 +140,35 @@ int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side sid
         return file_remove(j, &f, err);
 }
 
+int move_states_abandon(Job *j, const Move *m, const char *target, struct storaged_error *err)
+{
+        AUTO(file_deinit) StateFile f = { 0 };
+        AUTO_JSON *o = NULL;
+        const int r = file_open(j, target, true, &f, err);
+
+        if (r < 0)
+                return r == -ENODEV ? 0 : r; /* the target's storage has been removed */
+        if (f.move_state.state != MOVE_PHASE_INCOMPLETE || !str_eq(f.move_state.id, m->id))
+                return 0;
+        f.move_state.is_abandoned = true;
+        o = volume_move_state_to_json(&f.move_state);
+        return job_record_write(j, f.kind, f.move_state.volume, o, f.lock, err);
+}
+
 /* --- listing moves, deleting old volumes and removing move states */
 
 static int list_states(Job *j, const RecordKind *kind, json_object *rows, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
-        const char *rollback = volume_move_phase_to_string(MOVE_PHASE_ROLLING_BACK);
 
         TRY(job_record_list(j, kind, &records, err));
         VEC_EACH (record, &records) {
+                AUTO(volume_move_state_deinit) VolumeMoveState state = { 0 };
+
                 if (!record->data)
                         return record_damaged(&job_get_core(j)->paths, kind, record->name, err);
-                if (!str_eq(json_get_string(record->data, "state"), rollback))
+                if (volume_move_state_from_json(record->data, &state) < 0 ||
+                    !volume_move_phase_is_of_snapshot(state.state))
                         json_array_append(rows, TAKE(record->data));
         }
         return 0;

@@ -2,6 +2,7 @@
 #pragma once
 /* Moves volumes to another storage, whether their guest runs or not. The whole move runs on this node. */
 #include "core/job/background-task.h"
+#include "core/volume/settle.h"
 #include "modules/guest/inventory.h"
 
 /* One scan of the guests and overlays, shared by the plans of all volumes of a storage. Initialize it with zeroes. */
@@ -74,4 +75,6 @@ int job_move_unmark(Job *j, const char *volid, struct storaged_error *err);
  * The first task recovers this node's moves after a crash or a failed cleanup. The second task recovers the moves of
  * removed nodes.
  */
-extern const BackgroundTask move_reconcile_background_task, move_lost_background_task;
+extern const BackgroundTask move_reconcile_background_task;
+/* They settle the moves of lost nodes. */
+extern const Settler move_settlers[];

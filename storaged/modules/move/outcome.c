@@ -36,20 +36,31 @@ enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct sto
         return names == GUEST_NAMES_TO ? SIDE_TO : SIDE_FROM;
 }
 
-enum move_side outcome_without_journal(enum volume_move_phase source, enum guest_owner of_source,
-                                       enum guest_owner of_target)
+bool outcome_is_guarded(const Move *m, const MoveDisk *d)
+{
+        const Guest *guest = &d->source.use.guest;
+
+        if (m->method == METHOD_COPY)
+                return true;
+        return guest->owner == GUEST_PVE ? d->notes.is_guarded : guest->vmid > 0;
+}
+
+enum move_side outcome_without_journal(const LostMoveFacts *f)
 {
         /*
-         * A Proxmox VE configuration that names the source proves nothing: qm switches the guest before it writes the
-         * configuration, which then keeps the source as an unused disk.
+         * A Proxmox VE configuration that names the source proves nothing by itself: qm switches the guest before it
+         * writes the configuration, which then keeps the source as an unused disk.
          */
-        bool names_source = of_source != GUEST_NONE && of_source != GUEST_PVE, names_target = of_target != GUEST_NONE;
+        const bool names_source = f->of_source != GUEST_NONE && f->of_source != GUEST_PVE;
+        const bool names_target = f->of_target != GUEST_NONE;
 
-        if (source == MOVE_PHASE_MOVING)
+        if (f->source == MOVE_PHASE_MOVING)
                 return SIDE_FROM;
-        if (source != MOVE_PHASE_SWITCHING || names_source == names_target)
+        if (f->source != MOVE_PHASE_SWITCHING)
                 return SIDE_UNKNOWN;
-        return names_target ? SIDE_TO : SIDE_FROM;
+        if (names_target)
+                return names_source ? SIDE_UNKNOWN : SIDE_TO;
+        return names_source || f->is_guarded ? SIDE_FROM : SIDE_UNKNOWN;
 }
 
 bool outcome_is_in_config(const Move *m, const MoveDisk *d)

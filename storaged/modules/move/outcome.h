@@ -14,13 +14,19 @@
  */
 enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct storaged_error *err);
 
-/*
- * Returns which copy, source or target, has the current data after the move's node was lost. `source` is the source's
- * move state. `of_source` and `of_target` say what manages the guest whose <vmid>.conf names the source or the target,
- * respectively.
- */
-enum move_side outcome_without_journal(enum volume_move_phase source, enum guest_owner of_source,
-                                       enum guest_owner of_target);
+/* Whether the guest can't write to the disk's target before its <vmid>.conf, if it has one, names the target. */
+bool outcome_is_guarded(const Move *m, const MoveDisk *d);
+
+/* What other nodes know about a move whose node is lost. */
+typedef struct LostMoveFacts {
+        enum volume_move_phase source; /* the source's move state */
+        bool is_guarded;               /* from that state; see outcome_is_guarded() */
+        /* What manages the guest that is recorded with the source, and with the target. */
+        enum guest_owner of_source, of_target;
+} LostMoveFacts;
+
+/* Returns which copy, source or target, has the current data after the move's node was lost. */
+enum move_side outcome_without_journal(const LostMoveFacts *f);
 
 /* --- deciding which copy is live for a plain QEMU guest */
 

@@ -64,8 +64,10 @@ bool move_states_knows_copy(Job *j, const VolumeMoveState *move_state);
  */
 int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
                     struct storaged_error *err);
+/* Marks the target as one that is to be dropped, if its move state belongs to `m`. */
+int move_states_abandon(Job *j, const Move *m, const char *target, struct storaged_error *err);
 
-/* --- lost.c: recovering the moves of a removed node */
+/* --- lost.c: settling the moves of lost nodes */
 /*
  * Finds out from the source's move state which copy has the current data, for a move whose node is lost. *ret may be
  * SIDE_UNKNOWN.
@@ -124,6 +126,8 @@ int mirror_reconcile(Job *j, Move *m, struct storaged_error *err);
 GuestSwitch move_disk_switch_to(const MoveDisk *d, enum move_side side);
 /* Records the intent to switch, in the move states of the sources and in the journal. */
 int move_announce_switch(Job *j, Move *m, struct storaged_error *err);
+/* Like move_announce_switch(), for a driver that switches one disk after another. */
+int move_announce_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Copies and switches a volume that no guest has attached. */
 int move_run_stopped(Job *j, Move *m, struct storaged_error *err);
 /* Reads which copy the guest's configuration names. Fails without quorum, because the answer could be outdated. */

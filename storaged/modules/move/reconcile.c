@@ -46,16 +46,27 @@ static int announce_on_source(Job *j, Move *m, MoveDisk *d, struct storaged_erro
         return 0;
 }
 
+static int announce_in_journal(Job *j, Move *m, struct storaged_error *err)
+{
+        m->was_announced = true;
+        m->state = MOVE_SWITCHING;
+        TRY(move_save(j, m, err));
+        return move_check_fault(fault_point("move.intended"), err);
+}
+
 int move_announce_switch(Job *j, Move *m, struct storaged_error *err)
 {
         assert(m->state == MOVE_COPYING);
         move_begin_pass(j, m, PHASE_SWITCH, 0);
         MOVE_EACH_DISK (d, m)
                 TRY(announce_on_source(j, m, d, err));
-        m->was_announced = true;
-        m->state = MOVE_SWITCHING;
-        TRY(move_save(j, m, err));
-        return move_check_fault(fault_point("move.intended"), err);
+        return announce_in_journal(j, m, err);
+}
+
+int move_announce_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        TRY(announce_on_source(j, m, d, err));
+        return announce_in_journal(j, m, err);
 }
 
 /*

@@ -49,6 +49,8 @@ const RecordKind move_record_kind = {
         .is_valid = is_move,
         .remedy = "its volumes stay marked, see `pvesm move list`",
         WORK("move", work_of_move, 50),
+        SETTLED(ON_RETURN,
+                "The node cleans up. The marks of shared volumes say what the other nodes have settled meanwhile."),
 };
 
 const RecordKind *const move_record_kinds[] = {

@@ -38,6 +38,7 @@ const RecordKind setup_record_kind = {
         .damage = "storage '{name}': the journal of its setup is damaged",
         .remedy = "remove {path}",
         WORK("setup", work_of_setup, 90),
+        SETTLED(BY_COMMAND, "`pvesm lun resume-setup` or `undo-setup` ends it on any node."),
 };
 
 const RecordKind lun_removal_record_kind = {
@@ -50,6 +51,7 @@ const RecordKind lun_removal_record_kind = {
         .damage = "can't read the journal of LUN {name} (it is damaged)",
         .remedy = "see {path}, remove it, and remove the LUN again",
         WORK("lun-removal", work_of_lun_removal, 100),
+        SETTLED(BY_COMMAND, "`pvesm lun remove` continues it on any node."),
 };
 
 const RecordKind stopped_node_record_kind = {

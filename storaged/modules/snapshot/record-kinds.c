@@ -20,6 +20,7 @@ const RecordKind snapshot_record_kind = {
         .required = KEYS("guest", "state", "snapshot"),
         .remedy = "stop its guest without resuming it, then remove it",
         WORK("snapshot", work_of_snapshot, 30),
+        SETTLED(ON_RETURN, "The node cleans up. A guest that is recovered meanwhile starts on its newest images."),
 };
 
 const RecordKind *const snapshot_record_kinds[] = {

@@ -9,6 +9,9 @@
  * disks got their records. Second, it must be certain that no guest has written to the disks meanwhile. That is so if
  * libvirt's hook has refused the guest's start, if the logical volumes were inactive, or if the files have kept their
  * ctime.
+ *
+ * An interrupted merge (MOVE_PHASE_MERGED) is finished in the same way. The snapshot has the guest's current data then,
+ * so rolling back to it only replaces the outdated top image with an empty one.
  */
 #include <assert.h>
 
@@ -21,8 +24,12 @@
 #include "core/config/traits.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
+#include "core/volume/volume.h"
 #include "modules/guest/domain/domain.h"
+#include "modules/guest/inventory.h"
+#include "modules/snapshot/snapshot.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 /*
  * Writes the move state that marks a volume as being rolled back, but only if the volume's present move state is
@@ -151,7 +158,7 @@ int rollback_run(Job *j, Change *c, struct storaged_error *err)
         return 0;
 }
 
-/* --- finishing the rollbacks that a crash has interrupted */
+/* --- finishing the rollbacks and merges that a crash has interrupted */
 
 typedef VEC(VolumeMoveState) RollbackStates;
 
@@ -162,18 +169,25 @@ static void states_deinit(RollbackStates *states)
         VEC_DEINIT(states);
 }
 
-/* Collects the move states of the volumes whose rollback this node has begun, and may finish automatically. */
-static int add_own_states(Job *j, const RecordKind *kind, RollbackStates *states, struct storaged_error *err)
+/* Whether the state is one that storaged may end by itself. */
+static bool is_resumable(const VolumeMoveState *m)
+{
+        return (m->state == MOVE_PHASE_ROLLING_BACK || m->state == MOVE_PHASE_MERGED) && m->last;
+}
+
+/* Collects the resumable move states of this node, or else those of the lost nodes. */
+static int add_states(Job *j, const RecordKind *kind, bool are_own, RollbackStates *states, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
+        const Core *c = job_get_core(j);
 
         TRY(job_record_list(j, kind, &records, err));
         VEC_EACH (record, &records) {
                 AUTO(volume_move_state_deinit) VolumeMoveState m = { 0 };
 
-                if (volume_move_state_from_json(record->data, &m) < 0)
+                if (volume_move_state_from_json(record->data, &m) < 0 || !is_resumable(&m))
                         continue;
-                if (m.state != MOVE_PHASE_ROLLING_BACK || !m.last || !str_eq(m.node, job_get_core(j)->node))
+                if (are_own ? !str_eq(m.node, c->node) : !settle_is_lost(c, m.node))
                         continue;
                 VEC_APPEND(states, m);
                 m = (VolumeMoveState) { 0 };
@@ -181,28 +195,64 @@ static int add_own_states(Job *j, const RecordKind *kind, RollbackStates *states
         return 0;
 }
 
+/* Returns 1 if the volume still has the snapshot of a merge. Otherwise the merge was finished without storaged. */
+static int has_snapshot(Job *j, const VolumeMoveState *m, struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, m->volume, json_empty_object(), &rows, err));
+        return json_find_row(rows, "name", m->id) != NULL;
+}
+
 /*
- * Finishes the rollback of one disk. The move state is read again under the lock, because somebody may have repeated
- * the rollback, and have used the disk since.
+ * Finishes the rollback of one disk, or only removes its move state. The state is read again under the lock, because
+ * somebody may have repeated the rollback, and have used the disk since.
  */
-static int finish_disk(Job *j, const VolumeMoveState *m, struct storaged_error *err)
+static int end_state(Job *j, const VolumeMoveState *m, bool rolls_back, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
         AUTO_JSON *args = JSON_OBJECT(J_STRING("snapshot", m->id));
+        const bool is_own = str_eq(m->node, job_get_core(j)->node);
         char storage[STORAGE_ID_MAX];
-        VolumeCall call = {
-                VOLUME_ROLLBACK, storage, .args = args, .is_part = true, .is_repeated = true, .lock = &lock
-        };
+        VolumeCall call = { VOLUME_ROLLBACK,    storage,      .args = args, .is_part = true, .is_repeated = true,
+                            .is_move = !is_own, .lock = &lock };
 
         TRY(volid_split(m->volume, storage, &call.volname, err));
         TRY(job_lock_volume(j, m->volume, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err));
         TRY(job_read_move_state(j, m->volume, &v, err));
-        if (v->move_state.state != MOVE_PHASE_ROLLING_BACK)
+        if (v->move_state.state != m->state || !str_eq(v->move_state.node, m->node))
                 return 0;
+        if (!rolls_back)
+                return job_store_records(j, v, RECORDS_NO_MOVE_STATE, lock, err);
         TRY(job_volume(j, &call, NULL, err));
-        log_info("finished the interrupted rollback of '%s' to '%s'", m->volume, m->id);
+        if (m->state == MOVE_PHASE_MERGED)
+                log_warning("finished the interrupted merge of '%s'; delete its snapshot '%s' again", m->volume, m->id);
+        else
+                log_info("finished the interrupted rollback of '%s' to '%s'", m->volume, m->id);
         return 0;
+}
+
+/* After a merge on this node, the guest may still run on the snapshot. It can't start again while the state remains. */
+static int check_stopped(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory running = { 0 };
+
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = volid }, &running, err));
+        INVENTORY_EACH (g, &running)
+                if (g->is_running && guest_find_disk_ref(g, volid))
+                        return error_set(err, -EBUSY, "guest %s still runs on volume '%s'", g->id, volid);
+        return 0;
+}
+
+static int finish_disk(Job *j, const VolumeMoveState *m, struct storaged_error *err)
+{
+        if (m->state != MOVE_PHASE_MERGED)
+                return end_state(j, m, true, err);
+        if (!TRY(has_snapshot(j, m, err)))
+                return end_state(j, m, false, err);
+        TRY(check_stopped(j, m->volume, err));
+        return end_state(j, m, true, err);
 }
 
 /*
@@ -253,29 +303,135 @@ static int finish_guest(Job *j, const RollbackStates *states, const VolumeMoveSt
         return finish_disk(j, last, err);
 }
 
-static int finish_all(Job *j, void *data, struct storaged_error *err)
+static int finish_own(Job *j, enum volume_move_phase phase, struct storaged_error *err)
 {
         AUTO(states_deinit) RollbackStates states = { 0 };
         int r = 0;
 
-        (void) data;
-        TRY(add_own_states(j, &local_volume_move_state_record_kind, &states, err));
-        TRY(add_own_states(j, &volume_move_state_record_kind, &states, err));
+        TRY(add_states(j, &local_volume_move_state_record_kind, true, &states, err));
+        TRY(add_states(j, &volume_move_state_record_kind, true, &states, err));
         VEC_EACH (m, &states) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (str_eq(m->last, m->volume) && finish_guest(j, &states, m, &why) < 0)
+                if (m->state == phase && str_eq(m->last, m->volume) && finish_guest(j, &states, m, &why) < 0)
                         r = error_set(err, why.code, "%s", why.text);
         }
         return r;
 }
 
+static int finish_rollbacks(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data;
+        return finish_own(j, MOVE_PHASE_ROLLING_BACK, err);
+}
+
+static int finish_merges(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data;
+        return finish_own(j, MOVE_PHASE_MERGED, err);
+}
+
+const BackgroundTask merge_background_task = {
+        .name = "finish",
+        .id = "merges",
+        .wake_on = WAKE_ON_READY,
+        .run = finish_merges,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 15 * USEC_PER_SEC,
+        .failure = "can't finish an interrupted merge yet",
+};
+
 const BackgroundTask rollback_background_task = {
         .name = "finish",
         .id = "rollbacks",
         .wake_on = WAKE_ON_READY,
-        .run = finish_all,
+        .run = finish_rollbacks,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,
         .failure = "can't finish an interrupted rollback",
+};
+
+/* --- settling the rollbacks and merges of lost nodes */
+
+/* Takes the lease from the lost node, and releases it. The caller has the proof. */
+static int release_from(Job *j, const Settling *s, const VolumeMoveState *m, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+
+        TRY(job_read_records(j, m->volume, &v, err));
+        if (v->move_state.state != m->state || !volume_is_held_by(v, m->node))
+                return 0;
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_ACTIVATE, .is_move = true }, m->volume,
+                             settle_make_takeover_args(s), NULL, err));
+        return job_volume_by_id(j, (VolumeCall) { VOLUME_DEACTIVATE, .is_move = true }, m->volume, json_empty_object(),
+                                NULL, err);
+}
+
+static const VolumeMoveState *find_state(const RollbackStates *states, const char *volid)
+{
+        VEC_EACH (m, states)
+                if (volid_is_same(m->volume, volid))
+                        return m;
+        return NULL;
+}
+
+static bool is_on_shared_storage(Core *c, const char *volid)
+{
+        char storage[STORAGE_ID_MAX];
+        const StorageConfig *s;
+        const char *volname;
+
+        return volid_split(volid, storage, &volname, NULL) >= 0 && (s = core_find_usable(c, storage, NULL)) &&
+               s->is_shared;
+}
+
+/* Settles the disks whose states name `last_volid` as the last one. */
+static int settle_guest(Job *j, const Settling *s, const RollbackStates *states, const char *last_volid,
+                        struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        const VolumeMoveState *last = find_state(states, last_volid);
+
+        if (!is_on_shared_storage(job_get_core(j), last_volid))
+                return 0; /* the guest can't run on this node */
+        VEC_EACH (m, states)
+                if (str_eq(m->last, last_volid) && !TRY(job_settle_find_proof(j, s, m->volume, m->node, err)))
+                        return SETTLE_E_PENDING;
+        TRY(job_lock(j, "lost-rollbacks", false, LOCK_WAIT_USEC, &lock, err));
+        VEC_EACH (m, states) {
+                if (!str_eq(m->last, last_volid))
+                        continue;
+                /* No disk changes before the last one has its state, and that one keeps it longest. */
+                TRY(last ? release_from(j, s, m, err) : end_state(j, m, false, err));
+        }
+        return last ? finish_guest(j, states, last, err) : 0;
+}
+
+static int settle_rollbacks(Job *j, const Settling *s, struct storaged_error *err)
+{
+        AUTO(states_deinit) RollbackStates states = { 0 };
+        AUTO(strlist_deinit) StrList done = STRLIST_INIT;
+        AUTO(freep) VolumeRecords *v = NULL;
+        SettleResults results = { 0 };
+
+        if (s->volid) {
+                TRY(job_read_move_state(j, s->volid, &v, err));
+                if (v->move_state.resumable_since == 0 || !settle_is_lost(job_get_core(j), v->move_state.node))
+                        return 0;
+        }
+        TRY(add_states(j, &volume_move_state_record_kind, false, &states, err));
+        VEC_EACH (m, &states) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if ((v && !volid_is_same(m->volume, v->move_state.volume)) || strlist_has(&done, m->last))
+                        continue;
+                strlist_append(&done, m->last);
+                settle_note(&results, settle_guest(j, s, &states, m->last, &why), &why);
+        }
+        return settle_sum_up(&results, err);
+}
+
+const Settler snapshot_settlers[] = {
+        { &volume_move_state_record_kind, settle_rollbacks },
+        { 0 },
 };

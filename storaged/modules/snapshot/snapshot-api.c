@@ -9,6 +9,7 @@
 #include "base/parse.h"
 #include "core/storage/limit.h"
 #include "modules/guest/guest-permission.h"
+#include "modules/snapshot/announce.h"
 #include "modules/snapshot/snapshot-api.h"
 #include "modules/snapshot/snapshot.h"
 
@@ -105,6 +106,23 @@ static void handle(Request *r)
         guest_handle_if_permitted(r, get_privilege(r), handle_guest);
 }
 
+static void handle_announcement(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Announce request = { .snapshot = request_get(r, "snapname"), .last = request_get(r, "last") };
+        AUTO(freep) char *volid = NULL;
+        const char *volname = request_get_volname(r, &err);
+
+        if (!volname) {
+                request_fail(r, -EINVAL, &err);
+                return;
+        }
+        request.volid = volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
+        while (!str_eq(announcement_names[request.what], request_get(r, "step"))) /* the parameter was checked */
+                request.what++;
+        announce_start(r->core, &request, request_on_reply, r);
+}
+
 static int permit(const Request *r, struct storaged_error *err)
 {
         return guest_permit(r, get_privilege(r), err);
@@ -124,6 +142,25 @@ static const ParamSpec add_params[] = {
           .description = "For clients of Proxmox VE. It is not stored." },
         { 0 },
 };
+static const ParamSpec announce_params[] = {
+        VOLUME_PARAM,
+        { .name = "step",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = announcement_names,
+          .description = "check: test this route; merging, merged: the guest may switch, or has switched, to the "
+                         "snapshot; rollback, no-rollback: a rollback of several volumes begins, or was refused." },
+        { .name = "snapname",
+          .type = PARAM_NAME,
+          .flags = PARAM_REQUIRED,
+          .max_length = 40,
+          .description = "Name of the snapshot." },
+        { .name = "last",
+          .max_length = 1024,
+          .description = "For rollback: the id of the volume that is announced last. Without it, storaged does not "
+                         "finish an interrupted rollback." },
+        { 0 },
+};
 static const ParamSpec remove_params[] = { BWLIMIT_PARAM, { 0 } };
 
 const Route snapshot_routes[] = {
@@ -140,5 +177,10 @@ const Route snapshot_routes[] = {
         { "POST", "/nodes/{node}/qemu/{guest}/snapshot/{snapname}/rollback", .op = SNAPSHOT_ROLLBACK,
           .permission = MAY("VM.Snapshot or VM.Snapshot.Rollback"),
           .description = "Rolls all disks of a stopped guest back to a snapshot.", .handler = handle },
+        { "POST", "/nodes/{node}/storage/{storage}/announce-change", announce_params,
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "Records a step of a merge or rollback by Proxmox VE, so that a node's death can't leave the "
+                         "guest with mixed data.",
+          .handler = handle_announcement },
         { 0 },
 };

@@ -2,6 +2,7 @@
 #pragma once
 /* Snapshots of running guests, and of all disks of a guest (docs/thin.md). */
 #include "core/job/background-task.h"
+#include "core/volume/settle.h"
 
 enum snapshot_action { SNAPSHOT_ADD, SNAPSHOT_REMOVE, SNAPSHOT_ROLLBACK, SNAPSHOT_LIST, SNAPSHOT_RESIZE };
 
@@ -26,5 +27,7 @@ void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn f
 /* Finds the node that has the guest, and replies with {"node"}. */
 void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata);
 
-/* These background tasks finish or undo the snapshots and rollbacks that a restart of storaged has interrupted. */
-extern const BackgroundTask snapshot_background_task, rollback_background_task;
+/* These background tasks finish or undo the snapshots, rollbacks and merges that were interrupted on this node. */
+extern const BackgroundTask snapshot_background_task, rollback_background_task, merge_background_task;
+/* They finish the rollbacks and merges of lost nodes. */
+extern const Settler snapshot_settlers[];

@@ -22,6 +22,7 @@
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
+#include "core/volume/settle.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/storage/storage.h"
@@ -30,8 +31,7 @@
 #include "core/volume/managed.h"
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
-#include "modules/guest/agent.h"
-#include "modules/guest/inventory.h"
+#include "modules/guest/migrating-copy.h"
 #include "modules/thin/module-state.h"
 #include "modules/thin/thin.h"
 #include "modules/thin/watch.h"
@@ -188,33 +188,35 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
 }
 
 /*
- * Returns true if the guest's migration has failed, so that the size of the target node's device no longer matters. The
- * guest is asked, because the records don't tell: a dead target stays in the volume's lease, nobody aborts the
- * migration ticket of a failed `virsh migrate`, and a ticket may expire while its migration still runs.
+ * Returns 1 if the guest stays on this node, so that the size of the target node's device no longer matters. The guest
+ * is asked, because the records don't tell: a dead target stays in the volume's lease, nobody aborts the migration
+ * ticket of a failed `virsh migrate`, and a ticket may expire while its migration still runs.
+ *
+ * A migration to a lost node is cancelled, because the guest would otherwise be paused when its disk is full.
  */
-static bool has_migration_failed(Job *j, const char *volid, const VolumeRecords *v)
+static int is_guest_staying(Job *j, VolumeRecords *v, const ClusterLock *lock, struct storaged_error *err)
 {
-        const InventoryQuery query = { .depth = INVENTORY_PROCESSES, .volid = volid };
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO_JSON *domain = NULL, *answer = NULL;
-        const char *status;
-        const Guest *g;
+        AUTO(migrating_copy_deinit) MigratingCopy copy = { 0 };
+        const char *target = volume_get_target(v);
 
-        if (job_inventory_here(j, &query, &guests, &ignored) < 0 || !(g = inventory_find_user(&guests, volid, NULL)))
-                return false;
-        /* Ask libvirt instead of QEMU, because libvirt does not share its guests' monitors. */
-        if (!g->qmp && (domain = TEXTS("name", g->name)))
-                return job_agent(j, AGENT_LIBVIRT, "migrate-look", NULL, domain, &answer, &ignored) >= 0 &&
-                       !json_get_bool(answer, "migrating", true);
-        if (v->ticket.state != TICKET_ABORTING || job_qmp(j, NULL, g, "query-migrate", NULL, &answer, &ignored) < 0)
-                return false;
-        status = json_get_string(answer, "status");
-        /*
-         * Count "completed" as a failure too, because it may refer to the earlier migration that brought the guest
-         * here.
-         */
-        return !status || str_eq(status, "failed") || str_eq(status, "cancelled") || str_eq(status, "completed");
+        TRY(job_migrating_copy_find(j, v->volid, true, &copy, err));
+        if (copy.state == MIGRATING_COPY_NONE)
+                return 0;
+        /* `qm migrate` starts the target long before QEMU's migration begins, so there the ticket has to agree. */
+        if (copy.state != MIGRATING_COPY_SENDING &&
+            (copy.guest->owner == GUEST_LIBVIRT || v->ticket.state == TICKET_ABORTING))
+                return 1;
+        if (!settle_is_lost(job_get_core(j), target) || v->ticket.state == TICKET_COMMITTING)
+                return 0;
+        if (!TRY(job_migrating_copy_cancel(j, &copy, err)))
+                return 0;
+        log_warning("guest %s: cancelled its migration to the lost node '%s', because volume '%s' has to grow",
+                    copy.guest->id, target, v->volid);
+        if (v->ticket.state == TICKET_PREPARED) {
+                v->ticket.state = TICKET_ABORTING;
+                TRY(job_store_records(j, v, RECORDS_TICKET, lock, err));
+        }
+        return 1;
 }
 
 /*
@@ -298,6 +300,7 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
 {
         const ThinCall *call = e->call;
         const char *here = job_get_core(j)->node;
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the target's failure is the one to report */
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
         AUTO(freep) char *volid = xasprintf("%s:%s", call->storage, call->volname);
@@ -310,7 +313,7 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
         e->is_shared = !volume_is_free(v) && (call->has_locks || v->ticket.state != TICKET_NONE);
         if (volume_get_place(v, here) == HELD_LEAVING)
                 r = extend_on(j, e, volume_get_target(v), err);
-        if (r < 0 && has_migration_failed(j, volid, v))
+        if (r < 0 && is_guest_staying(j, v, lock, &ignored) > 0)
                 r = 0;
         if (r >= 0) {
                 (void) fault_point("thin.target-extended");

@@ -102,7 +102,30 @@ class Pve(Moving, DaemonTest):
         self.assertEqual(self.conf.read_text(), self.text(self.new))
         self.has_all(self.new, confirmed, self.data)
 
+    def forbid_the_guard(self):
+        pathlib.Path(self.root, "qm-unguarded").touch()
+
+    def test_storaged_is_killed_in_the_switch(self):
+        for point, live in ("move.intended", self.old), ("move.pending", self.new):
+            self.killed_at(point)
+            self.wait_settled()
+            self.assertEqual(self.conf.read_text(), self.text(live))
+            self.guest.writes()
+        self.ends_on(self.new)
+
+    def test_a_crash_of_the_node_after_the_switch_needs_no_decision(self):
+        _, hold = self.hold_at("switched")
+        self.d.kill()
+        os.kill(int(hold.read_text()), signal.SIGKILL)
+        self.guest.writes()
+        confirmed = self.guest.pull_plug()
+        self.start_daemon()
+        self.wait_settled()
+        self.assertEqual((self.conf.read_text(), self.marks()), (self.text(self.new), {self.old: "moved"}))
+        self.has_all(self.new, confirmed, self.data)
+
     def test_qm_outlives_storaged(self):
+        self.forbid_the_guard()
         _, hold = self.hold_at("ready")
         self.assertFalse(b"NOTIFY_SOCKET=" in pathlib.Path(f"/proc/{hold.read_text()}/environ").read_bytes(), "qm could speak for storaged")
         self.d.kill()
@@ -133,12 +156,14 @@ class Pve(Moving, DaemonTest):
         self.ends_on(self.old)
 
     def test_qm_is_killed_between_the_switch_and_the_configuration(self):
+        self.forbid_the_guard()
         upid, hold = self.hold_at("switched")
         os.kill(int(hold.read_text()), signal.SIGKILL)
         self.d.done(upid)
         self.ends_on(self.new)
 
     def test_after_a_crash_of_the_node_both_copies_are_kept_until_one_is_chosen(self):
+        self.forbid_the_guard()
         _, hold = self.hold_at("switched")
         self.d.kill()
         os.kill(int(hold.read_text()), signal.SIGKILL)

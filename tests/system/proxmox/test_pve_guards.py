@@ -9,6 +9,7 @@ import signal
 import socket
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import pveha
 import pveplugin
 from harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
 from qemuguest import QemuGuest, counts, small_storage, write_conf
@@ -167,10 +168,9 @@ class Rollback(Claims):
 
 
 class LostPartner(Claims):
-    arguments = ("--gone-after", "12")
     properties = {"snapshot-as-volume-chain": 1}
 
-    def test_a_live_snapshot_ends_a_migration_whose_other_node_is_gone(self):
+    def test_a_proof_ends_a_migration_whose_other_node_is_gone(self):
         n1, n3 = self.n1, self.n3
         aborted, prepared, arrived, left = volumes = [n1.d.alloc("pool", vmid, format="qcow2") for vmid in range(101, 105)]
         for vmid, self.volid in enumerate(volumes, 101):
@@ -186,11 +186,13 @@ class LostPartner(Claims):
         n3.kill_corosync()
         wait_until(lambda: n1.online() == ["n1", "n2"], "n3 is out")
         n1.d.pvesm("migrate", "abort", aborted)
-        wait_until(lambda: self.ask(n1, "prepare-rollback").status == 200, "n3 counts as gone", 90, 1)
-        self.refused(self.ask(n1, "chain", step="add", snapname="s1"), 409)
+        for self.volid in volumes:
+            self.refused(self.ask(n1, "chain", step="add", snapname="s1"), 409)
+        pveha.fence(self.shared, "n3", is_armed=True)
+        pveha.write_manager(self.shared, "n3", {})
         for self.volid in aborted, prepared, arrived:
+            wait_until(lambda: self.holders() == ["n1"] and self.volid not in str(n1.d.get("/cluster/migrate")), "n3 has left the lease")
             self.must(n1, "chain", step="add", snapname="s1")
-            self.assertEqual(self.holders(), ["n1"])
 
 
 class Manage(Pve):

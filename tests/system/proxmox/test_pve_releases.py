@@ -29,6 +29,7 @@ QEMU_SERVER = {
     "QemuServer/Snapshot": {"qemu_volume_snapshot_delete": "vmid storecfg drive snap attached_deviceid running"},
     "QemuServer/VolumeChain": {"blockdev_external_snapshot": "storecfg", "blockdev_replace": "storecfg qmp_peer"},
     "QemuServer/Monitor": {"mon_cmd": "vmid execute"},
+    "QMPClient": {"cmd": "self peer cmd timeout noerr"},
     "QemuServer/Helpers": {"vm_running_locally": "vmid"},
     "QemuServer/Machine": {"get_current_qemu_machine": "vmid"},
     "QemuServer/ImportDisk": {"do_import": "path"},

@@ -9,6 +9,7 @@
 
 #include "base/proc.h"
 #include "core/job/work.h"
+#include "core/volume/settle.h"
 #include "core/record-kinds.h"
 #include "modules/ceph/record-kinds.h"
 #include "modules/guest/record-kinds.h"
@@ -176,6 +177,26 @@ static void each_kind_is_told_from_all_others(void **state)
         }
 }
 
+static bool has_settler(const RecordKind *kind)
+{
+        MODULE_EACH (module)
+                for (const Settler *settler = module->settlers; settler && settler->kind; settler++)
+                        if (settler->kind == kind)
+                                return true;
+        return false;
+}
+
+static void each_kind_of_work_says_how_it_is_settled(void **state)
+{
+        (void) state;
+        RECORD_KIND_EACH (kind) {
+                if (kind->work && (!kind->settlement.by || !kind->settlement.how))
+                        fail_msg("%s must say how it is settled when its node is lost", kind->path);
+                if (has_settler(kind) != (kind->settlement.by == SETTLED_BY_OTHERS))
+                        fail_msg("%s must have a settler exactly if the other nodes settle it", kind->path);
+        }
+}
+
 static void each_kind_of_work_is_described(void **state)
 {
         static const char *const expected[] = {
@@ -260,6 +281,7 @@ int main(void)
                 TEST(a_name_stays_in_its_directory),
                 TEST(a_list_has_damaged_records_but_no_temporary_files),
                 TEST(each_kind_is_told_from_all_others),
+                TEST(each_kind_of_work_says_how_it_is_settled),
                 TEST(each_kind_of_work_is_described),
                 TEST(a_name_is_one_word_in_the_commands),
         };

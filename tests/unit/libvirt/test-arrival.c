@@ -63,7 +63,6 @@ static void only_a_source_that_is_gone_resumes_it(void **state)
         (void) state;
         assert_int_equal(NEXT(SOURCE_PAUSED, UINT64_MAX, .is_held = true), ARRIVAL_WAIT);
         assert_int_equal(NEXT(SOURCE_ENDED, .is_held = true), ARRIVAL_RESUME);
-        assert_int_equal(NEXT(SOURCE_DEAD, .is_held = true), ARRIVAL_RESUME);
         assert_int_equal(NEXT(SOURCE_ENDED), ARRIVAL_WAIT); /* somebody else has paused the guest */
 }
 

@@ -171,16 +171,22 @@ static void marks_keep_their_members(void **state)
         }
 }
 
+#define LOST(...) outcome_without_journal(&(LostMoveFacts) { __VA_ARGS__ })
+
 static void a_lost_nodes_switch_needs_a_configuration_that_tells(void **state)
 {
         (void) state;
-        assert_int_equal(outcome_without_journal(MOVE_PHASE_MOVING, GUEST_NONE, GUEST_NONE), SIDE_FROM);
-        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_QEMU, GUEST_NONE), SIDE_FROM);
-        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_NONE, GUEST_QEMU), SIDE_TO);
-        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_PVE, GUEST_PVE), SIDE_TO);
-        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_PVE, GUEST_NONE), SIDE_UNKNOWN);
-        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_NONE, GUEST_NONE), SIDE_UNKNOWN);
-        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_QEMU, GUEST_QEMU), SIDE_UNKNOWN);
+        assert_int_equal(LOST(MOVE_PHASE_MOVING, false, GUEST_NONE, GUEST_NONE), SIDE_FROM);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, false, GUEST_QEMU, GUEST_NONE), SIDE_FROM);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, false, GUEST_NONE, GUEST_QEMU), SIDE_TO);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, false, GUEST_PVE, GUEST_PVE), SIDE_TO);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, false, GUEST_PVE, GUEST_NONE), SIDE_UNKNOWN);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, false, GUEST_NONE, GUEST_NONE), SIDE_UNKNOWN);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, false, GUEST_QEMU, GUEST_QEMU), SIDE_UNKNOWN);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, true, GUEST_PVE, GUEST_NONE), SIDE_FROM);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, true, GUEST_PVE, GUEST_PVE), SIDE_TO);
+        assert_int_equal(LOST(MOVE_PHASE_SWITCHING, true, GUEST_QEMU, GUEST_QEMU), SIDE_UNKNOWN);
+        assert_int_equal(LOST(MOVE_PHASE_UNKNOWN, true, GUEST_QEMU, GUEST_NONE), SIDE_UNKNOWN);
 }
 
 int main(void)

@@ -19,6 +19,7 @@
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
+#include "core/volume/settle.h"
 #include "core/volume/access.h"
 #include "core/volume/lapse.h"
 #include "core/volume/migrate.h"
@@ -79,6 +80,16 @@ static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_erro
         return err->code = -EBUSY;
 }
 
+/* A failure is only logged. Work that stays unsettled makes the operation refuse, if it is in the way. */
+static int settle(Job *j, const Claim *c, enum proof_word word, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (job_settle_volume(j, &(Settling) { c->volid, word }, &why) < 0)
+                log_info("%s", why.text);
+        return job_check_stop(j, err);
+}
+
 /* Tells whether both records have the same holders, in the same tenure. */
 static bool has_same_holders(const VolumeRecords *a, const VolumeRecords *b)
 {
@@ -111,15 +122,16 @@ static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error
                         return ROUND_WAITED;
         }
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        TRY(settle(j, c, word, err));
         TRY(claim_view_open(j, c, &now, err));
         if (!has_same_holders(v->records, now.records))
                 return ROUND_CLEARED;
-        args = JSON_OBJECT(J_BOOL01("force", true), J_STRING("word", proof_word_names[word]));
+        args = settle_make_takeover_args(&(Settling) { .word = word });
         r = claim_run(j, c, &now, VOLUME_ACTIVATE, args, err);
         if (r >= 0)
                 return ROUND_DONE; /* the new lease has invalidated any migration ticket */
         /* The storage itself may refuse for a while, as a lock manager does until the lost node's lock has expired. */
-        if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC)
+        if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC || volume_awaits_administrator(now.records))
                 return r;
         return wait_round(j, err);
 }
@@ -166,6 +178,7 @@ static int clear(Job *j, const Claim *c, struct storaged_error *err)
 {
         int r = ROUND_CLEARED;
 
+        TRY(settle(j, c, WORD_NONE, err));
         for (unsigned n = 0; r > ROUND_DONE && n < CLEARINGS_MAX; n += r == ROUND_CLEARED)
                 r = clear_one(j, c, err);
         if (r < 0)
@@ -357,6 +370,7 @@ int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storage
         const char *partner;
 
         (void) ret;
+        TRY(settle(j, c, WORD_NONE, err));
         TRY(job_read_records(j, c->volid, &v, err));
         partner = find_lost_partner(c, v);
         if (partner) {
@@ -371,17 +385,12 @@ int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storage
         return volume_access_next(v, &change, err);
 }
 
-/*
- * Returns whether an offline node that shares the lease with this node can be removed from it while the guest runs.
- * That is possible only on a storage where taking over a volume does not fence it.
- */
-static bool may_drop_partner(Job *j, const Claim *c, const VolumeRecords *v)
+int claim_before_takeover(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        const StorageConfig *s = config_find(c->core->config, c->storage);
-        const char *node = find_lost_partner(c, v);
+        const Claim *c = data;
 
-        return node && s && s->type && !type_has_op(s->type, SCHEMA_OP_FENCE) &&
-               check_lost_partner(j, c, node, NULL) >= 0;
+        (void) ret;
+        return settle(j, c, json_get_string(c->call.args, "dead_nodes") ? WORD_NAMED : WORD_VOUCHED, err);
 }
 
 int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -393,8 +402,6 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
         (void) ret;
         if (!c->options.reclaim) {
                 TRY(job_read_lease(j, c->volid, &records, err));
-                if (volume_op_has(&volume_ops[c->call.op], OP_LIVE) && may_drop_partner(j, c, records))
-                        return clear(j, c, err);
                 if (records->ticket.state != TICKET_NONE)
                         TRY(job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err));
                 if (volume_may_have_lapsed(records, NULL))

@@ -62,6 +62,7 @@ int claim_decide_ticket(Job *j, const Claim *c, ClaimView *v, struct storaged_er
 int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storaged_error *err);
+int claim_before_takeover(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
 /* --- keeping two guests of one node off the same disk (claim-guest.c) */

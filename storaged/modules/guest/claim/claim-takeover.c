@@ -15,6 +15,7 @@
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
 #include "core/record-kinds.h"
+#include "core/volume/access.h"
 #include "core/volume/held.h"
 #include "core/volume/managed.h"
 #include "core/volume/state.h"
@@ -197,6 +198,25 @@ int claim_prove_holders_gone(Job *j, const Claim *c, const VolumeRecords *v, enu
 /* --- reporting the guests of this node that can't start, by a dry run of the code above */
 
 /* Returns 1 if it has reported the guest. */
+static int report_if_unsettled(Problems *list, const Guest *g, const char *volid, const char *lost,
+                               struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *v = NULL;
+        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .object = g->id,
+                      .alarm = { START_BLOCKED_ALARM } };
+
+        TRY(job_read_records(list->job, volid, &v, err));
+        if (!volume_awaits_administrator(v) ||
+            volume_access_next(v, &(VolumeAccess) { TO_TAKE_OVER, list->core->node }, &why) >= 0)
+                return 0;
+        p.remedy = problem_text(list, "find out which copy has the data, and run `pvesm unmark %s`",
+                                command_name_argument(volid, "VOLUME"));
+        problem_add(list, &p, "guest %s can't start: %s", g->id, why.text);
+        return 1;
+}
+
+/* Returns 1 if it has reported the guest. */
 static int report_if_blocked(Problems *list, const Inventory *guests, const Guest *g, const char *volid,
                              const char *holder, struct storaged_error *err)
 {
@@ -219,22 +239,38 @@ static int report_if_blocked(Problems *list, const Inventory *guests, const Gues
         return 1;
 }
 
+/* Lists the volumes that have a move state from this node. */
+static int list_marked(Job *j, const char *node, StrList *ret, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList states = { 0 };
+
+        TRY(job_record_list(j, &volume_move_state_record_kind, &states, err));
+        VEC_EACH (record, &states)
+                if (str_eq(json_get_string(record->data, "node"), node))
+                        strlist_append(ret, json_get_string(record->data, "volume") ?: "");
+        return 0;
+}
+
 static int report_guests_behind(Problems *list, const char *holder, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT, marked = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory guests = { 0 };
 
         TRY(job_held_volumes(list->job, holder, &held, err));
-        if (held.n == 0)
+        TRY(list_marked(list->job, holder, &marked, err));
+        if (held.n == 0 && marked.n == 0)
                 return 0;
         TRY(read_guests(list->job, NULL, holder, &guests, err));
         INVENTORY_EACH (g, &guests) {
                 if (!str_eq(g->node, list->core->node))
                         continue;
                 GUEST_EACH_DISK_REF (n, g) {
-                        const bool is_held = n->volid && disk_ref_is_current(n) && strlist_has(&held, n->volid);
-
-                        if (is_held && TRY(report_if_blocked(list, &guests, g, n->volid, holder, err)))
+                        if (!n->volid || !disk_ref_is_current(n))
+                                continue;
+                        if (strlist_has(&marked, n->volid) && TRY(report_if_unsettled(list, g, n->volid, holder, err)))
+                                break;
+                        if (strlist_has(&held, n->volid) &&
+                            TRY(report_if_blocked(list, &guests, g, n->volid, holder, err)))
                                 break;
                 }
         }

@@ -167,6 +167,12 @@ static bool should_clear_before_change(const Claim *c)
         return c->is_shared && (c->options.reclaim || (!c->is_unleased && guard_get_silence_usec() == 0));
 }
 
+static bool is_forced_activation(const Claim *c)
+{
+        return c->options.kind == CLAIM_CALL && c->call.op == VOLUME_ACTIVATE &&
+               json_get_bool(c->call.args, "force", false);
+}
+
 /* Starts the requested work on the volume. If starting succeeds, `c` is freed when that work ends. */
 static int begin(Claim *c)
 {
@@ -181,6 +187,10 @@ static int begin(Claim *c)
                 [CLAIM_PREPARE_ROLLBACK] = { "prepare-rollback", claim_prepare_rollback },
         };
 
+        if (is_forced_activation(c)) {
+                begin_job(c, "settle", claim_before_takeover, on_cleared);
+                return 0;
+        }
         if (c->options.reclaim && json_add_bool01(c->call.args, "reclaim", true) < 0)
                 return -ENOMEM;
         if (c->options.kind != CLAIM_CALL)
@@ -203,7 +213,7 @@ static bool is_concerned(const VolumeCall *call, const ClaimOptions *o)
         if (call->op == VOLUME_DEACTIVATE && json_get(call->args, "pid"))
                 return true;
         if (call->op == VOLUME_ACTIVATE)
-                return !json_get_bool(call->args, "force", false);
+                return true;
         return o->reclaim || (call->op != VOLUME_IMPORT_DIFFERENCE && volume_op_has(&volume_ops[call->op], OP_WRITES));
 }
 
