@@ -34,6 +34,11 @@ static int refuse(int r, const char *address, const char *user, struct storaged_
         if (r == -ECANCELED)
                 return r;
         login_log_failure(r, address, user, err->text[0] ? err->text : strerror(-r));
+        /* For any other user, this answer would reveal that the user exists. */
+        if ((r == -ETIMEDOUT || r == -EAGAIN) && str_eq(user, "root@pam"))
+                return error_set(err, -ENOKEY,
+                                 "PAM has not checked the password in time: try again, or look for a slow service in "
+                                 "/etc/pam.d");
         return error_set(err, -EKEYREJECTED, "authentication failure");
 }
 

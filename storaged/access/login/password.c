@@ -141,8 +141,6 @@ static int store_hash(Job *j, const char *userid, const char *hash, struct stora
 
         if (!name)
                 return error_set(err, -ENOMEM, "out of memory");
-        if (hash)
-                job_login_announce_hash(j, userid, hash);
         return job_edit_file(j, &login_shadow_file, edit_secret, &(Change) { SECRET_SHADOW, name, hash }, err);
 }
 
@@ -177,7 +175,10 @@ int job_login_set_password(Job *j, const char *userid, const char *password, str
         TRY(make_args(c, userid, password, &args, err));
         call.args = args;
         TRY(job_verify(j, c->login->verifiers, &call, &hash, err));
-        return is_ours ? store_hash(j, userid, json_object_get_string(hash), err) : 0;
+        if (is_ours)
+                return store_hash(j, userid, json_object_get_string(hash), err);
+        job_login_end_sessions(j, userid);
+        return 0;
 }
 
 int job_login_forget_user(Job *j, const char *userid, struct storaged_error *err)

@@ -10,7 +10,7 @@
  * Invalidates the user's login tickets that were issued up to and including this second. A new ticket is never dated
  * earlier than s->since, so it is valid even if it is issued within the same second.
  */
-static void end_sessions(Sessions *s, int64_t now)
+void sessions_end(Sessions *s, int64_t now)
 {
         s->since = (s->since > now ? s->since : now) + 1;
 }
@@ -28,7 +28,7 @@ bool sessions_see_user(Sessions *s, bool is_open, int64_t now)
         if (is_ahead)
                 s->since = now + 1;
         else if (!is_open)
-                end_sessions(s, now);
+                sessions_end(s, now);
         s->is_open = is_open;
         return true;
 }
@@ -37,8 +37,8 @@ bool sessions_see_password(Sessions *s, const char *mark, int64_t now)
 {
         if (str_eq(s->password, mark))
                 return false;
-        if (s->is_open && !str_eq(s->next, mark))
-                end_sessions(s, now);
+        if (s->is_open)
+                sessions_end(s, now);
         (void) snprintf(s->password, sizeof(s->password), "%s", mark);
         (void) snprintf(s->next, sizeof(s->next), "%s", mark);
         return true;

@@ -19,10 +19,7 @@ typedef struct Sessions {
          */
         bool is_open;
         char password[SESSION_DIGEST_SIZE];
-        /*
-         * The digest of a new password hash that storaged is about to store. A change to this hash does not end the
-         * sessions, because the account still belongs to the same person.
-         */
+        /* Only releases before 0.6.0 use this: the digest of a new password that was to leave the sessions valid. */
         char next[SESSION_DIGEST_SIZE];
 } Sessions;
 
@@ -32,6 +29,7 @@ typedef struct Sessions {
  */
 bool sessions_see_user(Sessions *s, bool is_open, int64_t now);
 bool sessions_see_password(Sessions *s, const char *mark, int64_t now);
+void sessions_end(Sessions *s, int64_t now);
 /* Copies all members but the id. */
 void sessions_copy(Sessions *to, const Sessions *from);
 bool sessions_are_equal(const Sessions *a, const Sessions *b);

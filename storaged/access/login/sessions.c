@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Ends the sessions of a user who was deleted or disabled, so that the user's login tickets are not valid for a new
- * user of the same name.
+ * Ends the sessions of a user who was deleted or disabled, or has a new password. The user's login tickets must
+ * not be valid for a new user of the same name, or for somebody who had stolen the old password.
  *
  * We can't keep this state in user.cfg, because Proxmox VE would drop a field that it doesn't know. We must also notice
  * changes that Proxmox VE or an editor makes.
@@ -270,22 +270,21 @@ int login_check_session(Core *c, const char *user, int64_t issued, struct storag
 
         TRY(login_get_valid_since(c, user, &since, err));
         if (issued < since)
-                return error_set(err, -EKEYREJECTED, "the user was disabled, deleted or replaced since this login");
+                return error_set(err, -EKEYREJECTED,
+                                 "the user was disabled or deleted, or has got a new password, since this login");
         return 0;
 }
 
-void job_login_announce_hash(Job *j, const char *user, const char *hash)
+void job_login_end_sessions(Job *j, const char *user)
 {
         Core *c = job_get_core(j);
-        const SecretIndex *shadow = cluster_file_refresh(c, &login_shadow_file);
         const Records *table = cluster_file_refresh(c, &login_sessions_file);
-        char digest[DIGEST_SHA1_HEX];
         Sessions s;
 
-        if (!table || !find(c, table, user) || see(c, table, user, NULL, shadow) < 0)
+        if (!table || see(c, table, user, NULL, NULL) < 0)
                 return;
         s = *find(c, table, user);
-        (void) snprintf(s.next, sizeof(s.next), "%.16s", make_mark((Slice) { hash, strlen(hash) }, digest));
+        sessions_end(&s, time(NULL));
         if (note(c, table, user, &s) >= 0)
                 job_login_store_sessions(j);
 }

@@ -48,8 +48,5 @@ int login_get_valid_since(Core *c, const char *user, int64_t *ret, struct storag
  */
 int login_check_session(Core *c, const char *user, int64_t issued, struct storaged_error *err);
 void login_on_shadow(Core *c, const void *before, const void *shadow);
-/*
- * Records that storaged is about to change the user's password hash. Call it before the hash is stored; otherwise the
- * new password ends the user's sessions.
- */
-void job_login_announce_hash(Job *j, const char *user, const char *hash);
+/* Ends the user's sessions. A change of a password in shadow.cfg does that by itself. */
+void job_login_end_sessions(Job *j, const char *user);

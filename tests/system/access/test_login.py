@@ -89,6 +89,7 @@ class Passwords(LoginTest):
         self.assertIn("with --root", self.refused(change(self.d, "nobody-here@pam"), 409).message)
         self.admitted()
         self.assertEqual(change(bob, "ann@pve").status, 200)
+        ann.login("ann@pve", "brand new")  # her session has ended
         self.assertEqual(change(ann, "ann@pve", "brand new").status, 200)
 
     def test_path_and_privs_only_check(self):
@@ -244,8 +245,9 @@ class Pam(LoginTest):
         for user in ("empty@pam", "locked@pam", "expired@pam", "missing@pam"):
             self.denied("PAM:", user)
         for user in ("ann@pam", "bob@pve"):
-            self.admitted(user)
+            ticket = self.admitted(user)["ticket"]
             self.d.pvesm("passwd", user, "--password", "brand new")
+            self.assertEqual(Https(self.d).request("GET", "/version", headers={"Cookie": f"PVEAuthCookie={ticket}"}).status, 401)
             self.admitted(user, "brand new")
 
     def test_rules_for_proxmox_ve_apply(self):
@@ -294,7 +296,8 @@ class Pam(LoginTest):
 
     def test_a_hanging_module_is_given_up(self):
         gate = self.hang()
-        self.refused(attempt(Https(self.d), "root@pam"), 401)  # the deadline for strangers must not close the connection first
+        refusal = self.refused(attempt(Https(self.d), "root@pam"), 401)  # the deadline for strangers must not close the connection first
+        self.assertIn("PAM has not checked the password in time", refusal.message)
         [line] = failures(self.d, "unavailable")
         self.assertIn("no answer", line)
         gate.unlink()

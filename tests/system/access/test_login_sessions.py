@@ -50,10 +50,16 @@ class Sessions(LoginTest):
             self.suspend()
             ticket = self.has_ended(ticket)
 
+    def test_a_new_password_ends_them(self):
+        ticket, other = self.admitted()["ticket"], self.admitted("bob@pve")["ticket"]
+        self.d.put("/access/password", userid="ann@pve", password="brand new")
+        new = self.has_ended(ticket, "brand new")
+        self.restart()
+        self.assertEqual([self.status(t) for t in (ticket, new, other)], [401, 200, 200])
+
     def test_other_changes_keep_them(self):
         ticket = self.admitted()["ticket"]
         self.d.put("/access/users/ann@pve", comment="new", enable=1)
-        self.d.put("/access/password", userid="ann@pve", password="brand new")
         write(self.d, "user.cfg", "user:ann@pve:1:0::::::\n")
         self.assertEqual(self.status(ticket), 200)
         self.restart()

@@ -22,7 +22,7 @@ export function usePasswordAction() {
       check: checkRepeated,
       async run(params) {
         await request('PUT', '/access/password', { userid, ...params });
-        showResult(t('passwordChanged'), t('sessionsStay'));
+        showResult(t('passwordChanged'), t('sessionsEnded'));
       },
     });
 }

@@ -81,11 +81,11 @@ export const t = catalogue({
     'Цей пароль зберігає каталог області',
   ],
   passwordChanged: ['Password changed', 'Passwort geändert', '密码已更改', 'Пароль змінено'],
-  sessionsStay: [
-    'Use it from the next login on.',
-    'Es gilt ab der nächsten Anmeldung.',
-    '下次登录时请使用新密码。',
-    'Використовуйте його з наступного входу.',
+  sessionsEnded: [
+    'All sessions of this user have ended. Log in with the new password.',
+    'Alle Sitzungen dieses Benutzers sind beendet. Melden Sie sich mit dem neuen Passwort an.',
+    '该用户的所有会话均已结束。请使用新密码登录。',
+    'Усі сеанси цього користувача завершено. Увійдіть з новим паролем.',
   ],
 
   factor: ['Second factor', 'Zweiter Faktor', '第二因素', 'Другий фактор'],
