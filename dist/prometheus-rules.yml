@@ -15,24 +15,34 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Storage {{ $labels.storage }} is not active on {{ $labels.node }}"
+      # A local storage alerts for each node, and a shared one only once.
       - alert: StoragedStorageNearlyFull
-        expr: max without (instance, node) (storaged_storage_used_bytes / storaged_storage_size_bytes) >= 0.85
+        expr: >-
+          ((storaged_storage_used_bytes / storaged_storage_size_bytes) and on (instance, storage) storaged_storage_state{shared="0"}
+          or max without (instance, node) ((storaged_storage_used_bytes / storaged_storage_size_bytes) unless on (instance, storage) storaged_storage_state{shared="0"}))
+          >= 0.85
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Storage {{ $labels.storage }} is at least 85% full"
+          summary: "Storage {{ $labels.storage }}{{ with $labels.node }} on {{ . }}{{ end }} is at least 85% full"
       - alert: StoragedStorageFull
-        expr: max without (instance, node) (storaged_storage_used_bytes / storaged_storage_size_bytes) >= 0.95
+        expr: >-
+          ((storaged_storage_used_bytes / storaged_storage_size_bytes) and on (instance, storage) storaged_storage_state{shared="0"}
+          or max without (instance, node) ((storaged_storage_used_bytes / storaged_storage_size_bytes) unless on (instance, storage) storaged_storage_state{shared="0"}))
+          >= 0.95
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Storage {{ $labels.storage }} is at least 95% full"
+          summary: "Storage {{ $labels.storage }}{{ with $labels.node }} on {{ . }}{{ end }} is at least 95% full"
       - alert: StoragedStorageFillingUp
-        expr: min without (instance, node) (storaged_storage_full_timestamp_seconds) - time() < 7 * 86400
+        expr: >-
+          ((storaged_storage_full_timestamp_seconds - time()) and on (instance, storage) storaged_storage_state{shared="0"}
+          or min without (instance, node) ((storaged_storage_full_timestamp_seconds - time()) unless on (instance, storage) storaged_storage_state{shared="0"}))
+          < 7 * 86400
         for: 60m
         labels: {severity: warning}
         annotations:
-          summary: "Storage {{ $labels.storage }} will be full within a week"
+          summary: "Storage {{ $labels.storage }}{{ with $labels.node }} on {{ . }}{{ end }} will be full within a week"
       - alert: StoragedStorageSlow
         expr: storaged_storage_latency_seconds > 1
         for: 10m
@@ -40,17 +50,25 @@ groups:
         annotations:
           summary: "Storage {{ $labels.storage }} takes over a second to answer {{ $labels.node }}"
       - alert: StoragedHealthCheck
-        expr: max without (instance, node, severity) (storaged_storage_health_checks) > 0
+        expr: >-
+          ((max without (severity) (storaged_storage_health_checks)) and on (instance, storage) storaged_storage_state{shared="0"}
+          or max without (instance, node) ((max without (severity) (storaged_storage_health_checks)) unless on (instance, storage) storaged_storage_state{shared="0"}))
+          > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Storage {{ $labels.storage }} has a failing health check"
+          summary: "Storage {{ $labels.storage }}{{ with $labels.node }} on {{ . }}{{ end }} has a failing health check"
       - alert: StoragedPathLost
         expr: count without (wwid) (storaged_lun_paths_active < storaged_lun_paths)
         for: 3m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} has lost paths to LUNs"
+      - alert: StoragedPathSlow
+        expr: max without (wwid, path) (storaged_path_slow) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The path from port {{ $labels.node_port }} of {{ $labels.node }} to array port {{ $labels.array_port }} is slow"
       - alert: StoragedLunFailed
         expr: storaged_lun_paths_active == 0
         for: 2m

@@ -147,3 +147,28 @@ tests:
         exp_alerts:
           - exp_labels: {node: "n1", result: "error", severity: "warning"}
             exp_annotations: {summary: "Node n1 can't send its notifications"}
+  - interval: 1m
+    input_series:
+      - {series: 'storaged_storage_state{instance="a",node="n1",storage="local",shared="0"}', values: 1x20}
+      - {series: 'storaged_storage_state{instance="b",node="n2",storage="local",shared="0"}', values: 1x20}
+      - {series: 'storaged_storage_used_bytes{instance="a",node="n1",storage="local"}', values: 5x20}
+      - {series: 'storaged_storage_used_bytes{instance="b",node="n2",storage="local"}', values: 96x20}
+      - {series: 'storaged_storage_size_bytes{instance="a",node="n1",storage="local"}', values: 100x20}
+      - {series: 'storaged_storage_size_bytes{instance="b",node="n2",storage="local"}', values: 100x20}
+    alert_rule_test:
+      - alertname: StoragedStorageFull
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {instance: "b", node: "n2", storage: "local", severity: "critical"}
+            exp_annotations: {summary: "Storage local on n2 is at least 95% full"}
+  - interval: 1m
+    input_series:
+      - {series: 'storaged_path_slow{node="n1",wwid="36a",path="sdb",node_port="0x1",array_port="0x5"}', values: 0x9 1x10}
+      - {series: 'storaged_path_slow{node="n1",wwid="36b",path="sdc",node_port="0x1",array_port="0x5"}', values: 0x9 1x10}
+    alert_rule_test:
+      - {alertname: StoragedPathSlow, eval_time: 9m}
+      - alertname: StoragedPathSlow
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {node: "n1", node_port: "0x1", array_port: "0x5", severity: "warning"}
+            exp_annotations: {summary: "The path from port 0x1 of n1 to array port 0x5 is slow"}

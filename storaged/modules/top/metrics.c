@@ -28,6 +28,7 @@ typedef struct Subject {
         const char *labels[LABEL_WORDS];
         const IoCounters *total;
         IoActivity now;
+        bool is_slow; /* only for a path */
 } Subject;
 
 typedef VEC(Subject) Subjects;
@@ -92,7 +93,8 @@ static void list_luns(const TopModuleState *top, Subjects *luns, Subjects *paths
                                                     "node_port", metered_path_get_node_port(path), "array_port",
                                                     metered_path_get_array_port(path) },
                                                   &path->total,
-                                                  metered_path_measure(path, &top->interval) };
+                                                  metered_path_measure(path, &top->interval),
+                                                  str_eq(metered_path_get_state(path), "slow") };
 
                         VEC_APPEND(paths, subject);
                 }
@@ -113,4 +115,8 @@ void top_add_metrics(MetricsPage *page)
         add_families(page, "disk", &disks);
         add_families(page, "lun", &luns);
         add_families(page, "path", &paths);
+        metrics_begin_family(page, "path_slow",
+                             "Whether the path is much slower than the others of its priority group.");
+        VEC_EACH (path, &paths)
+                metrics_add_sample(page, path->labels, path->is_slow);
 }
