@@ -12,11 +12,13 @@
  */
 #include "modules/guest/claim/double-use.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/job/record.h"
 #include "modules/guest/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -33,9 +35,50 @@ static bool is_own_drive(const Guest *g, const DiskRef *n)
         return g->vmid > 0 && !g->is_template && n->volid && n->is_configured && disk_ref_is_drive(n);
 }
 
-const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const DiskRef *drive)
+/* Returns the key under which an index has the volume. The caller frees it. */
+static char *make_key(const char *volid)
 {
-        if (!is_own_drive(g, drive))
+        const size_t n = strcspn(volid, ":");
+
+        return volid[n] ? xasprintf("%.*s:%s", (int) n, volid, volname_canonical(volid + n + 1)) : xstrdup(volid);
+}
+
+static void add_to_index(json_object *index, const char *volid, const DiskRef *drive)
+{
+        AUTO(freep) char *key = make_key(volid);
+        json_object *entry = json_ensure(index, key, json_empty_object);
+        const uint64_t n_drives = json_get_uint(entry, "drives", 0) + 1;
+
+        JSON_SET(entry, J_UINT("drives", n_drives), J_IF(disk_ref_is_unshared(drive), J_BOOL01("unshared", true)));
+}
+
+json_object *double_use_make_index(const Inventory *guests)
+{
+        json_object *index = json_empty_object();
+
+        INVENTORY_EACH (g, guests)
+                GUEST_EACH_DISK_REF (n, g) {
+                        if (!is_own_drive(g, n))
+                                continue;
+                        add_to_index(index, n->volid, n);
+                        VEC_EACH (alias, &n->aliases)
+                                if (!volid_is_same(*alias, n->volid))
+                                        add_to_index(index, *alias, n);
+                }
+        return index;
+}
+
+static bool may_be_used_twice(json_object *index, const char *volid)
+{
+        AUTO(freep) char *key = make_key(volid);
+        json_object *entry = json_get(index, key);
+
+        return json_get_uint(entry, "drives", 0) > 1 && json_get(entry, "unshared");
+}
+
+const Guest *double_use_find_next(const Inventory *guests, json_object *index, const Guest *g, const DiskRef *drive)
+{
+        if (!is_own_drive(g, drive) || !may_be_used_twice(index, drive->volid))
                 return NULL;
         for (const Guest *other = g + 1; other < guests->guests.items + guests->guests.n; other++) {
                 if (!str_eq(other->node, g->node) || other->vmid == g->vmid)
@@ -55,10 +98,10 @@ static bool has_record(const RecordList *records, const char *node)
         return false;
 }
 
-static int add_guests(json_object *volumes, const Inventory *configs, const Guest *g)
+static int add_guests(json_object *volumes, const Inventory *configs, json_object *index, const Guest *g)
 {
         GUEST_EACH_DISK_REF (n, g) {
-                const Guest *other = double_use_find_next(configs, g, n);
+                const Guest *other = double_use_find_next(configs, index, g, n);
                 json_object *ids = other ? json_ensure(volumes, n->volid, json_object_new_array) : NULL;
 
                 if (!other)
@@ -73,7 +116,7 @@ static int write_record_once(Job *j, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         AUTO(inventory_deinit) Inventory configs = { 0 };
-        AUTO_JSON *record = json_object_new_object();
+        AUTO_JSON *record = json_object_new_object(), *index = NULL;
         json_object *volumes = json_ensure(record, "volumes", json_object_new_object);
         const Core *c = job_get_core(j);
 
@@ -85,8 +128,9 @@ static int write_record_once(Job *j, struct storaged_error *err)
         if (has_record(&records, c->node))
                 return 0;
         TRY(job_inventory_of_configs(j, NULL, &configs, err));
+        index = double_use_make_index(&configs);
         INVENTORY_EACH (g, &configs)
-                if (!has_record(&records, g->node) && add_guests(volumes, &configs, g) < 0)
+                if (!has_record(&records, g->node) && add_guests(volumes, &configs, index, g) < 0)
                         return error_oom(err);
         return job_record_write(j, &double_use_record_kind, c->node, record, NULL, err);
 }

@@ -14,11 +14,13 @@ extern const BackgroundTask double_use_background_task;
  * reference.
  */
 bool double_use_conflicts(const DiskRef *a, const DiskRef *b);
+/* Counts the drives on each volume, so that a search for all volumes takes linear time. Returns a new reference. */
+json_object *double_use_make_index(const Inventory *guests);
 /*
  * Returns the next guest after `g` that is on the same node and also uses the volume of `drive`, or NULL. The result is
  * borrowed. Does no I/O.
  */
-const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const DiskRef *drive);
+const Guest *double_use_find_next(const Inventory *guests, json_object *index, const Guest *g, const DiskRef *drive);
 /* Returns 1 if the two guests already shared the volume when storaged was upgraded from 0.4.0 or older, else 0. */
 int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, const char *other,
                                struct storaged_error *err);

@@ -19,6 +19,7 @@
 typedef struct Round {
         Doctor *d;
         json_object *listed; /* the volumes that each storage has listed: {STORAGE: {VOLID: 1}} */
+        json_object *drives; /* from double_use_make_index() */
         unsigned n_missing, n_unheld, n_doubled;
 } Round;
 
@@ -205,7 +206,7 @@ static void check_held(Round *round, const Guest *g, const DiskRef *n)
 static void check_second_guest(Round *round, const Inventory *guests, const Guest *g, const DiskRef *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        const Guest *other = double_use_find_next(guests, g, n);
+        const Guest *other = double_use_find_next(guests, round->drives, g, n);
         AUTO(freep) VolumeRecords *v = NULL;
         const char *action;
 
@@ -224,13 +225,14 @@ void check_guests(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory v = { 0 };
-        AUTO_JSON *listed = json_object_new_object();
+        AUTO_JSON *listed = json_object_new_object(), *drives = NULL;
         Round round = { d, listed };
 
         if (job_inventory_here(d->job, &(InventoryQuery) { INVENTORY_VISIBLE, .is_urgent = true }, &v, &err) < 0) {
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
                 return;
         }
+        round.drives = drives = double_use_make_index(&v);
         INVENTORY_EACH (g, &v)
                 GUEST_EACH_DISK_REF (n, g) {
                         if (!n->volid)
