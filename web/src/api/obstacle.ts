@@ -4,6 +4,7 @@ import { useCluster } from './cluster';
 import { disconnectedSince } from './live';
 import { hasPrivilege, type Permissions } from './permissions';
 import { useApi } from './queries';
+import { useUser } from './session';
 
 export interface Need {
   privilege?: string;
@@ -12,6 +13,8 @@ export interface Need {
   node?: string;
   /** Works without quorum. */
   readOnly?: boolean;
+  /** Only root@pam may do it, whatever the privileges. */
+  needsRoot?: boolean;
 }
 
 export const usePermissions = () =>
@@ -26,10 +29,12 @@ export function useMay(privilege: string, path: string) {
 /** Returns a function that tells why an action is not possible now, or undefined if it is. */
 export function useObstacle() {
   const permissions = usePermissions();
+  const user = useUser();
   const { nodes, quorate } = useCluster();
   const isDisconnected = useStore(disconnectedSince) !== undefined;
 
-  return ({ privilege, path = '/', node, readOnly }: Need): string | undefined => {
+  return ({ privilege, path = '/', node, readOnly, needsRoot }: Need): string | undefined => {
+    if (needsRoot && user !== 'root@pam') return word('onlyRoot');
     if (privilege && permissions && !hasPrivilege(permissions, privilege, path)) {
       return word('needsPrivilege', { privilege, path });
     }

@@ -59,6 +59,12 @@ export const word = catalogue({
     '需要 {path} 上的 {privilege} 权限',
     'Потрібне право {privilege} на {path}',
   ],
+  onlyRoot: [
+    'Only root@pam may do this',
+    'Das darf nur root@pam',
+    '只有 root@pam 可以执行此操作',
+    'Це може лише root@pam',
+  ],
   nodeIsOffline: ['{node} is offline', '{node} ist offline', '{node} 已离线', '{node} не в мережі'],
   noQuorum: ['No quorum', 'Kein Quorum', '未达法定票数', 'Немає кворуму'],
   noConnection: [

@@ -1,4 +1,4 @@
-import { path, request, useCluster, useObstacle, useUser } from '../../api';
+import { path, request, useCluster, useObstacle } from '../../api';
 import type { Answer } from '../../api/types';
 import { clockTime } from '../../i18n/format';
 import { word } from '../../i18n/words';
@@ -22,8 +22,7 @@ import { t } from './texts';
 
 /** Why the user can't change the cluster's members and links. */
 export function useRootObstacle() {
-  const obstacle = useObstacle()({});
-  return useUser() === 'root@pam' ? obstacle : s('onlyRoot');
+  return useObstacle()({ needsRoot: true });
 }
 
 const linkFields = (): Field[] =>

@@ -5,12 +5,6 @@ export const s = catalogue({
   members: ['Members', 'Mitglieder', '成员', 'Учасники'],
   options: ['Options', 'Optionen', '选项', 'Параметри'],
   membersOf: ['Members of {cluster}', 'Mitglieder von {cluster}', '{cluster} 的成员', 'Учасники {cluster}'],
-  onlyRoot: [
-    'Only root@pam may do this',
-    'Das darf nur root@pam',
-    '只有 root@pam 可以执行此操作',
-    'Це може лише root@pam',
-  ],
   noCluster: ['No cluster yet', 'Noch kein Cluster', '尚无集群', 'Кластера ще немає'],
   aloneHelp: [
     'Create a cluster on the first node, and join it with each of the others.',

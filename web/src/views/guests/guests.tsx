@@ -1,6 +1,5 @@
 import { Link } from 'wouter';
 import { ApiError, path, request, useApi, useCluster, useObstacle } from '../../api';
-import { session } from '../../api/session';
 import type { Definition, Schema } from '../../api/types';
 import { list } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
@@ -105,10 +104,9 @@ const migrateAllForm = (nodes: string[]): FormSpec => ({
   run: (params, { node = '' }) => request('POST', path`/nodes/${node}/migrateall`, params),
 });
 
-/** The storages that disks can be brought to. Paths are root's alone, so other users have none. */
+/** The storages that disks can be brought to. */
 function useTargets() {
   const { data = [] } = useApi<Definition[]>('/storage');
-  if (session.get()?.user !== 'root@pam') return [];
   return data
     .filter(({ disable, content }) => !disable && content?.includes('images'))
     .map(({ storage }) => storage);
@@ -143,7 +141,7 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
             addResource([guest]),
           ),
         ]),
-    ...(targets.length > 0 ? [formAction(obstacle({}), moveForm(guest, targets))] : []),
+    ...(targets.length > 0 ? [formAction(obstacle({ needsRoot: true }), moveForm(guest, targets))] : []),
     ...(guest.owner === 'libvirt' && !isUnderHa(guest) ? powerForms(guest) : []).map((form) =>
       formAction(obstacle({ privilege: 'VM.PowerMgmt', path: aclPathOf(guest) }), form),
     ),
@@ -213,7 +211,7 @@ export function GuestsPage() {
   const targets = useTargets();
   const stranded = useStranded(online, missing.length > 0);
   const actions = [
-    ...(targets.length > 0 ? [formAction(obstacle({}), importForm(online, targets))] : []),
+    ...(targets.length > 0 ? [formAction(obstacle({ needsRoot: true }), importForm(online, targets))] : []),
     ...(online.length > 1
       ? [formAction(obstacle({ privilege: 'VM.Migrate', path: '/vms' }), migrateAllForm(online))]
       : []),

@@ -29,12 +29,17 @@ function Findings({ plan: { blockers, warnings } }: { plan: Plan }) {
 
 function Facts({ plan: { guests, volumes, storages, votes, bytes, seconds } }: { plan: Plan }) {
   const n = volumes.filter(({ action }) => action !== 'stay').length;
+  // A plan that is blocked by the cluster's state has not looked at the node, and has no votes.
+  const isSurveyed = !!votes;
   return (
     <dl className="facts">
       <Fact term={t('guests')}>
-        {guests.map((guest) => guestLabel(guest) || guest.id).join(', ') || word('none')}
+        {guests.map((guest) => guestLabel(guest) || guest.id).join(', ') ||
+          word(isSurveyed ? 'none' : 'unknown')}
       </Fact>
-      <Fact term={t('toMove')}>{t('amount', { n, size: size(bytes), time: duration(seconds) })}</Fact>
+      <Fact term={t('toMove')}>
+        {isSurveyed ? t('amount', { n, size: size(bytes), time: duration(seconds) }) : word('unknown')}
+      </Fact>
       <Fact term={t('toLeave')}>{storages.map(({ storage }) => storage).join(', ')}</Fact>
       <Fact term={t('votesAfter')}>{votes && t('votes', votes)}</Fact>
     </dl>
