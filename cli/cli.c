@@ -14,6 +14,7 @@
 #include "cli/complete.h"
 #include "cli/help.h"
 #include "cli/hints.h"
+#include "cli/holder.h"
 #include "cli/man.h"
 #include "cli/once.h"
 #include "wire/json.h"
@@ -121,6 +122,7 @@ int cli_refused(Cli *c, const Answer *a)
                         output_text(stderr, output_scalar(text, buf));
                         (void) fputc('\n', stderr);
                 }
+                hint_accepted_values(c, a->errors);
                 hint_properties(c, a->errors);
         }
         print_usage_line(c->verb);
@@ -388,6 +390,8 @@ static int run_verb(Cli *c, char **words, int n_words)
         root = c->args.root ? c->args.root : getenv("STORAGED_ROOT");
         if (paths_init(&c->paths, root) < 0)
                 return cli_oom();
+        if ((c->verb->flags & VERB_ON_HOLDER) && holder_choose_node(c) != 0)
+                return CLI_FAILED;
         return c->verb->run ? c->verb->run(c) : run_plain(c);
 }
 

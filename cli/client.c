@@ -183,6 +183,8 @@ static int take_answer(Client *c, int status, Answer *ret, struct storaged_error
         }
         if (c->request->wants_text)
                 client_parse(c, c->text.data, c->text.len);
+        if ((c->parse_error || !c->body) && (a.status == 413 || a.status == 414 || a.status == 431))
+                return error_set(err, -E2BIG, "the request is too large for storaged: shorten its arguments");
         if (c->parse_error || !c->body)
                 return error_set(err, -EPROTO,
                                  "the program on %s is not storaged: it sent HTTP status %ld without a JSON body",

@@ -132,6 +132,16 @@ static void print_missing_of_type(const Cli *c, json_object *errors)
         }
 }
 
+void hint_accepted_values(const Cli *c, json_object *errors)
+{
+        json_object_object_foreach (errors, name, text) {
+                const Param *p = verb_find_param(c->verb, name);
+
+                if (p && p->text && str_skip(json_object_get_string(text) ?: "", "type check"))
+                        (void) fprintf(stderr, "--%s <%s>: %s\n", p->name, param_hint(p), p->text);
+        }
+}
+
 void hint_properties(Cli *c, json_object *errors)
 {
         print_missing_of_type(c, errors);

@@ -11,3 +11,5 @@ void hint_missing_options(const Cli *c);
 void hint_option(const Cli *c, const char *typed);
 /* Prints hints after the daemon's `errors`: similar property names, and further properties that are missing. */
 void hint_properties(Cli *c, json_object *errors);
+/* Prints the help of each option whose value the daemon has refused for its type. */
+void hint_accepted_values(const Cli *c, json_object *errors);

@@ -546,6 +546,18 @@ static void on_upload(void *userdata, uint64_t done, uint64_t total)
         progress_update(userdata, done, total);
 }
 
+/* The daemon replaces the characters that a volume's name can't have. */
+static void tell_if_renamed(const char *volid, const char *filename)
+{
+        const char *slash = volid ? strrchr(volid, '/') : NULL;
+
+        if (!slash || str_eq(slash + 1, filename))
+                return;
+        (void) fputs("Stored as '", stdout);
+        output_text(stdout, volid);
+        (void) puts("'");
+}
+
 int run_upload(Cli *c)
 {
         const char *file = args_get(&c->args, "file"), *name = args_get(&c->args, "filename");
@@ -582,9 +594,10 @@ int run_upload(Cli *c)
         progress_clear(&progress);
         if (r == 0)
                 r = follow_answer(c, a.data, follow_log_file(c), &result);
-        if (r == 0 && c->format != OUTPUT_TEXT)
-                r = cli_show(c, result);
-        return r;
+        if (r != 0 || c->format != OUTPUT_TEXT)
+                return r != 0 ? r : cli_show(c, result);
+        tell_if_renamed(json_object_get_string(result), upload.filename);
+        return CLI_OK;
 }
 
 /* --- export, import */

@@ -53,6 +53,7 @@ enum verb_flags {
         VERB_DATA = 1 << 5,      /* prints data although it has no `show` */
         VERB_EXACT = 1 << 6,     /* takes no prefix from an older command, and its first word has none */
         VERB_LIKE_SYNC = 1 << 7, /* follows a task, but fails as with VERB_SYNC: 2 for a wrong parameter */
+        VERB_ON_HOLDER = 1 << 8, /* changes its volume, so it runs on the node that holds the volume; see holder.h */
 };
 
 typedef struct Verb {

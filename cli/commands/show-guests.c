@@ -153,23 +153,57 @@ void show_guest(Cli *c, json_object *data)
         output_array(columns, ELEMENTSOF(columns), json_get(data, "disks"));
 }
 
-int run_guest_show(Cli *c)
+static json_object *find_named(json_object *guests, const char *name)
 {
         static const char *const keys[] = { "id", "uuid", "name" };
-        AUTO(answer_deinit) Answer guests = ANSWER_INIT;
-        int r = run_find_guest(c);
+        json_object *guest = NULL;
 
+        for (size_t i = 0; !guest && i < ELEMENTSOF(keys); i++)
+                guest = json_find_row(guests, keys[i], name);
+        return guest;
+}
+
+/* Returns a new reference to what an offline node has published about the guest, or NULL. */
+static json_object *find_stranded(Cli *c)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+
+        if (cli_try_call(c, &(Request) { .method = "GET", .path = "/cluster/guests/stranded" }, &a, &ignored) < 0)
+                return NULL;
+        return json_object_get(find_named(a.data, args_get(&c->args, "guest")));
+}
+
+static int show_stranded(Cli *c, json_object *guest)
+{
+        AUTO(freep) char *word = shell_quote(args_get(&c->args, "guest"));
+        AUTO(freep)
+        char *note = xasprintf("warning: node %s is offline; to start the guest here, run `%s guest recover %s`",
+                               json_get_string(guest, "node"), verb_program(), word ?: "GUEST");
+
+        output_text(stderr, note);
+        (void) fputc('\n', stderr);
+        return json_add_string(guest, "state", "unknown") < 0 ? cli_oom() : cli_show(c, guest);
+}
+
+int run_guest_show(Cli *c)
+{
+        AUTO_JSON *stranded = args_get(&c->args, "node") ? NULL : find_stranded(c);
+        AUTO(answer_deinit) Answer guests = ANSWER_INIT;
+        json_object *guest;
+        int r;
+
+        if (stranded)
+                return show_stranded(c, stranded);
+        r = run_find_guest(c);
         if (r != 0)
                 return r;
         r = cli_call_verb(c, &guests);
         if (r != 0)
                 return r;
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
-                json_object *guest = json_find_row(guests.data, keys[i], args_get(&c->args, "guest"));
-
-                if (guest)
-                        return cli_show(c, guest);
-        }
+        guest = find_named(guests.data, args_get(&c->args, "guest"));
+        if (guest)
+                return cli_show(c, guest);
         return cli_error("node %s has no guest '%s': see 'pvesm guest list'", args_get(&c->args, "node"),
                          args_get(&c->args, "guest"));
 }

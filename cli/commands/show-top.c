@@ -165,7 +165,7 @@ static void print_tables(const Cli *c, json_object *data, size_t max_rows)
 }
 
 /* Names the nodes and storages whose figures are missing, and returns the number of lines. */
-static size_t print_notes(FILE *f, json_object *data)
+static size_t print_notes(const Cli *c, FILE *f, json_object *data)
 {
         AUTO(strbuf_deinit) StrBuf notes = STRBUF_INIT;
         json_object *uncounted = json_get(data, "uncounted");
@@ -176,6 +176,11 @@ static size_t print_notes(FILE *f, json_object *data)
                         continue;
                 strbuf_addf(&notes, "Figures of node '%s' are missing: %s\n", json_get_string(node, "node") ?: "",
                             json_get_string(node, "reason"));
+                n_lines++;
+        }
+        if (args_get(&c->args, "guest") && json_count_rows(json_get(data, "disks")) == 0) {
+                strbuf_addf(&notes, "No running guest with disks is called '%s': see `%s guest list --all`\n",
+                            args_get(&c->args, "guest"), verb_program());
                 n_lines++;
         }
         if (json_count_rows(uncounted) > 0) {
@@ -191,13 +196,13 @@ static size_t print_notes(FILE *f, json_object *data)
 
 void show_top(Cli *c, json_object *data)
 {
-        (void) print_notes(stderr, data);
+        (void) print_notes(c, stderr, data);
         print_tables(c, data, SIZE_MAX);
 }
 
 void show_top_within(Cli *c, json_object *data, size_t n_lines)
 {
-        size_t n_notes = print_notes(stdout, data), max_rows = n_lines;
+        size_t n_notes = print_notes(c, stdout, data), max_rows = n_lines;
 
         while (max_rows > 1 && n_notes + count_lines(c, data, max_rows) > n_lines)
                 max_rows--;

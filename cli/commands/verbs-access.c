@@ -18,7 +18,10 @@
 #define P_COMMENT TEXT("comment", "A comment.")
 #define P_PATH TEXT("path", "Only on this ACL path.")
 #define P_PRIVS LIST("privs", "Privileges, such as Datastore.Audit.")
-#define P_EXPIRE { .name = "expire", .type = PARAM_INTEGER, .text = "When it expires, as Unix time; 0: never." }
+#define P_EXPIRE                 \
+        { .name = "expire",      \
+          .type = PARAM_INTEGER, \
+          .text = "When it expires, as Unix time from `date -d DATE +%s`; 0: never." }
 #define USER_OPTIONS                                                                                           \
         P_COMMENT, TEXT("email", "Email address."), FLAG("enable", "Whether the user may log in; default 1."), \
                 P_EXPIRE, TEXT("firstname", "First name."), LIST("groups", "The user's groups."),              \

@@ -13,6 +13,7 @@
 #include "base/parse.h"
 #include "base/str.h"
 #include "base/vec.h"
+#include "core/volume/volume.h"
 #include "wire/json-scan.h"
 
 #define JSON_VALUES_MAX 16384u /* in a tree, each takes up to 800 bytes */
@@ -300,13 +301,15 @@ static int check_name(const ParamSpec *spec, const char *value, struct storaged_
 {
         static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-:";
         const bool may_have_time = str_eq(spec->arg, "snapshot"); /* as in sanoid's names */
+        const bool has_other_characters = value[strspn(value, allowed)] || (strchr(value, ':') && !may_have_time);
 
-        if (value[strspn(value, allowed)] || (strchr(value, ':') && !may_have_time) || value[0] == '-' ||
-            value[0] == '.')
-                return error_set_param(
-                        err, -EINVAL, spec->name,
-                        "invalid name '%s': use letters, digits, '_', '-' and '.', but not '-' or '.' first", value);
-        return 0;
+        if (!has_other_characters && value[0] != '-' && value[0] != '.')
+                return 0;
+        /* Existing snapshots may have any such name, but the advice must also hold for a new one. */
+        if (str_eq(spec->name, "snapname"))
+                return volume_check_snapshot_name(value, err);
+        return error_set_param(err, -EINVAL, spec->name,
+                               "invalid name '%s': use letters, digits, '_', '-' and '.', but not '-' or '.' first", value);
 }
 
 int param_check(const ParamSpec *spec, const char *value, struct storaged_error *err)

@@ -147,8 +147,10 @@ const MessageCode message_codes[] = {
 
         /* Messages about volumes and tasks. */
         { "VOLUME_NOT_FOUND", "{type} storage \"{storage}\" has no volume \"{value}\"" },
-        { "VOLUME_HELD", "volume '{volume}' is active on node '{node}' since {text}: deactivate it there, or migrate "
-                         "it with `pvesm migrate`; if that node is dead, fence it and use `pvesm activate --force`" },
+        { "VOLUME_HELD",
+          "volume '{volume}' is active on node '{node}' since {text}: to change it, run the command there; "
+          "otherwise deactivate it there, or migrate "
+          "it with `pvesm migrate`; if that node is dead, fence it and use `pvesm activate --force`" },
         { "VOLUME_IN_USE", "volume '{volume}' is in use by guest {value} ({text}) on node {node}: stop the guest, or "
                            "detach the volume" },
         { "VOLUME_HAS_CLONE",

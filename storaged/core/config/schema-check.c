@@ -242,7 +242,8 @@ typedef struct SubKey {
         bool (*is_valid)(const char *value);
 } SubKey;
 
-static const char *check_property_string(const char *s, const SubKey *keys, size_t n_keys, char (*ret_values)[24])
+static const char *check_property_string(const char *s, const SubKey *keys, size_t n_keys, const char *wrong_value,
+ char (*ret_values)[24])
 {
         bool seen[8] = { false };
 
@@ -263,7 +264,7 @@ static const char *check_property_string(const char *s, const SubKey *keys, size
                 memcpy(value, s + n + 1, len - n - 1);
                 value[len - n - 1] = '\0';
                 if (!keys[i].is_valid(value))
-                        return "the value of a key has the wrong type";
+                        return wrong_value;
                 memcpy(ret_values[i], value, sizeof(value));
                 s += len;
                 if (*s == ',' && *++s == '\0')
@@ -307,7 +308,7 @@ static const char *check_prune_backups(const char *s)
                 { "keep-yearly", is_count },
         };
         char values[LENGTH(keys)][24] = { { 0 } };
-        const char *wrong = check_property_string(s, keys, LENGTH(keys), values);
+        const char *wrong = check_property_string(s, keys, LENGTH(keys), "each value must be a whole number, as in keep-last=3", values);
         bool keep_all = false;
 
         if (wrong)
@@ -328,7 +329,7 @@ static const char *check_bwlimit(const char *s)
         };
         char values[LENGTH(keys)][24] = { { 0 } };
 
-        return check_property_string(s, keys, LENGTH(keys), values);
+        return check_property_string(s, keys, LENGTH(keys), "each value must be a number of KiB/s, as in move=51200", values);
 }
 
 static const struct {

@@ -50,10 +50,8 @@ HaAgent *ha_agent_get(Core *c)
 
         if (ha_module_state(c)->agent || boot_id_read(boot) < 0)
                 return ha_module_state(c)->agent;
-        ha_module_state(c)->agent = calloc(1, sizeof(HaAgent));
-        if (ha_module_state(c)->agent)
-                (void) snprintf(ha_module_state(c)->agent->boot_id, sizeof(ha_module_state(c)->agent->boot_id), "%.36s",
-                                boot);
+        ha_module_state(c)->agent = xcalloc(1, sizeof(HaAgent));
+        (void) snprintf(ha_module_state(c)->agent->boot_id, sizeof(ha_module_state(c)->agent->boot_id), "%.36s", boot);
         return ha_module_state(c)->agent;
 }
 
@@ -495,7 +493,7 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
                 return 0;
         a = ha_agent_get(c);
         if (!a)
-                return error_oom(err);
+                return error_set(err, -EIO, "can't read this node's boot id from /proc/sys/kernel/random/boot_id");
         watch_domains(c, "etc", &a->definitions);
         watch_domains(c, "run", &a->statuses);
         if (!a->guard) /* Errors are ignored here, because joining HA reports a missing storaged-guard. */

@@ -10,9 +10,11 @@
 #include "host/guest-process.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/stranded.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/name-conflict.h"
+#include "wire/command-name.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -516,6 +518,22 @@ void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn f
                 fn(userdata, &(Reply) { 0 }, NULL);
 }
 
+static int refuse_unseen(Job *j, const char *name, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory stranded = { 0 };
+        const Guest *g =
+                job_stranded_collect(j, &stranded, &ignored) < 0 ? NULL : inventory_find_named(&stranded, name);
+
+        if (!g)
+                return error_set(err, -ENOENT, "no node that answers has a guest '%s': see `pvesm guest list --all`",
+                                 name);
+        return error_set(
+                err, -ENOENT,
+                "guest '%s' is on the offline node '%s': to start it on another node, run `pvesm guest recover %s`",
+                name, g->node, command_name_argument(name, "GUEST"));
+}
+
 static int run_locate(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Command *c = data;
@@ -524,10 +542,7 @@ static int run_locate(Job *j, void *data, json_object **ret, struct storaged_err
         TRY(job_inventory_of_online_nodes(j, c->guest, &c->inventory, err));
         g = inventory_find_named(&c->inventory, c->guest);
         if (!g)
-                return error_set(err, -ENOENT,
-                                 "no node that answers has a guest '%s': see `pvesm guest list`; for stopped plain "
-                                 "QEMU without a VMID.conf, use `pvesm snapshot` on its volumes",
-                                 c->guest);
+                return refuse_unseen(j, c->guest, err);
         TRY(name_conflict_check(&c->inventory, g, c->guest, err));
         *ret = JSON_OBJECT(J_STRING("node", g->node));
         return 0;

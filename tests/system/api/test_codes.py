@@ -24,8 +24,8 @@ ASSEMBLED = {
     "CEPH_CONNECT_FAILED": ["can't %: %", "connect to the Ceph cluster as client.%"],
     "CEPH_READ_FAILED": ["can't %: %", "read pool '%'"], "CEPH_READ_TIMEOUT": ["could not % within % s: %", "read pool '%'"],
     "CLOCK_BEHIND": ["its clock is % s % that of '%' (to within % s)", "behind"], "CLOCK_AHEAD": ["ahead of"],
-    "VOLUME_HELD": ["volume '%' is active on node '%'% since %: deactivate it there, or migrate it with `pvesm migrate`"
-                    "; if that node is dead, fence it and use `pvesm activate --force`"],
+    "VOLUME_HELD": ["volume '%' is active on node '%'% since %: to change it, run the command there; otherwise deactivate it there, "
+                    "or migrate it with `pvesm migrate`; if that node is dead, fence it and use `pvesm activate --force`"],
     "UPLOAD_NO_SPACE": ["No space for % on storage '%', which is %", " MiB short: the file needs %"],
     "NODE_FENCED": ["node '%' % fenced: the shared storages refuse it"],
     "NODE_STILL_FENCED": ["node '%' % fenced: the shared storages refuse it", "has rebooted and rejoined, but is still"],

@@ -52,6 +52,21 @@ class People(DaemonTest):
     def pveum(self, line):
         return run(f"{BUILD}/pveum", *line.split(), env=self.d.env)
 
+    def test_a_refused_value_is_answered_with_the_accepted_form(self):
+        self.assertIn("as Unix time", " ".join(self.refused_with("user add ann@pve --expire 2027-12-31")))
+        self.assertIn("KiB/s, as in move=51200", " ".join(self.refused_with("set st --bwlimit move=50M")))
+        self.d.alloc("st", format="qcow2")
+        for name in "Büro", "v1.2":
+            self.assertIn("letters, digits, - or _", " ".join(self.refused_with(f"snapshot add {DISK} {name}")))
+        self.assertIn("too large", self.d.pvesm("list", "st", "--content", "x" * 100_000, check=False).err)
+        self.assertIn("No running guest with disks is called 'wep'", self.d.pvesm("top", "--guest", "wep").err)
+
+    def test_an_upload_says_if_it_has_changed_the_name(self):
+        for name, said in ("Büro.iso", "Stored as 'st:iso/B__ro.iso'\n"), ("office.iso", ""):
+            with open(f"{self.tmp}/{name}", "wb") as f:
+                f.write(b"data")
+            self.assertEqual(self.d.pvesm("upload", "st", f.name, "--content", "iso").out, said)
+
     def test_sizes(self):
         self.assertEqual(self.terminal("alloc", "st", "100", "", "10")[-2:],
                          ["successfully created 'st:100/vm-100-disk-0.raw'", "size: 10.0 KiB (a number without a unit is KiB)"])

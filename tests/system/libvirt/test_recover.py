@@ -87,6 +87,10 @@ class Recover(LibvirtCase):
         self.wait(lambda: self.n2.d.get("/cluster/guests/stranded"), "it is listed")
         self.assertIn("    pvesm guest recover 'old web'\n", self.n2.d.pvesm("doctor", "--human", check=False).out)
         self.assertIn("`pvesm guest recover 'old web'`", self.n2.d.pvesm("guest", "list").err)
+        shown = self.n2.d.pvesm("guest", "show", "old web")
+        self.assertRegex(shown.out, r"node:? +n1")
+        for said in shown.err, self.n2.d.pvesm("guest", "start", "old web", check=False).err:
+            self.assertIn("`pvesm guest recover 'old web'`", said)
         self.wait(lambda: self.n2.d.pvesm("guest", "recover", "old web", check=False).rc == 0, "it starts")
 
     def test_a_stopped_guest_does_not_migrate_without_its_uefi_variables(self):

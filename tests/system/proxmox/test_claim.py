@@ -86,6 +86,20 @@ class Claims(ClusterTest):
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 @needs_program("qemu-system-x86_64")
 class Files(Claims):
+    def test_a_command_that_changes_a_volume_runs_on_its_holder(self):
+        n1, n2 = self.n1.d, self.n2.d
+        volume = n1.alloc("pool", 100, format="qcow2")
+        n1.pvesm("activate", volume)
+        for words in ("resize", volume, "8M"), ("snapshot", "add", volume, "monday"), ("snapshot", "rollback", volume, "monday"):
+            self.assertIn("run the command there", n2.pvesm(*words, "--node", "n2", check=False).err)
+            n2.pvesm(*words)
+        self.assertEqual(n2.get(n2.at("pool", f"/content/{volume}"))["size"], 8 << 20)
+        self.assertIn("is active on node 'n1'", n2.pvesm("activate", volume, check=False).err)
+        n2.pvesm("deactivate", volume, check=False)
+        self.assertEqual([d.get(d.at("pool", "/holder"), volume=volume) for d in (n1, n2)], [{}, {"node": "n1"}])
+        n2.pvesm("free", volume)
+        self.assertNotIn(volume, n1.volids("pool"))
+
     def test_only_an_unused_lease_is_reclaimed(self):
         n1, n2 = self.n1, self.n2
         starter = subprocess.Popen(["cat"], stdin=subprocess.PIPE, preexec_fn=die_with_parent)

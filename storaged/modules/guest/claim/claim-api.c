@@ -7,7 +7,12 @@
 
 #include "api/routes/volume-api.h"
 #include "api/visible.h"
+#include "base/alloc.h"
+#include "base/try.h"
+#include "cluster/membership.h"
+#include "core/volume/state.h"
 #include "modules/guest/claim/claim.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 static void claim(Request *r)
@@ -33,6 +38,30 @@ static void claim(Request *r)
 static void list_shared(Request *r)
 {
         claim_list_shared(r->core, request_get(r, "storage"), request_on_volumes, r);
+}
+
+static int find_holder(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        AUTO(freep) char *volid = NULL;
+        const char *volname = request_get_volname(request, err);
+        const Member *holder;
+
+        if (!volname)
+                return -EINVAL;
+        volid = xasprintf("%s:%s", request_get(request, "storage"), volname);
+        TRY(job_read_lease(j, volid, &v, err));
+        holder = membership_find(job_get_core(j)->members, volume_get_holder(v) ?: "");
+        *ret = json_empty_object();
+        if (holder && holder->is_online && !holder->is_local && !volume_get_target(v))
+                JSON_SET(*ret, J_STRING("node", holder->name));
+        return 0;
+}
+
+static void get_holder(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "holder", .id = "", .run = find_holder, .data = r }, request_on_reply,
+                  r);
 }
 
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
@@ -73,6 +102,9 @@ const Route claim_routes[] = {
         ROW("/share", volume_params, CLAIM_SHARE,
             "Lets guests on several nodes use the volume at once, without a lease."),
         ROW("/unshare", volume_params, CLAIM_UNSHARE, "Limits the volume to one node again."),
+        { "GET", BASE "/holder", volume_params, .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
+          .description = "The other online node that alone has the volume active, if any. Changes must be sent there.",
+          .handler = get_holder },
         { "GET", BASE "/shared-disks", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
           .description = "The volumes that take no lease, because guests share them.", .handler = list_shared },
         { 0 },

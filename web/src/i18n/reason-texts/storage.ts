@@ -156,9 +156,9 @@ export const storage: ReasonTexts = {
     'у сховищі {type} "{storage}" немає тому "{value}"',
   ],
   VOLUME_HELD: [
-    "Volume '{volume}' ist seit {text} auf Knoten '{node}' aktiv: dort deaktivieren oder mit `pvesm migrate` migrieren; ist der Knoten ausgefallen, ihn aussperren und `pvesm activate --force` verwenden",
-    "卷 '{volume}' 自 {text} 起在节点 '{node}' 上活动：请在该节点停用，或用 `pvesm migrate` 迁移；若该节点已宕机，请将其屏蔽并使用 `pvesm activate --force`",
-    "том '{volume}' активний на вузлі '{node}' від {text}: деактивуйте його там або перенесіть через `pvesm migrate`; якщо вузол відмовив, заблокуйте його й виконайте `pvesm activate --force`",
+    "Volume '{volume}' ist seit {text} auf Knoten '{node}' aktiv: zum Ändern den Befehl dort ausführen; sonst dort deaktivieren oder mit `pvesm migrate` migrieren; ist der Knoten ausgefallen, ihn aussperren und `pvesm activate --force` verwenden",
+    "卷 '{volume}' 自 {text} 起在节点 '{node}' 上活动：如需更改，请在该节点运行该命令；否则请在该节点停用，或用 `pvesm migrate` 迁移；若该节点已宕机，请将其屏蔽并使用 `pvesm activate --force`",
+    "том '{volume}' активний на вузлі '{node}' від {text}: щоб змінити його, виконайте команду там; інакше деактивуйте його там або перенесіть через `pvesm migrate`; якщо вузол відмовив, заблокуйте його й виконайте `pvesm activate --force`",
   ],
   VOLUME_IN_USE: [
     "Volume '{volume}' wird von Gast {value} ({text}) auf Knoten {node} benutzt: den Gast stoppen oder das Volume abhängen",
