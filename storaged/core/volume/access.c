@@ -130,10 +130,13 @@ static bool has_mover_lost_lease(const VolumeRecords *v, const VolumeAccess *a)
                (a->intent == TO_TAKE_OVER || !lease_holds(&v->lease, v->move_state.node));
 }
 
-/* Whether the node that may be merging still has the volume, and has neither died nor rebooted. */
+/*
+ * Whether the node that may be merging keeps the volume, and has neither died nor rebooted. A migration would take the
+ * volume away, and its target would open the top image.
+ */
 static bool is_merger_at_work(const VolumeRecords *v, const VolumeAccess *a)
 {
-        if (!lease_holds(&v->lease, v->move_state.node))
+        if (a->intent == TO_MIGRATE || !lease_holds(&v->lease, v->move_state.node))
                 return false;
         return str_eq(a->node, v->move_state.node) ? v->move_state.is_of_this_boot : a->intent != TO_TAKE_OVER;
 }

@@ -83,6 +83,28 @@ static void check_new_holder(enum volume_intent intent, const char *node, int st
         assert_true(v.ticket.state == TICKET_PREPARED && v.ticket.generation == 7 && v.ticket.expires > NOW);
 }
 
+static void check_move_state(enum volume_intent intent, bool changes)
+{
+        switch (v.move_state.state) {
+        case MOVE_PHASE_NONE:
+        case MOVE_PHASE_MOVING:
+                break;
+        case MOVE_PHASE_MOVED:
+        case MOVE_PHASE_ROLLING_BACK:
+                assert_true(changes);
+                break;
+        case MOVE_PHASE_MERGED:
+                assert_int_equal(intent, TO_CHANGE_LIVE);
+                break;
+        case MOVE_PHASE_MERGING:
+                assert_int_not_equal(intent, TO_TAKE_OVER);
+                assert_true(intent == TO_CHANGE_LIVE || lease_holds(&v.lease, v.move_state.node));
+                break;
+        default:
+                fail();
+        }
+}
+
 static void check_grant(enum volume_intent intent, const char *node, int step)
 {
         bool starts = intent == TO_RUN || intent == TO_TAKE_OVER;
@@ -95,9 +117,7 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
                 assert_true(lease_holds(&v.lease, node) || v.is_shared_disk);
         if (starts || changes) {
                 assert_false(v.is_fenced || v.conflict.code < 0 || has_op_lock(OP_LOCK_SNAPSHOTS));
-                assert_true(v.move_state.state == MOVE_PHASE_NONE || v.move_state.state == MOVE_PHASE_MOVING ||
-                            (changes && (v.move_state.state == MOVE_PHASE_MOVED ||
-                                         v.move_state.state == MOVE_PHASE_ROLLING_BACK)));
+                check_move_state(intent, changes);
                 assert_true(!has_op_lock(OP_LOCK_READ) || (voided & 1u << OP_LOCK_READ));
                 assert_true(!has_op_lock(OP_LOCK_REWRITE) || (voided & 1u << OP_LOCK_REWRITE));
                 assert_true(!v.lease.is_split || intent == TO_TAKE_OVER);
@@ -107,6 +127,8 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
                 assert_false(lease_is_shared(&v.lease) || ticket_is_for(&v.ticket, &v.lease));
                 assert_false(has_op_lock(OP_LOCK_READ_CONSTANT));
         }
+        if (intent == TO_MIGRATE)
+                assert_false(volume_move_phase_is_of_merge(v.move_state.state));
         if (intent == TO_COPY)
                 assert_false(has_op_lock(OP_LOCK_REWRITE) || has_op_lock(OP_LOCK_SNAPSHOTS));
 }
