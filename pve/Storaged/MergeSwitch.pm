@@ -46,9 +46,9 @@ sub find_result {
 
 sub complete_merge {
     my ($volume, $chain, $call) = @_;
-    my $record = sub { return announce(@$volume, $_[0], $chain->{current}{parent}) };
+    my $report = sub { return announce(@$volume, $_[0], $chain->{current}{parent}) };
     my $vmid   = Storaged::Reopening::guest_of($call->{peer});
-    my $check  = $record->(defined $vmid ? 'check' : 'merging'); # a storage daemon can't be paused
+    my $check  = $report->(defined $vmid ? 'check' : 'merging'); # a storage daemon can't be paused
 
     Storaged::JobCompletion::set_handler(undef);
     data_of($check) if !$check->{unsent}; # Proxmox VE then cancels the job
@@ -65,7 +65,7 @@ sub complete_merge {
         return $result;
     }
     my $step  = succeeds(sub { await_end_of_job($call->{job}, $call->{ask}); find_result($call->{ask}, $chain) });
-    my $reply = $record->($step // 'merging');
+    my $reply = $report->($step // 'merging');
 
     if ($reply->{error}) {
         warn "$reply->{error}\nThe guest stays paused until its old image is dropped\n";

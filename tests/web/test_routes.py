@@ -18,7 +18,7 @@ WITHOUT_A_PAGE = {
         "POST /nodes/{}/ha-adopt", "POST /nodes/{}/ha-gate", "POST /nodes/{}/ha-shutdown", "POST /nodes/{}/migrate",
         f"POST {STORAGE}/chain", f"POST {STORAGE}/handoff", f"POST {STORAGE}/deactivate", f"POST {STORAGE}/release",
         f"POST {STORAGE}/room", f"DELETE {STORAGE}/room", f"POST {STORAGE}/prepare-merge", f"POST {STORAGE}/prepare-rollback",
-        f"POST {STORAGE}/announce-change",
+        f"POST {STORAGE}/announce-change", "POST /nodes/{}/guests/copy",
         "POST /cluster/config/admit/{}", "POST /cluster/config/nodes/{}", "POST /nodes/{}/guests/hook", "POST /storage/{}/announce"],
     "a page reaches the same end by another route": [
         "PUT /pools/{}", "DELETE /pools/{}", "POST /cluster/vgs", "POST /cluster/ha/resources/{}/stop", f"POST {STORAGE}/partial",

@@ -57,7 +57,7 @@ class OneWriter(ClusterfsTest):
         for storage, path in ("twin", self.pool + "//"), ("bound", None), ("linked", None):
             self.add(storage, path)
             for verb in ("activate",), ("free",), ("resize", "+1M"):
-                self.denied(n2, "is active on node 'n1'", verb[0], f"{storage}:{NAME}", *verb[1:])
+                self.denied(n2, "is active on node 'n1'", verb[0], f"{storage}:{NAME}", *verb[1:], "--node", "n2")
             self.assertEqual(self.holders(storage), ["n1"])
 
         with self.subTest("a mount that is missing for a moment separates no twins"):
