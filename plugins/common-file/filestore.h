@@ -37,6 +37,8 @@ typedef struct FileStoreKind {
         int (*health)(FileStore *fs, storaged_finding_fn fn, void *userdata, struct storaged_error *err);
         /* Fails if a request for a file lock would hang. Called after reach(), before work that needs one; or NULL. */
         int (*check_locks)(FileStore *fs, struct storaged_error *err);
+        /* Fails if a part of the storage is missing, so that listings lack files. Called after reach(); or NULL. */
+        int (*check_parts)(FileStore *fs, struct storaged_error *err);
 } FileStoreKind;
 
 struct FileStore {

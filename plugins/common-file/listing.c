@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common-file/layout.h"
 #include "common-file/store.h"
 
@@ -240,6 +241,25 @@ static int match_clone(void *userdata, const ListedImage *image)
         return is_clone;
 }
 
+static int check_parts(FileStore *fs, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (!fs->kind->check_parts || fs->kind->check_parts(fs, &why) >= 0)
+                return 0;
+        return error_set(err, -EBUSY, "storage '%s': can't search for linked clones: %s", fs->storage, why.text);
+}
+
+/* Searches all images. The storage must have all its parts before and after that, or the search may miss a clone. */
+static int search_images(FileStore *fs, CloneSearch *s, struct storaged_error *err)
+{
+        int r;
+
+        TRY(check_parts(fs, err));
+        r = listing_images(fs, 0, match_clone, s, err);
+        return r != 0 ? r : check_parts(fs, err);
+}
+
 int listing_find_clone(FileStore *fs, uint32_t basevmid, const char *base, char ret[static STORAGED_VOLNAME_MAX],
                        struct storaged_error *err)
 {
@@ -251,7 +271,7 @@ int listing_find_clone(FileStore *fs, uint32_t basevmid, const char *base, char 
         if (r == 0)
                 r = store_absolute(fs, rel, s.path, err);
         if (r == 0)
-                r = listing_images(fs, 0, match_clone, &s, err);
+                r = search_images(fs, &s, err);
         if (r == 0 && s.read_error)
                 return error_set(err, -EBUSY,
                                  "volume \"%u/%s\" may be the template of \"%s\", which can't be read "

@@ -27,6 +27,9 @@ typedef int (*ListedImageFn)(void *userdata, const ListedImage *image);
 int listing_images(FileStore *fs, uint32_t vmid, ListedImageFn fn, void *userdata, struct storaged_error *err);
 /* One of them. -ENOENT. */
 int listing_image(FileStore *fs, STORAGED_VOL, ListedImageFn fn, void *userdata, struct storaged_error *err);
-/* Sets ret to the volume name of any linked clone of the template, or to "". Fails if an image can't be read. */
+/*
+ * Sets ret to the volume name of any linked clone of the template, or to "". Fails if an image can't be read, or if the
+ * storage lacks one of its parts.
+ */
 int listing_find_clone(FileStore *fs, uint32_t basevmid, const char *base, char ret[static STORAGED_VOLNAME_MAX],
                        struct storaged_error *err);

@@ -184,6 +184,22 @@ int netstore_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
         return r;
 }
 
+/* Makes the storage degraded if it lacks a part. A slow mount is not asked, because a status must not wait for it. */
+static void report_missing_part(NetStore *n, struct storaged_status *ret)
+{
+        const FileStoreKind *kind = n->files.kind;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (!kind->check_parts)
+                return;
+        if (!netstore_is_slow(n)) {
+                (void) kind->check_parts(&n->files, &why); /* `why` stays empty if nothing is missing */
+                (void) snprintf(n->missing_part, sizeof(n->missing_part), "%.239s", why.text);
+        }
+        if (n->missing_part[0])
+                (void) snprintf(ret->reason, sizeof(ret->reason), "PART_MISSING: %s", n->missing_part);
+}
+
 int netstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -206,6 +222,7 @@ int netstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         ret->used_bytes = n->space.used_bytes;
         if (filestore_get_disk_dir(&n->files) && mount_is_read_only(&n->mount))
                 (void) snprintf(ret->reason, sizeof(ret->reason), FILESTORE_READ_ONLY);
+        report_missing_part(n, ret);
         return 0;
 }
 

@@ -34,8 +34,9 @@ struct NetStore {
         char *source;    /* what is mounted; owned, set by the plugin */
         MountInfo mount; /* the last mount that was recognised as this storage's */
         MountProbe *probe;
-        TreeSpace space; /* the space that the last probe has reported */
-        unsigned n_slow; /* probes in a row that were answered late */
+        TreeSpace space;        /* the space that the last probe has reported */
+        unsigned n_slow;        /* probes in a row that were answered late */
+        char missing_part[240]; /* what the last status has found to be missing, or "" */
 };
 
 void netstore_deinit(NetStore *n);

@@ -56,8 +56,14 @@ int store_fail(FileStore *fs, struct storaged_error *err, int r, const char *act
 int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const char *action, STORAGED_VOL,
                       const char *rel)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
         if (r != -ENOENT)
                 return store_fail(fs, err, r, action, rel);
+        /* GlusterFS reports some of the files on a brick that is down as missing. */
+        if (fs->kind->check_parts && fs->kind->check_parts(fs, &why) < 0)
+                return error_set(err, -ENOTCONN, "%s storage \"%s\": cannot %s %s/%s: %s", fs->kind->type, fs->storage,
+                                 action, fs->path, rel, why.text);
         return error_set(err, r, "%s storage \"%s\" has no volume \"%s\"", fs->kind->type, fs->storage, vol->volname);
 }
 

@@ -47,7 +47,7 @@ int store_fault(FileStore *fs, const char *point, struct storaged_error *err);
 int store_may_commit(FileStore *fs, struct storaged_error *err);
 /* The error of a failed file operation: `dir storage "local": cannot <action> /path/rel: <reason>`; returns r. */
 int store_fail(FileStore *fs, struct storaged_error *err, int r, const char *action, const char *rel);
-/* The same for a volume's own file; -ENOENT becomes "has no volume". */
+/* The same for a volume's own file; -ENOENT becomes "has no volume", unless the storage lacks a part. */
 int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const char *action, STORAGED_VOL,
                       const char *rel);
 /* qemu_img_run() on this storage. */

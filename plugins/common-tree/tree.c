@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 
 bool tree_forbids_chmod(int r)
 {
@@ -50,10 +51,26 @@ int tree_list_many(Tree *t, TreeMany *many)
         return 0;
 }
 
-static int has_name(void *wanted, const char *name, const TreeAttr *attr)
+typedef struct NameSearch {
+        const char *wanted;
+        bool has_variant; /* a listed name may differ only in case */
+} NameSearch;
+
+static bool is_ascii(const char *name)
 {
+        for (; *name; name++)
+                if (!isascii((unsigned char) *name))
+                        return false;
+        return true;
+}
+
+static int has_name(void *search, const char *name, const TreeAttr *attr)
+{
+        NameSearch *s = search;
+
         (void) attr;
-        return strcmp(name, wanted) == 0;
+        s->has_variant |= strcasecmp(name, s->wanted) == 0 || (!is_ascii(name) && !is_ascii(s->wanted));
+        return strcmp(name, s->wanted) == 0;
 }
 
 /* A directory may be large, so it is read only if the name also exists in the opposite case. */
@@ -61,6 +78,7 @@ int tree_is_misspelled(Tree *t, const char *path)
 {
         char other[TREE_PATH_MAX], *name = basename(path);
         int n_dir = (int) (name - path), r;
+        NameSearch search = { name };
         TreeAttr attr;
 
         (void) snprintf(other, sizeof(other), "%s", path);
@@ -70,8 +88,10 @@ int tree_is_misspelled(Tree *t, const char *path)
         if (r < 0)
                 return tree_is_no_directory(r) ? 0 : r;
         other[n_dir > 0 ? n_dir - 1 : 0] = '\0';
-        r = t->ops->list(t, other, TREE_NAMES_ONLY, has_name, name);
-        return r < 0 ? r : r == 0;
+        r = t->ops->list(t, other, TREE_NAMES_ONLY, has_name, &search);
+        if (r != 0)
+                return r < 0 ? r : 0;
+        return search.has_variant ? 1 : -EIO; /* the file exists, so a listing without it is incomplete */
 }
 
 int tree_read_file(Tree *t, const char *path, size_t max, char **ret, size_t *ret_n)

@@ -116,7 +116,10 @@ int tree_list_many(Tree *t, TreeMany *many);
 bool tree_is_no_directory(int r);
 /* True if that error of chmod means that the share's ACLs decide instead, as on ZFS with aclmode=restricted. */
 bool tree_forbids_chmod(int r);
-/* 1 if the path leads to a file whose name is spelled differently, as on SMB, which ignores case; else 0, or -errno. */
+/*
+ * 1 if the path leads to a file whose name is spelled differently, as on SMB, which ignores case; else 0, or -errno.
+ * -EIO: such a file system has the file, but does not list it.
+ */
 int tree_is_misspelled(Tree *t, const char *path);
 /* Reads at most the first `max` bytes of a file and adds a NUL. Free *ret. */
 int tree_read_file(Tree *t, const char *path, size_t max, char **ret, size_t *ret_n);

@@ -20,6 +20,8 @@
 #define GLUSTERD_PORT 24007
 #define LOG_DIR "/var/log/glusterfs"
 #define LOG_READ_MAX (256u << 10)
+#define STATE_READ_MAX (1u << 20)
+#define STATE_TRIES 10
 
 typedef struct Gluster {
         NetStore store; /* must be first */
@@ -184,6 +186,84 @@ static int gluster_health(FileStore *fs, storaged_finding_fn fn, void *userdata,
         return fn(userdata, &other);
 }
 
+/* --- asking the client whether it reaches all parts of the volume */
+
+/*
+ * Reads the state of one of the client's translators, such as VOLUME-dht. The client itself serves the directory .meta,
+ * so no brick is asked. Returns -ENOENT if the volume has no such translator.
+ */
+static int read_state(const Gluster *g, const char *translator, char **ret)
+{
+        AUTO(freep) char *path = xasprintf("%s/.meta/graphs/active/%s/private", g->store.files.path, translator);
+        AUTO(freep) char *text = xcalloc(1, STATE_READ_MAX + 1);
+
+        /* The file is empty for a moment while the translator is busy. */
+        for (unsigned i = 0; i < STATE_TRIES && !text[0]; i++) {
+                AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+                size_t length = 0;
+                ssize_t n;
+
+                if (fd < 0)
+                        return -errno;
+                while ((n = read(fd, text + length, STATE_READ_MAX - length)) > 0)
+                        length += (size_t) n;
+                if (n < 0)
+                        return -errno;
+        }
+        *ret = TAKE(text);
+        return 0;
+}
+
+/* Returns 1 if a part of the volume is a set of replicas without quorum. Such a set counts as up, but refuses lookups.
+ */
+static int lacks_quorum(const Gluster *g, long part)
+{
+        AUTO(freep) char *translator = xasprintf("%s-replicate-%ld", g->volume, part), *state = NULL;
+        int r = read_state(g, translator, &state);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        return gluster_parse_state(state, "up") == 0;
+}
+
+/* Returns how many parts are missing. A part is a brick, or a set of bricks, over which the files are distributed. */
+static int count_missing_parts(const Gluster *g, long *ret_n_parts)
+{
+        AUTO(freep) char *translator = xasprintf("%s-dht", g->volume), *state = NULL;
+        int n_missing = 0;
+
+        TRY(read_state(g, translator, &state));
+        *ret_n_parts = gluster_parse_state(state, "subvol_cnt");
+        if (*ret_n_parts <= 0)
+                return -EBADMSG;
+        for (long part = 0; part < *ret_n_parts; part++) {
+                char key[48];
+
+                (void) snprintf(key, sizeof(key), "subvolume_status[%ld]", part);
+                if (gluster_parse_state(state, key) != 1 || TRY(lacks_quorum(g, part)) > 0)
+                        n_missing++;
+        }
+        return n_missing;
+}
+
+/* A distributed volume lists the files of the parts that are up, and reports no error for the others. */
+static int gluster_check_parts(FileStore *fs, STORAGED_ERR)
+{
+        const Gluster *g = (Gluster *) fs;
+        long n_parts = 0;
+        int n_missing = count_missing_parts(g, &n_parts);
+
+        if (n_missing < 0)
+                return error_set(err, n_missing, "can't read the state of the bricks in %s/.meta: %s", fs->path,
+                                 strerror(-n_missing));
+        if (n_missing > 0)
+                return error_set(err, -ENOTCONN,
+                                 "%d of %ld parts of the GlusterFS volume can't be reached, so their files are not "
+                                 "listed: check `gluster volume status`",
+                                 n_missing, n_parts);
+        return 0;
+}
+
 static const NetStoreKind gluster_kind = {
         .files.type = "glusterfs",
         .files.is_count_per_extension = true,
@@ -191,6 +271,7 @@ static const NetStoreKind gluster_kind = {
         .files.if_denied = "; check server.root-squash of the volume",
         .files.reach = netstore_reach,
         .files.health = gluster_health,
+        .files.check_parts = gluster_check_parts,
         .identity = "gluster-volume",
         .ping = gluster_ping,
         .is_ours = gluster_is_ours,

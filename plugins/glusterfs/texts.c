@@ -41,6 +41,17 @@ int gluster_explain_log(const char *log, STORAGED_ERR)
         return 0;
 }
 
+long gluster_parse_state(const char *state, const char *key)
+{
+        for (const char *line = state; line; line = str_skip(strchrnul(line, '\n'), "\n")) {
+                const char *rest = str_skip(line, key);
+
+                if (rest && rest[strspn(rest, " ")] == '=')
+                        return strtol(strchr(rest, '=') + 1, NULL, 10);
+        }
+        return -1;
+}
+
 int gluster_parse_list(char *text, storaged_scan_fn fn, void *userdata)
 {
         int r = 0;

@@ -12,3 +12,5 @@ bool gluster_parse_source(const char *source, const char *volume, char ret_serve
 int gluster_explain_log(const char *log, STORAGED_ERR);
 /* Calls `fn` for each volume in the output of `gluster volume list`, which it overwrites. */
 int gluster_parse_list(char *text, storaged_scan_fn fn, void *userdata);
+/* Returns the number in the line "KEY = NUMBER" of a translator's state, or -1 if there is no such line. */
+long gluster_parse_state(const char *state, const char *key);

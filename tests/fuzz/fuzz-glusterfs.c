@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Fuzzes the GlusterFS parsers for sources in the mount table, the client's log, and lists of volumes. */
+/* Fuzzes the GlusterFS parsers for sources in the mount table, the client's log and state, and lists of volumes. */
 #include "glusterfs/texts.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -20,5 +20,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (gluster_parse_source(text, "vm", server) && (!str_skip(text, server) || str_ends_with(text, "vm2")))
                 abort();
         (void) gluster_explain_log(text, &err);
+        (void) gluster_parse_state(text, "up");
         return gluster_parse_list(text, check_row, NULL);
 }

@@ -112,6 +112,21 @@ class CaselessFs(HangFs):
         return super().answer(op, node, data)
 
 
+class ForgetfulFs(CaselessFs):
+    """It does not list its file, as GlusterFS with a brick down. A lookup finds the file, or fails with `lookup_error`."""
+    lookup_error = 0
+    ignores_case = False
+
+    def answer(self, op: int, node: int, data: bytes) -> tuple[int, bytes]:
+        if op == READDIR:
+            return 0, b""
+        if op == LOOKUP and self.lookup_error:
+            return self.lookup_error, b""
+        if op == LOOKUP and not self.ignores_case and data.rstrip(b"\0") not in self.names:
+            return errno.ENOENT, b""
+        return super().answer(op, node, data)
+
+
 class FileFs(CaselessFs):
     """Its file can be opened and read, but not through the first `n_stale` descriptors."""
     n_opened = n_stale = 0

@@ -8,6 +8,7 @@
 #include "core/config/config.h"
 #include "core/volume/volume.h"
 #include "modules/drain/parts.h"
+#include "modules/guest/unlisted.h"
 #include "wire/volname.h"
 
 #define IMAGES (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)
@@ -37,7 +38,7 @@ static bool is_foreign_base(const StorageConfig *s, const Guest *g, const DiskRe
 static bool is_listed(const DrainVolumes *listed, const char *volid)
 {
         for (size_t i = 0; i < listed->n; i++)
-                if (str_eq(listed->items[i].volid, volid))
+                if (volid_is_same(listed->items[i].volid, volid))
                         return true;
         return false;
 }
@@ -55,18 +56,22 @@ static bool may_be_misspelled(const char *volid, const DrainVolumes *listed)
         return false;
 }
 
-/*
- * Returns true if the storage's list leaves out volumes like `volid`. Any other volume that is missing from the list no
- * longer exists. The snapshot files of a chain don't count, because they move with their volume.
- */
+/* Returns true for a snapshot file of a chain, which moves with its volume. */
+static bool is_snapshot_file(const char *volid)
+{
+        const char *file = volid_get_file_name(volid);
+
+        return str_skip(file, "snap-") || str_skip(file, "snap_");
+}
+
+/* Returns true if the storage's list leaves out volumes like `volid`. */
 static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *listed, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        const char *file = volid_get_file_name(volid);
         AUTO_JSON *name = NULL;
         uint32_t content;
 
-        if (!is_on(s, volid) || str_skip(file, "snap-") || str_skip(file, "snap_"))
+        if (!is_on(s, volid) || is_snapshot_file(volid))
                 return false;
         if (volume_info(c, volid, &name, &ignored) < 0 || may_be_misspelled(volid, listed))
                 return true;
@@ -132,6 +137,36 @@ static void check_guest(Core *c, const StorageConfig *s, const char *top, const 
         }
 }
 
+/*
+ * Returns true if the storage's list should have the guest's volume, but lacks it. check_guest() reports the other
+ * volumes that are not listed.
+ */
+static bool is_missing(Core *c, const char *storage, const DrainVolumes *listed, const Guest *g, const DiskRef *n)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+
+        if (!s || g->owner == GUEST_NONE || !storage_config_is_enabled_on(s, g->node))
+                return false;
+        if (!is_on(s, n->volid) || n->aliases.n > 0 || str_eq(n->pinned, GUEST_LINKED))
+                return false;
+        return !is_snapshot_file(n->volid) && !is_listed(listed, n->volid) && !is_unlisted(c, s, listed, n->volid);
+}
+
+/* Adds an obstacle for each of the guest's volumes that the list lacks, unless a lookup shows that it is gone. */
+static int look_up_missing(Job *j, const char *storage, const char *node, const DrainVolumes *listed, const Guest *g,
+                           DrainPlan *plan, struct storaged_error *err)
+{
+        GUEST_EACH_DISK_REF (n, g) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (!is_missing(job_get_core(j), storage, listed, g, n))
+                        continue;
+                if (job_check_volume_is_gone(j, node, g, n->volid, &why) < 0)
+                        block_once(plan, g, CAUSE_UNLISTED, why.text, "run 'pvesm doctor' on that node");
+        }
+        return job_check_stop(j, err);
+}
+
 int drain_find_stranded(Job *j, const Drain *d, DrainScan *scan, const char *node, const DrainVolumes *listed,
                         DrainPlan *plan, struct storaged_error *err)
 {
@@ -154,5 +189,7 @@ int drain_find_stranded(Job *j, const Drain *d, DrainScan *scan, const char *nod
                 alloc_check(paths_of_storage(&c->paths, storage_config_get(s, "path"), &top) >= 0);
         INVENTORY_EACH (g, v)
                 check_guest(c, s, top, listed, g, plan);
-        return 0;
+        INVENTORY_EACH (g, v)
+                TRY(look_up_missing(j, d->storage, node, listed, g, plan, err));
+        return job_check_storage_parts(j, node, d->storage, err);
 }

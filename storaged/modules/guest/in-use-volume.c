@@ -26,6 +26,7 @@
 #include "modules/guest/renamed.h"
 #include "modules/guest/split-cluster.h"
 #include "modules/guest/switch.h"
+#include "modules/guest/unlisted.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -232,6 +233,8 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
         bool follows = json_get_bool(g->request->args, "update-guest", true);
         int r = job_check_in_use_locked(j, &g->query, intent, &g->guests, err);
 
+        if (r >= 0 && volume_op_has(g->request->op, OP_ENDS_VOLUME))
+                r = job_check_unlisted_clones(j, g->volid, err);
         if (r >= 0 && changes_chain(g->request))
                 r = check_chain(j, g, err);
         if (r >= 0 && intent == IN_USE_CHANGE)

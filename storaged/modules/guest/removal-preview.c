@@ -14,6 +14,7 @@
 #include "core/nodes/everywhere.h"
 #include "core/volume/volume.h"
 #include "modules/guest/guest.h"
+#include "modules/guest/unlisted.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
@@ -36,22 +37,28 @@ static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
         return ret->n > 0 ? 0 : strlist_adds(ret, best ? best->name : c->node);
 }
 
+/* Notes that the volumes on the node could not be counted. */
+static int add_unknown(json_object *o, const char *node, const char *reason)
+{
+        json_object *row = json_push_object(json_get(o, "unknown"));
+
+        JSON_SET(row, J_STRING("node", node));
+        return message_code_add(row, "reason", reason);
+}
+
 static int add_answer(json_object *o, const NodeAnswer *a)
 {
         json_object *contents = json_ensure(o, "contents", json_object_new_object);
-        json_object *unknown = json_ensure(o, "unknown", json_object_new_array), *row;
         const char *text = json_object_get_string(a->data) ?: "[]";
         AUTO_JSON *volume = NULL;
         uint64_t size = 0, n = 0;
         JsonScan s;
         int r = json_scan_begin(&s, (Slice) { text, strlen(text) }, '[') ? 0 : -EINVAL;
 
-        if (!a->data) {
-                row = json_push_object(unknown);
-                JSON_SET(row, J_STRING("node", a->node));
-                if (message_code_add(row, "reason", a->err.text) < 0)
-                        return -ENOMEM;
-        }
+        if (!json_ensure(o, "unknown", json_object_new_array))
+                return -ENOMEM;
+        if (!a->data)
+                TRY(add_unknown(o, a->node, a->err.text));
         for (; r >= 0 && (r = json_scan_parse_next(&s, &volume)) > 0; n++) {
                 size += json_get_uint(volume, "size", 0);
                 if (json_get_string(volume, "content") &&
@@ -62,6 +69,21 @@ static int add_answer(json_object *o, const NodeAnswer *a)
                 return r;
         TRY(json_increase(o, "volumes", n));
         return json_increase(o, "size", size);
+}
+
+/* Keeps the preview from showing a storage as empty only because its listings are. */
+static int doubt_emptiness(Job *j, const char *storage, const Answers *answers, json_object *o,
+                           struct storaged_error *err)
+{
+        VEC_EACH (a, answers) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (!a->data || job_check_listing(j, a->node, storage, STORAGED_CONTENT_ANY, &why) >= 0)
+                        continue;
+                if (add_unknown(o, a->node, why.text) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        return job_check_stop(j, err);
 }
 
 static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_error *err)
@@ -86,7 +108,9 @@ static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_er
                         return error_set(err, n == -EINVAL ? -EPROTO : n, "can't count the volumes on node '%s': %s",
                                          answers.items[i].node, strerror(-n));
         }
-        return answers.n > 0 ? 0 : r;
+        if (answers.n == 0)
+                return r;
+        return json_get_uint(o, "volumes", 0) == 0 ? doubt_emptiness(j, storage, &answers, o, err) : 0;
 }
 
 static int add_guests(const Inventory *guests, const char *storage, json_object *o)

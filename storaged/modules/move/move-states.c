@@ -13,6 +13,7 @@
 #include "core/volume/lost-holder.h"
 #include "core/volume/records.h"
 #include "modules/guest/in-use.h"
+#include "modules/guest/unlisted.h"
 #include "modules/move/file.h"
 #include "modules/move/outcome.h"
 #include "wire/json-literal.h"
@@ -202,6 +203,7 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
                 return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
                                  volid);
         TRY(job_check_in_use(j, volid, NULL, IN_USE_DISCARD, err));
+        TRY(job_check_unlisted_clones(j, volid, err));
         /* Lift the old volume's protection against deletion, because the copy has inherited that protection. */
         if (stat.is_protected)
                 TRY(move_call(j, VOLUME_SET_ATTRIBUTES, volid, JSON_OBJECT(J_BOOLEAN("protected", false)), NULL, err));

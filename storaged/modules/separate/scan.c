@@ -14,6 +14,7 @@
 #include "modules/ceph/daemons.h"
 #include "modules/guest/domain/ceph-login.h"
 #include "modules/guest/inventory.h"
+#include "modules/guest/unlisted.h"
 #include "modules/move/plan.h"
 #include "modules/separate/parts.h"
 #include "wire/volname.h"
@@ -260,6 +261,7 @@ static int list_content(Job *j, Scan *v, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
 
+        TRY(job_check_listing(j, v->core->node, v->storage, STORAGED_CONTENT_ANY, err));
         TRY(job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = v->storage }, &rows, err));
         for (size_t i = 0; i < json_count_rows(rows); i++) {
                 VEC_APPEND(&v->content, (SeparateVolume) { 0 });

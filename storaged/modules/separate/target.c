@@ -12,6 +12,7 @@
 #include "modules/san/lun-cluster.h"
 #include "modules/san/lun.h"
 #include "modules/san/vg.h"
+#include "modules/guest/unlisted.h"
 #include "modules/separate/parts.h"
 #include "wire/trial.h"
 #include "wire/volname.h"
@@ -273,6 +274,8 @@ int target_undefine(Job *j, void *separation, struct storaged_error *err)
                 return r;
         if (config_find(job_get_core(j)->config, s->target.storage)) {
                 r = list_content(j, s, &content, err);
+                if (r >= 0 && json_count_rows(content) == 0)
+                        r = job_check_listing(j, s->node, s->target.storage, STORAGED_CONTENT_ANY, err);
                 /*
                  * Keep a storage that may have content, but only if a test has shown that it belongs to the node alone.
                  * Before that test, the content may be that of another storage.

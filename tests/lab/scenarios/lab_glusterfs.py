@@ -41,7 +41,7 @@ class Alone(GlusterCase):
     def test_story(self):
         self.steps(self.scan, self.refusals, self.other_mount_is_left_alone, self.old_mount, self.second_server_is_enough,
                    self.outages_under_a_writer, self.whole_volume_is_away, self.dead_client, self.guest_with_a_url, self.names_are_fresh,
-                   self.long_list, self.remove, self.contract_suite)
+                   self.long_list, self.missing_part, self.remove, self.contract_suite)
 
     def findings(self):
         return self.on(1, "pvesm doctor --output-format json")[1]
@@ -112,6 +112,21 @@ class Alone(GlusterCase):
         self.second.up()
         self.wait_state("active")
         self.assertEqual(self.sh("pgrep -x glusterfs"), client)
+
+    def missing_part(self):
+        """No guest names a volume, so only the client's state shows that a clone may be missing from the listing."""
+        self.first.gluster(f"volume create spread {FIRST}:{self.first.home}/spread {SECOND}:{self.second.home}/spread force")
+        self.first.gluster("volume start spread")
+        self.sh(f"""pvesm add glusterfs spread --server {FIRST} --volume spread
+                    for id in $(seq 300 311); do pvesm alloc spread $id '' 1M; pvesm template spread:$id/vm-$id-disk-0.raw; done""")
+        self.second.kill()
+        wait_until(lambda: "degraded" in self.sh("pvesm status --storage spread"), "the storage is degraded", SLOW, 1)
+        base = self.sh("pvesm list spread").splitlines()[1].split()[0]
+        self.refused(f"pvesm free {base}", "1 of 2 parts")
+        self.assertIn("1 of 2 parts", self.sh("pvesm drain spread --to nas --dry-run 2>&1 || true"))
+        self.second.up()
+        wait_until(lambda: " active " in self.sh("pvesm status --storage spread"), "the brick is back", SLOW, 1)
+        self.sh(f"pvesm free {base}; pvesm remove spread")
 
     def dead_client(self):
         holder, client = self.hold(), self.sh("pgrep -f storaged-nas[.]log")

@@ -3,6 +3,7 @@
 """pvesm drain and undrain: the plan, the limits, crashes, and 30 volumes with a node cut off half-way."""
 import contextlib
 import ctypes
+import errno
 import hashlib
 import http.client
 import os
@@ -18,7 +19,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
 from clusterfs import ClusterfsTest, clusterfs_is_possible
-from hangfs import HangFs
+from hangfs import ForgetfulFs, HangFs
 from harness import DaemonTest, KiB, is_stopped, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
 from qemuguest import QemuGuest, counts, damage, write_conf
 
@@ -337,6 +338,21 @@ class OneNode(DaemonTest):
         pathlib.Path(self.old, os.fsdecode(b"template/iso/m\xfcll.iso")).write_bytes(bytes(512))
         pathlib.Path(write_conf(self.d, 101, "")).write_bytes(b"ide2: old:iso/m\xfcll.iso,media=cdrom\n")
         self.assertEqual([(b.get("guest"), b["code"]) for b in self.plan(to="one")["blocked"]], [("101", "unlisted")])
+
+    @needs_root()
+    def test_an_empty_listing_is_no_proof(self):
+        write_conf(self.d, 100, "scsi0: old:100/vm-100-disk-0.raw\n")
+        with contextlib.closing(ForgetfulFs(self.old + "/images/100", "vm-100-disk-0.raw")) as fs:
+            for fs.lookup_error, text in (0, "exists, but its storage does not list it"), (errno.ENOTCONN, "may still exist"):
+                blocked, = self.plan(to="one")["blocked"]
+                self.assertRegex(blocked["reason"], f"vm-100-disk-0.raw' of guest 100 .*{text}")
+                self.cli_refused(self.d.pvesm("drain", "old", "--to", "one", check=False), text="nothing was changed")
+                unknown, = self.d.request("DELETE", "/storage/old?dry-run=1").json["data"]["unknown"]
+                self.assertIn(text, unknown["reason"])
+            fs.lookup_error, fs.ignores_case = 0, True
+            self.assertIn("may still exist", self.plan(to="one")["blocked"][0]["reason"])
+            fs.lookup_error = errno.ENOENT
+            self.d.pvesm("drain", "old", "--to", "one")
 
     def test_another_name_of_the_same_directory_is_no_target(self):
         fill(self.d, 100)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Nothing changes, frees or releases a volume behind the back of its guest, also if QEMU takes no image locks."""
 import contextlib
+import errno
 import json
 import os
 import pathlib
@@ -14,7 +15,7 @@ import unittest
 import urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from hangfs import CaselessFs, dead_mount
+from hangfs import CaselessFs, ForgetfulFs, dead_mount
 from harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
 from qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
 
@@ -359,6 +360,22 @@ class OneNode(Refusals, DaemonTest):
         self.all_refused(self.d, [("free", base)], "linked clone")
         self.d.pvesm("free", clone)
         self.d.pvesm("free", base)
+
+    def test_a_template_stays_while_an_unlisted_disk_may_exist(self):
+        self.d.pvesm("template", self.volid)
+        base = self.volid.replace("vm-", "base-")
+        self.d.add_dir("other", content="images")
+        self.conf("scsi0: st:101/vm-101-disk-0.raw\nscsi1: st:101/vm-101-disk-1.raw\n", 101)
+        folder = os.path.dirname(self.d.path("st:101/vm-101-disk-0.raw"))
+        with contextlib.closing(ForgetfulFs(folder, "vm-101-disk-0.raw")) as fs:
+            self.all_refused(self.d, [("free", base), ("rename", base, "--vmid", 102)], "of guest 101 exists, but its storage does not list it")
+            fs.lookup_error = errno.ENOTCONN
+            self.all_refused(self.d, [("free", base)], "of guest 101 is not listed, and may still exist")
+            moved = self.d.pvesm("move", base, "other", "--delete", 1, check=False)
+            self.assertIn("may still exist", moved.out + moved.err)
+            self.assertTrue(os.path.exists(self.d.path(base)))
+            fs.lookup_error = errno.ENOENT
+            self.d.pvesm("free", base)
 
     def test_a_stopped_guest_follows_a_rename_and_a_template(self):
         conf = self.conf(f"name: web\nvirtio0: {self.volid},size=1M\n\n[old]\nvirtio0: {self.volid},size=1M\n")

@@ -10,9 +10,9 @@
 /* Whether the health check means that I/O stops or data is damaged. */
 static bool is_error(const char *code)
 {
-        static const char *const codes[] = { "OSD_FULL",   "POOL_FULL",           "PG_AVAILABILITY",
-                                             "PG_DAMAGED", "MDS_ALL_DOWN",        "MDS_DAMAGE",
-                                             "READ_ONLY",  "LUN_WRITE_PROTECTED", "NO_LOCK_SERVICE" };
+        static const char *const codes[] = { "OSD_FULL",        "POOL_FULL",   "PG_AVAILABILITY", "PG_DAMAGED",
+                                             "MDS_ALL_DOWN",    "MDS_DAMAGE",  "READ_ONLY",       "LUN_WRITE_PROTECTED",
+                                             "NO_LOCK_SERVICE", "PART_MISSING" };
 
         for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
                 if (str_eq(code, codes[i]))
@@ -32,6 +32,7 @@ static const char *find_remedy(const char *code)
                 { "LUN_WRITE_PROTECTED", "lift the protection on the array" },
                 { "NO_INODES", "remove small files or enlarge the file system; `df -i` shows its inodes" },
                 { "NO_LOCK_SERVICE", "start lockd and rpc.statd on the server and open their ports, or use NFSv4" },
+                { "PART_MISSING", "start the servers or bricks that are down" },
                 { "POOL_FULL", "raise the pool's quota with `pvesm ceph pool set POOL --quota-bytes N`, or add OSDs" },
                 { "READ_ONLY", "find out why (dmesg, the server's exports) before you make it writable: it may be "
                                "damaged, or this node fenced" },
