@@ -311,6 +311,17 @@ const RecordKind local_vg_record_kind = {
         .flags = RECORD_OPAQUE,
 };
 
+const RecordKind group_use_record_kind = {
+        .path = OURS "group-users/*.json",
+        ABOUT("0.6.0", "A node uses a volume group through a storage that is not shared. Written before the node "
+                       "first activates or changes a volume there."),
+        .decision = "0124",
+        FATE(WITH_NODE, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+        .version = 1,
+        .required = KEYS("node", "storage", "vgname", "uuid"),
+};
+
 const RecordKind former_vg_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "former-vgs/*.json",
@@ -510,6 +521,7 @@ const RecordKind *const core_record_kinds[] = {
         &change_record_kind,
         &vg_record_kind,
         &local_vg_record_kind,
+        &group_use_record_kind,
         &former_vg_record_kind,
         &vg_writer_record_kind,
         &local_vg_writer_record_kind,

@@ -18,6 +18,7 @@ extern const RecordKind drain_record_kind;
 extern const RecordKind change_record_kind;
 extern const RecordKind vg_record_kind;
 extern const RecordKind local_vg_record_kind;
+extern const RecordKind group_use_record_kind;
 extern const RecordKind former_vg_record_kind;
 extern const RecordKind vg_writer_record_kind;
 extern const RecordKind local_vg_writer_record_kind;

@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
@@ -60,6 +61,7 @@ typedef struct Edit {
         json_object *proof;     /* what the nodes answered; NULL: they were not asked */
         Sharing sharing;        /* all zero: the nodes were not asked */
         bool is_partly_reached; /* its LUNs make the new storage shared, although one of its nodes can't see them */
+        bool has_become_shared; /* an existing storage becomes shared, although the caller has not asked for that */
         Defining defining;      /* all zero until the event was sent */
 } Edit;
 
@@ -233,7 +235,16 @@ static int make_shared(Edit *e, struct storaged_error *err)
         return make_text(e, err);
 }
 
-/* Makes a new storage shared if it is meant to be. Other changes of an old one leave that to doctor. */
+/* Whether the change gives a local storage to several nodes, and nobody has declared it local with `shared 0`. */
+static bool opens_to_nodes(const Edit *e, const StorageConfig *s)
+{
+        return edit_touches(e, "nodes") && s->nodes.n != 1 && !storage_config_get(s, "shared");
+}
+
+/*
+ * Makes a storage shared if it is meant to be, and is new or gets other nodes. Other changes of an old storage leave
+ * that to doctor.
+ */
 static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(e->after, e->id);
@@ -246,8 +257,9 @@ static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
                 return r;
         if (edit_touches(e, "shared"))
                 return e->sharing.locking[0] ? sharing_refuse(&e->sharing, e->id, err) : 0;
-        if (e->kind == EDIT_UPDATE)
+        if (e->kind == EDIT_UPDATE && !opens_to_nodes(e, s))
                 return 0;
+        e->has_become_shared = e->kind == EDIT_UPDATE;
         e->is_partly_reached = e->sharing.unreached[0] != '\0';
         return make_shared(e, err);
 }
@@ -551,6 +563,16 @@ static void warn_of_unreached(const Edit *e, json_object *list)
                 (void) json_push(list, json_object_new_string(text));
 }
 
+static void warn_of_sharing(const Edit *e, json_object *list)
+{
+        AUTO(freep) char *text = NULL;
+
+        if (!e->has_become_shared)
+                return;
+        text = xasprintf("storage '%s' is now shared, because several nodes can reach its volume group", e->id);
+        (void) json_push(list, json_object_new_string(text));
+}
+
 /* A node that is no member is probably a typing mistake, but it may also join later. */
 static void warn_of_unknown_nodes(const Edit *e, json_object *list)
 {
@@ -575,6 +597,7 @@ static void edit_add_warnings(const Edit *e, json_object *data)
         AUTO_JSON *list = json_object_new_array();
 
         warn_of_storage_aliases(e, list);
+        warn_of_sharing(e, list);
         warn_of_unreached(e, list);
         warn_of_unknown_nodes(e, list);
         if (list && e->sharing.warning[0] && !e->defining.storage->is_shared)

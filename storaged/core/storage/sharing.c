@@ -134,14 +134,20 @@ void sharing_judge(const char *storage, bool is_for_one_node, const Answers *ans
                 if (same && !s.warning[0])
                         (void) snprintf(s.warning, sizeof(s.warning),
                                         "storage '%.100s' is not shared, but nodes '%.64s' and '%.64s' reach the same "
-                                        "data: simultaneous changes can destroy it. Run `pvesm set %.100s --shared 1`, "
-                                        "or limit it to one node",
+                                        "data: its volumes have no cluster-wide lease, and simultaneous changes can "
+                                        "destroy it. Run `pvesm set %.100s --shared 1`, or limit it to one node",
                                         storage, same->node, a->node, storage);
         }
         if (!s.is_meant && !is_for_one_node && is_on_shared_luns(answers)) {
                 s.is_meant = true;
                 (void) snprintf(s.unreached, sizeof(s.unreached), "%s", find_unreached(answers));
         }
+        if (s.is_meant && !is_for_one_node && !s.warning[0])
+                (void) snprintf(s.warning, sizeof(s.warning),
+                                "storage '%.100s' is not shared, but other nodes can reach its volume group: its "
+                                "volumes have no cluster-wide lease. Run `pvesm set %.100s --shared 1`, or limit it to "
+                                "one node",
+                                storage, storage);
         if (!s.is_known)
                 (void) snprintf(s.warning, sizeof(s.warning),
                                 "storage '%.100s': none of its nodes can tell now whether it must be shared; run "

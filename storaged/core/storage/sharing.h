@@ -24,7 +24,7 @@ typedef struct Sharing {
          */
         char unreached[256];
         /* A warning for a storage that has neither the property `shared` nor a lock manager. Otherwise "". */
-        char warning[512];
+        char warning[640];
 } Sharing;
 
 bool sharing_can_be_asked(const StorageConfig *s);

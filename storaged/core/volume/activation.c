@@ -20,6 +20,7 @@
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/held.h"
+#include "core/volume/local-group.h"
 #include "core/volume/managed.h"
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
@@ -224,13 +225,24 @@ static void take_lease(const VolumeJob *v)
         records->lease.inode = v->inode;
 }
 
+/*
+ * Checks for a holder that the volume's lease can't show. This node is in the lease already, so that of two nodes that
+ * begin at the same time, at least one sees the other.
+ */
+static int check_unseen_holders(Job *j, VolumeJob *v, enum access_step step, struct storaged_error *err)
+{
+        const bool is_forced = step != ACCESS_TAKE || v->access.intent == TO_TAKE_OVER;
+
+        return job_local_group_check(j, v, is_forced, err);
+}
+
 int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         VolumeRecords *records = v->records;
         const Lease before = records->lease;
         char boot[BOOT_ID_SIZE] = "";
-        bool is_inactive, has_changed;
+        bool is_inactive = true, has_changed;
         int r = 0;
 
         if (step == ACCESS_JOIN)
@@ -253,7 +265,9 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
                 r = job_store_records(j, records, RECORDS_LEASE, v->lock, err);
         if (r < 0)
                 return r;
-        r = set_mode(j, v, get_mode(records), &is_inactive, err);
+        r = check_unseen_holders(j, v, step, err);
+        if (r >= 0)
+                r = set_mode(j, v, get_mode(records), &is_inactive, err);
         if (r >= 0 || step == ACCESS_GRANT)
                 return r;
         /* The plugin may have activated it in part. A new lease is given up once the volume is surely inactive. */

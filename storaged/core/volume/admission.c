@@ -17,6 +17,7 @@
 #include "core/job/task.h"
 #include "core/storage/action.h"
 #include "core/storage/storage-aliases.h"
+#include "core/volume/local-group.h"
 #include "core/volume/removal.h"
 #include "core/volume/unleased.h"
 
@@ -218,6 +219,8 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
 
         (void) ret;
         assert(v->lock && v->records);
+        if (!lease_holds(&v->records->lease, v->core->node))
+                TRY(job_local_group_check(j, v, false, err));
         TRY(job_unleased_remove_devices(j, v, err));
         /*
          * Check that the file is not active under another name. Skip that for a file outside the storage's layout,

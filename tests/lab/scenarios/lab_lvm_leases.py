@@ -45,6 +45,30 @@ class Leases(FenceWords, LabCase):
         self.must(2, "vgchange -ay ibm && lvchange -ay ibm/vm-100-disk-0 && test ! -e /dev/ibm/vm-100-disk-0", timeout=120)
         self.must(2, "lvchange -ay -K ibm/vm-100-disk-0 && test -b /dev/ibm/vm-100-disk-0 && lvchange -an ibm/vm-100-disk-0", timeout=120)
 
+    def test_2_a_storage_that_is_local_by_mistake_gives_no_second_holder(self):
+        volume = self.alloc(1, 150)
+
+        def edit(command, is_shared):
+            self.must(1, command, timeout=120)
+            for n in 1, 2:
+                wait_until(lambda n=n: f'"shared":{is_shared}' in self.must(n, "pvesm status --storage ibm --output-format json"),
+                           "the node has the new storage.cfg", 60, 0.5)
+        self.must(1, f"cp /etc/pve/storage.cfg /run/shared.cfg && pvesm activate {volume}", timeout=120)
+        holder = self.must(1, "sleep 600 < /dev/ibm/vm-150-disk-0 > /dev/null 2>&1 & echo $!").strip()
+        edit("grep -v 'shared 1' /run/shared.cfg > /etc/pve/storage.cfg", 0)
+        self.refused(2, f"pvesm activate {volume}", "is active on node 'n1'")
+        self.must(1, f"kill {holder}; pvesm activate {volume}", timeout=120)
+        for verb in "activate", "free":
+            self.refused(2, f"pvesm {verb} {volume}", "is active on node 'n1', which uses the same volume group")
+        self.must(1, f"pvesm deactivate {volume}", timeout=120)
+        self.must(2, f"pvesm activate {volume}", timeout=120)
+        edit("pvesm set ibm --shared 0", 0)
+        self.must(1, f"pvesm activate {volume} && pvesm deactivate {volume}", timeout=120)
+        self.must(2, f"pvesm deactivate {volume}", timeout=120)
+        edit("cat /run/shared.cfg > /etc/pve/storage.cfg", 1)
+        self.must(1, f"pvesm free {volume}", timeout=120)
+        wait_until(lambda: not self.must(1, "ls /etc/pve/priv/storaged/group-users").strip(), "the nodes withdraw their records", 60, 0.5)
+
     def test_2_autoactivation_stays_while_a_script_relies_on_it(self):
         self.must(2, """vgchange -y --setautoactivation y ibm && lvcreate -y -L 4m -n vm-160-disk-0 ibm &&
                   qemu-system-x86_64 -name old -S -m 16 -accel tcg,tb-size=16 -nodefaults -display none -daemonize -pidfile /run/old.pid \\

@@ -35,6 +35,7 @@ static void a_group_on_a_san_is_shared(void **state)
         assert_true(judge(UNNAMED_DISK, SAN).is_meant);
         assert_true(judge(DISK, DISK).is_meant);
         assert_string_equal(judge(SAN, SAN).unreached, "");
+        assert_string_not_equal(judge(SAN, NULL).warning, ""); /* for a storage that stays local nevertheless */
 }
 
 static bool is_meant_for_one_node(const char *answer)

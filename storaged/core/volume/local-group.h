@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Keeps a volume from getting two holders in a volume group that several nodes reach, although its storage is not
+ * shared. Each node has its own leases for such a storage. See decision 0124.
+ */
+#include "core/job/background-task.h"
+
+/*
+ * Returns -EBUSY if another node holds the volume without a cluster-wide lease, or, unless `is_forced`, if a node that
+ * uses the group can't tell. For an activation, call this after the lease was stored: of two nodes that begin at the
+ * same time, at least one then sees the other.
+ */
+int job_local_group_check(Job *j, const char *volid, bool is_forced, struct storaged_error *err);
+
+/* Keeps this node's records of the groups that it uses through local storages up to date. */
+extern const BackgroundTask local_group_background_task;
