@@ -3,10 +3,13 @@
  * The record has the source (storage_get_source()) of each shared storage, and the pairs of sources that have turned
  * out to be one directory:
  *
- *      {"version": 1, "storages": {ID: {"source", "compared"?}}, "same": {"SOURCE SOURCE": 1}}
+ *      {"version": 1, "storages": {ID: {"source", "compared"?, "unseen"?: {ID: 1}}}, "same": {"SOURCE SOURCE": 1}}
  *
  * A storage is compared with the others once. But an empty directory may only lack its mount, so it proves no
  * difference: `compared` stays 0, and it is compared again later. So are known pairs, since a mount may be replaced.
+ *
+ * `unseen` has the storages with which a storage has never been compared, because one of the two has not answered at
+ * any comparison since it was added.
  */
 #include "core/storage/storage-aliases.h"
 
@@ -210,6 +213,34 @@ void storage_aliases_list_undecided(Core *c, const char *storage, StrList *ret)
         }
 }
 
+/* Whether the entry of `s` lacks a comparison with `other`. */
+static bool has_not_seen(json_object *rows, const StorageConfig *s, const StorageConfig *other)
+{
+        json_object *row = find_row(rows, s);
+
+        return !json_get(row, "compared") || json_get(json_get(row, "unseen"), other->id);
+}
+
+void storage_aliases_list_unseen(Core *c, const char *storage, StrList *ret)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+        json_object *rows;
+
+        if (!s || !needs_comparison(s))
+                return;
+        rows = get_part(c, "storages");
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *other = c->config->storages[i];
+
+                if (other == s || !needs_comparison(other) || other->is_disabled)
+                        continue;
+                if (!has_not_seen(rows, s, other) && !has_not_seen(rows, other, s))
+                        continue;
+                if (storage_has_common_node(s, other) && storage_has_same_dir(s, other, "images"))
+                        strlist_append(ret, other->id);
+        }
+}
+
 /* Calls the storage's worker, and takes ownership of `args`. Fails at once for a storage that is known to be down. */
 static int ask(Job *j, const Candidate *one, const char *op, json_object *args, json_object **ret)
 {
@@ -338,6 +369,33 @@ static void note_removals(const Config *config, json_object *rows)
         }
 }
 
+/*
+ * Updates the storages that `one` has not been compared with. Only its first comparison adds some: a storage that stops
+ * answering later has not become another directory.
+ */
+static int note_unseen(const Comparison *k, const Candidate *one, json_object *row)
+{
+        const bool is_first = !json_get(row, "compared");
+        json_object *unseen = json_ensure(row, "unseen", json_object_new_object);
+
+        if (!unseen)
+                return -ENOMEM;
+        json_object_object_foreach (unseen, id, flag) {
+                (void) flag;
+                if (!config_find(k->config, id))
+                        json_object_object_del(unseen, id);
+        }
+        VEC_EACH (other, &k->all) {
+                if (one->is_new && one->has_answered && other->has_answered)
+                        json_object_object_del(unseen, other->storage->id);
+                else if (is_first && other != one)
+                        TRY(json_add_bool01(unseen, other->storage->id, true));
+        }
+        if (json_object_object_length(unseen) == 0)
+                json_object_object_del(row, "unseen");
+        return 0;
+}
+
 static int apply(const Comparison *k, json_object *record)
 {
         json_object *rows = json_get(record, "storages"), *same = json_get(record, "same");
@@ -349,9 +407,12 @@ static int apply(const Comparison *k, json_object *record)
                 if (belongs_on_record(s) && !find_row(rows, s))
                         TRY(json_add(rows, s->id, TEXTS("source", storage_get_source(s))));
         }
-        VEC_EACH (one, &k->all)
-                TRY(json_add_bool01(json_get(rows, one->storage->id), "compared",
-                                    one->has_answered && one->has_volumes));
+        VEC_EACH (one, &k->all) {
+                json_object *row = json_get(rows, one->storage->id);
+
+                TRY(note_unseen(k, one, row));
+                TRY(json_add_bool01(row, "compared", one->has_answered && one->has_volumes));
+        }
         json_object_object_foreach (k->pairs, pair, is_same) {
                 if (!json_object_get_boolean(is_same))
                         json_object_object_del(same, pair);
@@ -397,7 +458,8 @@ static int update(Job *j, void *data, struct storaged_error *err)
         r = k.pairs ? config_parse(c->schema, text, strlen(text), &k.config) : -ENOMEM;
         for (size_t i = 0; r >= 0 && i < k.config->n_storages; i++) {
                 const StorageConfig *s = k.config->storages[i];
-                const Candidate one = { s, .is_new = !was_compared(get_part(c, "storages"), s) };
+                json_object *rows = get_part(c, "storages");
+                const Candidate one = { s, .is_new = !was_compared(rows, s) || json_get(find_row(rows, s), "unseen") };
 
                 r = can_compare(c, s) ? VEC_PUSH(&k.all, one) : 0;
         }
@@ -443,6 +505,19 @@ bool storage_aliases_id_was_elsewhere(Core *c, const StorageConfig *s)
         return json_get(rows, s->id) && !find_row(rows, s);
 }
 
+static int await_update(Job *j, uint64_t end_usec, struct storaged_error *err)
+{
+        while (now_usec() < end_usec && background_task_is_running(job_get_core(j), &storage_aliases_background_task))
+                TRY(job_sleep(j, UPDATE_PAUSE_USEC, err));
+        return 0;
+}
+
+int job_storage_aliases_compare(Job *j, struct storaged_error *err)
+{
+        background_task_begin(job_get_core(j), &storage_aliases_background_task);
+        return await_update(j, now_usec() + UPDATE_WAIT_USEC, err);
+}
+
 int job_storage_aliases_update(Job *j, const char *storage, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -458,8 +533,5 @@ int job_storage_aliases_update(Job *j, const char *storage, struct storaged_erro
                 c->storage_aliases.wait_end_usec = now_usec() + UPDATE_WAIT_USEC;
                 background_task_begin(c, &storage_aliases_background_task);
         }
-        while (now_usec() < c->storage_aliases.wait_end_usec &&
-               background_task_is_running(c, &storage_aliases_background_task))
-                TRY(job_sleep(j, UPDATE_PAUSE_USEC, err));
-        return 0;
+        return await_update(j, c->storage_aliases.wait_end_usec, err);
 }

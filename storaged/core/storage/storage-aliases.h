@@ -23,6 +23,13 @@ const char *storage_aliases_find_successor(Core *c, const char *storage);
  * still outstanding. That is the case if either storage was empty or did not answer. Never accesses a storage.
  */
 void storage_aliases_list_undecided(Core *c, const char *storage, StrList *ret);
+/*
+ * Like storage_aliases_list_undecided(), but only the storages that have never answered together with this one, so that
+ * nothing at all is known about the pair.
+ */
+void storage_aliases_list_unseen(Core *c, const char *storage, StrList *ret);
+/* Compares the storages now, and waits at most a few seconds for the result. */
+int job_storage_aliases_compare(Job *j, struct storaged_error *err);
 /* Tells whether the previous storage with this id kept its data in another place. */
 bool storage_aliases_id_was_elsewhere(Core *c, const StorageConfig *s);
 /*

@@ -233,7 +233,9 @@ static int check_unseen_holders(Job *j, VolumeJob *v, enum access_step step, str
 {
         const bool is_forced = step != ACCESS_TAKE || v->access.intent == TO_TAKE_OVER;
 
-        return job_local_group_check(j, v, is_forced, err);
+        if (!is_forced)
+                TRY(job_same_directory_check(j, v, err));
+        return job_local_group_check(j, v->volid, is_forced, err);
 }
 
 int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storaged_error *err)

@@ -25,3 +25,8 @@ int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err);
 int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err);
 /* The same for an LV, by what the other nodes have answered to the action "forget". That needs no lease. */
 int job_same_device_check(Job *j, const VolumeJob *v, const Answers *written, struct storaged_error *err);
+/*
+ * same-file.c: -EBUSY if a volume of the same name has a lease on a storage that may be the same directory, because the
+ * two storages could never be compared.
+ */
+int job_same_directory_check(Job *j, const VolumeJob *v, struct storaged_error *err);

@@ -219,8 +219,10 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
 
         (void) ret;
         assert(v->lock && v->records);
-        if (!lease_holds(&v->records->lease, v->core->node))
-                TRY(job_local_group_check(j, v, false, err));
+        if (!lease_holds(&v->records->lease, v->core->node)) {
+                TRY(job_same_directory_check(j, v, err));
+                TRY(job_local_group_check(j, v->volid, false, err));
+        }
         TRY(job_unleased_remove_devices(j, v, err));
         /*
          * Check that the file is not active under another name. Skip that for a file outside the storage's layout,

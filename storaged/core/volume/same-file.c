@@ -7,8 +7,13 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "core/storage/action.h"
+#include "core/storage/storage-aliases.h"
+#include "core/volume/state.h"
+#include "wire/guest.h"
 #include "wire/json-build.h"
 
 /*
@@ -159,6 +164,60 @@ int job_same_device_check(Job *j, const VolumeJob *v, const Answers *written, st
                                         "'%s' is open on node '%s' under its old name '%s': stop its guest there",
                                         v->volid, one->node, lv);
                 }
+        }
+        return 0;
+}
+
+/* --- a volume of the same name on a storage that may be the same directory */
+
+/* Returns whether the volume's records were read under that storage's id, too, so that they show its lease. */
+static bool was_read_under(const VolumeJob *v, const char *storage)
+{
+        for (size_t i = 0; i < v->records->n_ids; i++)
+                if (volid_is_on(v->records->ids[i].volid, storage))
+                        return true;
+        return false;
+}
+
+/* Compares the two storages again, and returns 1 if they are then known to be different directories, else 0. */
+static int turns_out_apart(Job *j, const VolumeJob *v, const char *other, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList suspects = STRLIST_INIT;
+        const StorageConfig *s = config_find(v->core->config, other);
+
+        if (s && storage_get_status(v->core, s)->state == STORAGE_UNRESPONSIVE)
+                return 0;
+        TRY(job_storage_aliases_compare(j, err));
+        storage_aliases_list_unseen(v->core, v->storage, &suspects);
+        if (storage_aliases_list(v->core, v->storage, &suspects) < 0)
+                return error_oom(err);
+        return !strlist_has(&suspects, other);
+}
+
+int job_same_directory_check(Job *j, const VolumeJob *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+
+        if (v->records->is_local)
+                return 0;
+        storage_aliases_list_unseen(v->core, v->storage, &storages);
+        /* A comparison may have found an alias since the volume's records were read. */
+        if (storage_aliases_list(v->core, v->storage, &storages) < 0)
+                return error_oom(err);
+        VEC_EACH (storage, &storages) {
+                const StorageConfig *s = config_find(v->core->config, *storage);
+                AUTO(freep) char *namesake = xasprintf("%s:%s", *storage, v->volname);
+                AUTO(freep) VolumeRecords *theirs = NULL;
+
+                if (!s || !s->is_shared || was_read_under(v, *storage))
+                        continue;
+                TRY(job_read_lease(j, namesake, &theirs, err));
+                if (volume_is_free(theirs) || TRY(turns_out_apart(j, v, *storage, err)) > 0)
+                        continue;
+                return error_set(err, -EBUSY,
+                                 "volume '%s' may be the same file as '%s', which is active on node '%s': the two "
+                                 "storages could not be compared yet; make both answer, or deactivate that volume",
+                                 v->volid, namesake, theirs->lease.node);
         }
         return 0;
 }

@@ -117,6 +117,22 @@ class OneWriter(ClusterfsTest):
                 self.denied(n2, "is in use by guest 100", verb, f"bound:{NAME}")
             n2.d.pvesm("activate", namesake)
 
+    def test_a_lease_without_a_guest_counts_until_the_storages_were_compared(self):
+        n1, n2, _ = self.nodes
+        os.mkdir(self.tmp + "/bound")
+        run("mount", "--bind", self.pool, self.tmp + "/bound")
+        n1.d.pvesm("activate", self.volid)
+        with dead_mount(self.pool):
+            for storage in "bound", "apart":
+                self.add(storage)
+            namesake = n2.d.alloc("apart", 100, "vm-100-disk-0.qcow2")
+            for verb, volume in ("activate", f"bound:{NAME}"), ("free", f"bound:{NAME}"), ("activate", namesake):
+                self.denied(n2, f"may be the same file as '{self.volid}'", verb, volume)
+            self.assertEqual(self.holders("bound"), [])
+            n2.d.pvesm("activate", n2.d.alloc("bound", 101))
+        wait_until(lambda: n2.d.pvesm("activate", namesake, check=False).rc == 0, "the storages are compared", 90, 1)
+        self.denied(n2, "is active on node 'n1'", "activate", f"bound:{NAME}")
+
     def test_the_marks_of_a_removed_storage_stay_with_its_data(self):
         d, new = self.n1.d, self.add("new")
         d.pvesm("move", self.volid, "new")
