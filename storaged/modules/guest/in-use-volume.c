@@ -452,7 +452,7 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
                 TRY(job_inventory(j, &q, &there, err));
         }
         TRY(in_use_check(&there, g->volid, IN_USE_RELEASE, err));
-        TRY(job_check_split_activation(j, g->request->storage, g->volid, err));
+        TRY(job_check_split_activation(j, g->request->storage, g->volid, g->request->is_disk, err));
         return check_backing(j, g, &there, &nodes, err);
 }
 

@@ -21,6 +21,7 @@
 #include "modules/guest/in-use.h"
 #include "modules/guest/incidents.h"
 #include "modules/guest/inventory.h"
+#include "modules/guest/lone-side.h"
 #include "modules/guest/module-state.h"
 #include "modules/guest/pauses.h"
 #include "modules/guest/publish-running.h"
@@ -102,11 +103,12 @@ const Module guest_module = {
                 &pve_ha_background_task, &double_use_background_task, &rename_background_task,
                 &resume_background_task, &ceph_login_background_task, &configs_background_task,
                 &definitions_background_task, &superseded_background_task, &publish_running_background_task,
-                &follow_background_task),
+                &follow_background_task, &lone_side_background_task),
         .records = guest_record_kinds,
         .problem_checks = problem_checks,
         .state = &state,
         .hooks = {
+                .after_clean_stop = lone_side_record_stop,
                 .check_storage_change = check_storage_change,
                 .check_in_use = check_in_use,
                 .add_evidence = pve_ha_add_evidence,

@@ -10,6 +10,15 @@ static int work_of_migration(json_object *record, Work w, WorkList *list)
         return str_eq(w.step, "taken") ? 0 : work_list_add(list, &w);
 }
 
+const RecordKind stopped_node_record_kind = {
+        .path = OURS "stopped/*",
+        ABOUT("0.5.0", "The node's storaged has stopped cleanly, so a lone node may change shared "
+                       "volume groups, move disks, and activate unused volumes."),
+        .decision = "0090",
+        FATE(WITH_NODE, REPLACED),
+        .flags = RECORD_OPAQUE,
+};
+
 const RecordKind double_use_record_kind = {
         .path = OURS "double-use/*.json",
         ABOUT("0.5.0", "The disks that two guests of Proxmox VE had when a node was upgraded."),
@@ -146,6 +155,7 @@ const RecordKind policy_record_kind = {
 };
 
 const RecordKind *const guest_record_kinds[] = {
+        &stopped_node_record_kind,
         &double_use_record_kind,
         &saved_guest_record_kind,
         &unleased_guests_record_kind,

@@ -3,6 +3,7 @@
 /* The kinds of record that the module `guest` stores. record-kinds.c describes each. */
 #include "core/job/record.h"
 
+extern const RecordKind stopped_node_record_kind;
 extern const RecordKind double_use_record_kind;
 extern const RecordKind saved_guest_record_kind;
 extern const RecordKind unleased_guests_record_kind;

@@ -4,18 +4,28 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/config/config.h"
 #include "core/nodes/fenced.h"
 #include "modules/guest/domain/definitions.h"
-#include "modules/guest/inventory.h"
+#include "modules/guest/ha-volumes.h"
+#include "modules/guest/lone-side.h"
 
 static bool may_be_split(const Core *c)
 {
         return c->members && membership_get_split_option(c->members) && !membership_is_majority(c->members);
 }
 
-static bool may_run_apart(const Member *m)
+/* Returns whether the member is missing, and not known to be off or to have stopped. */
+static bool may_run_apart(const Core *c, const Member *m)
 {
-        return !m->is_online && !m->is_confirmed_off && !m->is_unexpected;
+        MissingNode node;
+        LoneSide side;
+
+        if (m->is_online)
+                return false;
+        node = lone_side_describe_node(c, m);
+        side = lone_side_describe(c);
+        return !lone_side_excludes(&node, &side);
 }
 
 int split_cluster_check_switch(const Core *c, struct storaged_error *err)
@@ -28,7 +38,7 @@ int split_cluster_check_switch(const Core *c, struct storaged_error *err)
         members = membership_get_members(c->members, &n);
         /* A fence does not help here, because a fenced node can still change its own cluster directory. */
         for (const Member *m = members; m < members + n; m++)
-                if (may_run_apart(m))
+                if (may_run_apart(c, m))
                         return error_set(err, -EROFS,
                                          "node '%s' may be running with a quorum of its own, and could undo this "
                                          "change when it returns: make sure that the missing nodes are off, then run "
@@ -43,8 +53,8 @@ static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
 }
 
 /*
- * Lists the offline members that may still write to the storage. A clean stop of a node's storaged does not count,
- * because storaged may start there again during the split.
+ * Lists the offline members that may still start their guests on the storage. A clean stop of a node's storaged does
+ * not count, because storaged may start there again during the split.
  */
 static int list_missing_nodes(Job *j, const char *storage, StrList *ret, struct storaged_error *err)
 {
@@ -54,9 +64,12 @@ static int list_missing_nodes(Job *j, const char *storage, StrList *ret, struct 
 
         TRY(job_in_io_thread(j, read_fenced, &fenced, err));
         members = membership_get_members(job_get_core(j)->members, &n);
-        for (const Member *m = members; m < members + n; m++)
-                if (may_run_apart(m) && !fenced_is_proven(fenced, m->name, storage))
+        for (const Member *m = members; m < members + n; m++) {
+                const bool may_be_on = !m->is_online && !m->is_confirmed_off && !m->is_unexpected;
+
+                if (may_be_on && !fenced_is_proven(fenced, m->name, storage))
                         strlist_append(ret, m->name);
+        }
         return 0;
 }
 
@@ -68,37 +81,86 @@ static bool writes_at_start(const Guest *g, const char *volid)
         return false;
 }
 
-/* Whether the libvirt guest is also defined on `node`, as after `pvesm guest recover`. */
-static bool is_also_defined_on(const Inventory *guests, const Guest *g, const char *node)
+/* Refuses a disk that a guest of a missing node would write, also if that guest is defined here, too. */
+static int check_their_guests(const Core *c, const Inventory *guests, const StrList *missing, const char *volid,
+                              struct storaged_error *err)
 {
-        INVENTORY_EACH (other, guests)
-                if (g->owner == GUEST_LIBVIRT && str_eq(other->uuid, g->uuid) && str_eq(other->node, node))
-                        return true;
-        return false;
-}
-
-int job_check_split_activation(Job *j, const char *storage, const char *volid, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList missing = STRLIST_INIT, own = STRLIST_INIT;
-        AUTO(inventory_deinit) Inventory guests = { 0 };
-        const Core *c = job_get_core(j);
-
-        if (!may_be_split(c))
-                return 0;
-        TRY(list_missing_nodes(j, storage, &missing, err));
-        if (missing.n == 0)
-                return 0;
-        strlist_append(&own, c->node);
-        TRY(job_inventory_of_configs(j, volid, &guests, err));
-        TRY(job_add_published_guests(j, &missing, &guests, err));
-        TRY(job_add_published_guests(j, &own, &guests, err));
-        INVENTORY_EACH (g, &guests)
-                if (strlist_has(&missing, g->node) && writes_at_start(g, volid) &&
-                    !is_also_defined_on(&guests, g, c->node))
+        INVENTORY_EACH (g, guests)
+                if (strlist_has(missing, g->node) && writes_at_start(g, volid))
                         return error_set(err, -EBUSY,
                                          "volume '%s' is a disk of guest %s on node '%s', which may be running with a "
                                          "quorum of its own: make sure that the missing nodes are off, then run "
                                          "`pvecm expected %u`",
                                          volid, g->id, g->node, (unsigned) membership_count_votes(c->members, true));
         return 0;
+}
+
+/*
+ * Returns whether the volume belongs to this side, so that the other side refuses it. That needs a guest on this side
+ * that writes to the volume, or that is the only one to name it.
+ */
+static bool belongs_to_this_side(const Core *c, const Inventory *guests, const char *volid)
+{
+        bool is_named_here = false, is_named_there = false;
+
+        if (guests->ha_volumes.n > 0) {
+                const Member *owner = membership_find(c->members, guests->ha_volumes.items[0].owner);
+
+                return owner && owner->is_online;
+        }
+        INVENTORY_EACH (g, guests) {
+                const Member *m = membership_find(c->members, g->node);
+
+                if (!m || !guest_find_disk_ref(g, volid))
+                        continue;
+                if (m->is_online && writes_at_start(g, volid))
+                        return true;
+                is_named_here |= m->is_online;
+                is_named_there |= !m->is_online;
+        }
+        return is_named_here && !is_named_there;
+}
+
+/* Returns a missing node that could activate the storage's unused volumes, or NULL. */
+static const char *find_rival(const Core *c, const char *storage, const StrList *missing)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+
+        if (!s)
+                return NULL;
+        VEC_EACH (node, missing) {
+                const Member *m = membership_find(c->members, *node);
+
+                if (m && storage_config_is_enabled_on(s, *node) && may_run_apart(c, m))
+                        return *node;
+        }
+        return NULL;
+}
+
+int job_check_split_activation(Job *j, const char *storage, const char *volid, bool is_disk, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList missing = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        const Core *c = job_get_core(j);
+        const char *rival;
+
+        if (!may_be_split(c))
+                return 0;
+        TRY(list_missing_nodes(j, storage, &missing, err));
+        if (missing.n == 0)
+                return 0;
+        TRY(job_inventory_of_configs(j, volid, &guests, err));
+        TRY(job_add_published_guests(j, &missing, &guests, err));
+        TRY(check_their_guests(c, &guests, &missing, volid, err));
+        rival = is_disk ? find_rival(c, storage, &missing) : NULL;
+        if (!rival)
+                return 0;
+        TRY(job_add_recorded_domains(j, &guests, err));
+        TRY(job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = volid }, &guests, err));
+        if (belongs_to_this_side(c, &guests, volid))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "volume '%s' belongs to no guest of this node, and node '%s' may activate it with a quorum of "
+                         "its own: make sure that the missing nodes are off, then run `pvecm expected %u`",
+                         volid, rival, (unsigned) membership_count_votes(c->members, true));
 }

@@ -5,7 +5,8 @@
  *
  * With Corosync's two_node and similar options, each side of a split has quorum and a cluster directory of its own, so
  * neither side sees the other's new leases. Both sides do know where each guest was defined before the split. So a side
- * without a majority leaves the disks of the missing nodes' guests to those nodes, and still starts its own guests.
+ * without a majority leaves the disks of the missing nodes' guests to those nodes, and still starts its own guests. It
+ * refuses a volume that belongs to neither side, unless the missing nodes are known not to use it (lone-side.h).
  *
  * When the split ends, the cluster keeps the directory of only one side. So a side without a majority does not move or
  * rename disks either: the guest's configuration could return to the old volume.
@@ -13,10 +14,11 @@
 #include "core/job/job.h"
 
 /*
- * Fails with -EBUSY if a node on the other side of a split may activate the volume for one of its guests. Call this
- * before this node takes the lease of a volume that has none.
+ * Fails with -EBUSY if a node on the other side of a split may activate the volume, too. Call this before this node
+ * takes the lease of a volume that has none. `is_disk` says that guests write to such a volume, unlike to a template.
  */
-int job_check_split_activation(Job *j, const char *storage, const char *volid, struct storaged_error *err);
+int job_check_split_activation(Job *j, const char *storage, const char *volid, bool is_disk,
+                               struct storaged_error *err);
 /*
  * Fails with -EROFS if the end of a split may undo this node's changes to the cluster directory. Call this before a
  * guest is switched to another volume.

@@ -21,6 +21,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/block-job.h"
 #include "modules/guest/control.h"
+#include "modules/guest/split-cluster.h"
 #include "modules/move/driver.h"
 #include "modules/move/outcome.h"
 #include "modules/move/parts.h"
@@ -282,6 +283,7 @@ static int complete(Job *j, Move *m, struct storaged_error *err)
         TRY(job_guest_await_turn(j, &control, err));
         MOVE_EACH_DISK (d, m)
                 TRY(lift_limit(j, d, err));
+        TRY(split_cluster_check_switch(job_get_core(j), err)); /* the cluster may have split during the copy */
         TRY(job_guest_pause(j, &control, note_pause, m, err));
         MOVE_EACH_DISK (d, m)
                 TRY(pivot(j, d, err));

@@ -54,15 +54,6 @@ const RecordKind lun_removal_record_kind = {
         SETTLED(BY_COMMAND, "`pvesm lun remove` continues it on any node."),
 };
 
-const RecordKind stopped_node_record_kind = {
-        .path = OURS "stopped/*",
-        ABOUT("0.5.0", "The node's storaged has stopped cleanly, so a lone node may change shared "
-                       "volume groups."),
-        .decision = "0090",
-        FATE(WITH_NODE, REPLACED),
-        .flags = RECORD_OPAQUE,
-};
-
 const RecordKind activation_skip_record_kind = {
         .path = OURS "activation-skip/*",
         ABOUT("0.5.0", "The storage's new disks get LVM's activation-skip flag. Lists the volumes "
@@ -100,7 +91,6 @@ const RecordKind lvm_devices_record_kind = {
 const RecordKind *const san_record_kinds[] = {
         &setup_record_kind,
         &lun_removal_record_kind,
-        &stopped_node_record_kind,
         &activation_skip_record_kind,
         &multipath_applied_record_kind,
         &multipath_wwids_record_kind,

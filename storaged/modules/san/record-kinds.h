@@ -5,7 +5,6 @@
 
 extern const RecordKind setup_record_kind;
 extern const RecordKind lun_removal_record_kind;
-extern const RecordKind stopped_node_record_kind;
 extern const RecordKind activation_skip_record_kind;
 extern const RecordKind multipath_applied_record_kind;
 extern const RecordKind multipath_wwids_record_kind;

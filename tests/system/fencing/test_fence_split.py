@@ -148,8 +148,9 @@ class TwoNodes(Split):
         managed.parent.mkdir(parents=True, exist_ok=True)
         managed.touch()
         disks = {n: n1.d.alloc("plain", vmid) for n, vmid in ((n1, 101), (n2, 102))}
+        unused, detached = (n1.d.alloc("plain", vmid) for vmid in (103, 104))
         for n, vmid in (n1, 101), (n2, 102):
-            write_conf(n1.pve, vmid, f"scsi0: {disks[n]}\n", node=n.name)
+            write_conf(n1.pve, vmid, f"scsi0: {disks[n]}\nunused0: {detached}\n", node=n.name)
         n1.wait_unlocked()
         self.split(n1, n2)
         for n in self.nodes:
@@ -157,9 +158,27 @@ class TwoNodes(Split):
         for n, other in (n1, n2), (n2, n1):
             self.denied(f"on node '{other.name}', which may be running with a quorum of its own", "activate", disks[other], on=n)
             n.d.pvesm("activate", disks[n])
+            for volume in unused, detached:
+                self.denied(f"belongs to no guest of this node, and node '{other.name}' may activate it", "activate", volume, on=n)
         n2.d.pvesm("deactivate", disks[n2])
         n1.d.pvesm("cluster", "expected", 1)
-        n1.d.pvesm("activate", disks[n2])
+        for volume in disks[n2], unused:
+            n1.d.pvesm("activate", volume)
+
+    def test_after_a_clean_stop_only_the_survivor_moves_disks_and_takes_unused_volumes(self):
+        n1, n2 = self.nodes
+        self.hold_volume(n1)
+        n1.d.add_dir("other", self.tmp + "/other", shared=1)
+        unused, disk = (n1.d.alloc("plain", vmid) for vmid in (101, 102))
+        n1.wait_unlocked()
+        n2.d.stop()
+        self.split(n1, n2)
+        n2.start(*self.arguments)
+        for n in self.nodes:
+            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+        for words in ("activate", unused), ("move", disk, "other"):
+            self.denied("`pvecm expected 1`", *words, on=n2)
+            n1.d.pvesm(*words)
 
     def test_no_side_switches_a_guest_to_another_volume(self):
         """The other side's cluster directory may be the one that is kept, and has the old volume."""

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "modules/san/vg-majority.h"
+#include "modules/guest/lone-side.h"
 #include "modules/san/vg-writers.h"
 #include "modules/san/vg.h"
 #include "tests/unit/core/two-nodes.h"
@@ -372,16 +372,16 @@ static void query(void **state)
 
 static void a_clean_stop_counts_only_if_the_node_cannot_start_unseen(void **state)
 {
-        const MissingNode stopped = { .uses_group = true, .has_stopped = true };
+        const MissingNode stopped = { .has_access = true, .has_stopped = true };
         const LoneSide half = { 0 }, minority = { .may_be_outvoted = true };
 
         (void) state;
-        assert_true(vg_majority_excludes(&stopped, &half));
-        assert_false(vg_majority_excludes(&stopped, &minority));
-        assert_false(vg_majority_excludes(&stopped, &(LoneSide) { .has_own_stop_record = true }));
-        assert_false(vg_majority_excludes(&(MissingNode) { .uses_group = true }, &half));
-        assert_true(vg_majority_excludes(&(MissingNode) { .uses_group = true, .is_fenced = true }, &minority));
-        assert_true(vg_majority_excludes(&(MissingNode) { .uses_group = false }, &minority));
+        assert_true(lone_side_excludes(&stopped, &half));
+        assert_false(lone_side_excludes(&stopped, &minority));
+        assert_false(lone_side_excludes(&stopped, &(LoneSide) { .has_own_stop_record = true }));
+        assert_false(lone_side_excludes(&(MissingNode) { .has_access = true }, &half));
+        assert_true(lone_side_excludes(&(MissingNode) { .has_access = true, .is_fenced = true }, &minority));
+        assert_true(lone_side_excludes(&(MissingNode) { .has_access = false }, &minority));
 }
 
 int main(void)
