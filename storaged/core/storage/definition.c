@@ -33,6 +33,7 @@
 #include "core/storage/proof.h"
 #include "core/storage/revision.h"
 #include "core/storage/sharing.h"
+#include "core/storage/status.h"
 #include "core/storage/storage.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -666,6 +667,22 @@ static void finish(Job *j, Edit *e)
         conclude(j, e, true);
 }
 
+/* Waits for a new storage's first status, so that the caller's next `status` does not call it unknown. */
+static void await_first_status(Job *j, const Edit *e)
+{
+        const StorageConfig *s = config_find(e->core->config, e->id);
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        JobCall *call;
+
+        if (!s || storage_get_status(e->core, s)->state != STORAGE_UNKNOWN)
+                return;
+        call = job_call_new(j, &ignored, "waiting for the status of storage '%s'", e->id);
+        if (!call)
+                return;
+        status_query(e->core, &(StatusFilter) { .storage = e->id, .is_patient = true }, job_call_on_reply, call);
+        (void) job_call_wait(call, NULL, NULL, NULL, &ignored); /* the storage is added in any case */
+}
+
 static json_object *make_reply(const Edit *e)
 {
         json_object *reply = TEXTS("storage", e->id, "type", e->type);
@@ -684,6 +701,8 @@ static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error
                 return r;
         }
         finish(j, e);
+        if (e->kind == EDIT_ADD)
+                await_first_status(j, e);
         if (e->kind != EDIT_REMOVE)
                 *ret = make_reply(e);
         return 0;

@@ -15,6 +15,7 @@
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
 #include "core/storage/status.h"
+#include "core/storage/storage.h"
 #include "host/args.h"
 #include "modules/guest/domain/ceph-login.h"
 #include "modules/guest/places.h"
@@ -26,6 +27,8 @@
 #include "wire/json-literal.h"
 #include "wire/volname-types.h"
 #include "wire/volname.h"
+
+#define FIGURES_WAIT_USEC (30 * USEC_PER_SEC) /* counted from when the storage became active */
 
 /* How much a storage may round a size up. After a mirror, the guest still sees the size from before the rounding. */
 #define ROUNDING_BYTES (UINT64_C(1) << 20)
@@ -842,7 +845,7 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
 }
 
 /* Reads the status of one storage, or of all storages if `storage` is NULL. */
-static int read_status(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+static int query_status(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
         JobCall *call;
 
@@ -858,6 +861,36 @@ static int read_status(Job *j, const char *storage, json_object **ret, struct st
                 return error_set_param(err, -ENOENT, "target-storage", "storage '%s' is not available on this node",
                                        storage);
         return 0;
+}
+
+/*
+ * Returns whether a new storage has not reported its size yet. Ceph, for example, needs some seconds for the figures of
+ * a new pool.
+ */
+static bool awaits_figures(Core *c, const char *storage)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+        const StorageStatus *status = s ? storage_get_status(c, s) : NULL;
+
+        if (!status || !s->type || !type_has_op(s->type, SCHEMA_OP_ALLOC))
+                return false;
+        return status->state == STORAGE_ACTIVE && status->total_bytes == 0 &&
+               now_usec() - status->since_usec < FIGURES_WAIT_USEC;
+}
+
+/* Like query_status(), but waits for the figures of the one storage that was named. */
+static int read_status(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        for (;;) {
+                AUTO_JSON *rows = NULL;
+
+                TRY(query_status(j, storage, &rows, err));
+                if (!storage || !awaits_figures(job_get_core(j), storage)) {
+                        *ret = TAKE(rows);
+                        return 0;
+                }
+                TRY(job_sleep(j, USEC_PER_SEC / 2, err));
+        }
 }
 
 int plan_make(Job *j, const MoveSpec *spec, const Source *source, MovePlan *ret, struct storaged_error *err)

@@ -81,6 +81,15 @@ rbd.RBD().trash_restore(ctx, entry['id'], entry['name'])
 """, self.pool)
         self.assertEqual([s["name"] for s in self.d.get(self.d.at("kube", "/snapshot"), volume=v)], ["s1"])
 
+    def test_a_move_waits_for_the_figures_of_a_new_pool(self):
+        self.d.add_dir("files", content="images")
+        volume = self.d.alloc("files", 100, format="raw")
+        with open(self.d.path(volume), "r+b") as f:
+            f.write(b"x" * 4096)
+        self.add_rbd("new")
+        plan, = self.d.get(self.d.at("files", f"/content/{volume}/move"), target_storage="new")
+        self.assertEqual((plan["possible"], plan["avail"] > 0), (1, True))
+
     def test_a_rename_that_was_cut_off_is_repeated_or_finished(self):
         first, second = self.volume(100), self.volume(101)
         self.task("POST", "/snapshot", volume=second, snapname="s1")
