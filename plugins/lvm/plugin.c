@@ -293,7 +293,7 @@ static int find_ignored_discards(const Lvm *l, storaged_finding_fn fn, void *use
                     action, fn, userdata);
 }
 
-/* Claims no protection: whether leases guard the volumes depends on the guests' manager, which the daemon checks. */
+/* A shared storage needs no remark: leases guard its volumes, and the daemon checks that the guests take them. */
 static int tell_of_leases(const Lvm *l, storaged_finding_fn fn, void *userdata)
 {
         char summary[512], action[384];
@@ -301,17 +301,13 @@ static int tell_of_leases(const Lvm *l, storaged_finding_fn fn, void *userdata)
                 .size = sizeof(f), .code = "VG_NOT_SHARED", .severity = "info", .summary = summary, .action = action
         };
 
+        if (l->is_shared)
+                return 0;
         (void) snprintf(summary, sizeof(summary),
                         "volume group %s has no lock manager, so LVM lets every node that sees it activate its volumes",
                         l->vg);
-        if (l->is_shared)
-                (void) snprintf(action, sizeof(action),
-                                "activate its volumes and change the group only through storaged; Proxmox VE does that "
-                                "only if the storage is managed (`pvesm manage %s`)",
-                                l->storage);
-        else
-                (void) snprintf(action, sizeof(action), "if several nodes see the LUN, run `pvesm set %s --shared 1`",
-                                l->storage);
+        (void) snprintf(action, sizeof(action), "if several nodes see the LUN, run `pvesm set %s --shared 1`",
+                        l->storage);
         return fn(userdata, &f);
 }
 

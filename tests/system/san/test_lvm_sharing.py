@@ -41,6 +41,18 @@ class OneNode(DaemonTest):
         (row,) = (r for r in self.d.get("/nodes/localhost/doctor") if r["code"] == "VG_LOCK_MANAGER")
         self.assertRegex(f"{row['summary']} {row['action']}", "uses DLM.*pvesm vg convert ibm --locking none")
 
+    def test_the_recommended_setup_gets_no_remark(self):
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain")
+        self.assertEqual(len(findings(self.d, "VG_NOT_SHARED")), 1)
+        self.d.pvesm("set", "plain", "--shared", 1)
+        self.d.settled("plain", "active")
+        self.assertEqual(findings(self.d, "VG_NOT_SHARED"), [])
+
+    def test_status_knows_a_storage_right_after_add(self):
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain")
+        row, = (r for r in self.d.get("/cluster/resources", type="storage") if r["storage"] == "plain")  # it waits for nothing
+        self.assertEqual(row["status"], "available")
+
     def test_locks_make_it_shared(self):
         self.assertEqual(self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm").err, "")
         self.d.post("/storage", type="lvm", storage="off", vgname="ibm", disable=1, force=1)

@@ -15,6 +15,7 @@
 #include "core/nodes/links.h"
 #include "core/storage/action.h"
 #include "core/storage/storage.h"
+#include "core/volume/unleased.h"
 #include "core/volume/managed.h"
 #include "modules/members/renewal.h"
 #include "wire/json-rows.h"
@@ -129,7 +130,7 @@ static void check_unlocked_group(Doctor *d, const char *storage)
 {
         const Config *config = d->core->config;
         const StorageConfig *s = config_find(config, storage);
-        const char *vg = s && s->is_shared ? storage_get_volume_group(s) : NULL;
+        const char *vg = unleased_can_be_active(d->core, s) ? storage_get_volume_group(s) : NULL;
 
         for (size_t i = 0; vg && i < config->n_storages; i++) {
                 const StorageConfig *other = config->storages[i];
@@ -149,10 +150,8 @@ static void take_health(Doctor *d, const char *storage, json_object *findings, c
         if (err)
                 doctor_row(d, "warning", "HEALTH_UNKNOWN", storage, NULL, "%s", err->text);
         take_findings(d, storage, findings);
-        for (size_t i = 0; json_object_is_type(findings, json_type_array) && i < json_object_array_length(findings);
-             i++)
-                if (str_eq(json_get_string(json_object_array_get_idx(findings, i), "code"), "VG_NOT_SHARED"))
-                        check_unlocked_group(d, storage);
+        if (!err)
+                check_unlocked_group(d, storage);
 }
 
 static void ask_health(Doctor *d, const StorageConfig *s)
