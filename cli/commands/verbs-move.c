@@ -66,6 +66,8 @@ static int run_dry(Cli *c)
                 if (c->format == OUTPUT_TEXT)
                         print_plan(json_get_row(a.data, i));
         }
+        if (c->format == OUTPUT_TEXT && json_count_rows(a.data) == 0)
+                (void) puts("There are no disks to move.");
         r = cli_show(c, a.data);
         if (r != 0)
                 return r;

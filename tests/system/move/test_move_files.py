@@ -158,6 +158,7 @@ class Guests(WithLibvirt, DaemonTest):
         self.start_daemon()
         wait_until(lambda: not self.d.get("/nodes/localhost/moves"), "the move is settled")
         self.d.pvesm("guest", "move", "two", "--all")
+        self.assertEqual(self.d.pvesm("guest", "move", "two", "--all", "--dry-run").out, "There are no disks to move.\n")
         self.virsh("start", "web")
         self.domain_runs_on(*self.new)
         self.power_off(self.new[0])
