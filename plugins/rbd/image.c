@@ -105,22 +105,45 @@ int image_check_unused(RbdStore *s, rbd_image_t image, const char *name, const c
                                     w.n > 1 ? ", and others, too" : "");
 }
 
-int image_check_childless(RbdStore *s, rbd_image_t image, const char *name, const char *action, STORAGED_ERR)
+/* Lists the image's linked clones, also those in the trash. Returns 0 or -errno. */
+static int list_children(rbd_image_t image, rbd_linked_image_spec_t **ret, size_t *ret_n)
 {
-        rbd_linked_image_spec_t children[16];
-        size_t n = sizeof(children) / sizeof(children[0]);
-        int r = rbd_list_children3(image, children, &n);
+        AUTO(freep) rbd_linked_image_spec_t *children = NULL;
+        size_t n = 16;
+        int r;
 
-        if (r == -ERANGE)
-                return error_set(err, -EBUSY, "storage '%s': can't %s '%s': it has %zu linked clones",
-                                 s->cluster.storage, action, name, n);
+        do {
+                free(children);
+                children = calloc(n, sizeof(*children));
+                r = children ? rbd_list_children3(image, children, &n) : -ENOMEM;
+        } while (r == -ERANGE); /* n is now the required size */
+        if (r < 0)
+                return r;
+        *ret = TAKE(children);
+        *ret_n = n;
+        return 0;
+}
+
+int image_check_childless(RbdStore *s, rbd_image_t image, const char *name, bool goes_to_trash, STORAGED_ERR)
+{
+        AUTO(freep) rbd_linked_image_spec_t *children = NULL;
+        const rbd_linked_image_spec_t *first = NULL;
+        size_t n = 0, n_needing = 0;
+        int r = list_children(image, &children, &n);
+
         if (r < 0)
                 return image_fail(s, r, "list the clones of", name, err);
-        if (n > 0)
+        for (size_t i = 0; i < n; i++) {
+                if (goes_to_trash && children[i].trash)
+                        continue;
+                first = first ?: &children[i];
+                n_needing++;
+        }
+        if (first)
                 r = error_set(err, -EBUSY,
                               "storage '%s': can't %s '%s': '%s'%s is a linked clone of it; free the clone first%s",
-                              s->cluster.storage, action, name, children[0].image_name, n > 1 ? " (and others)" : "",
-                              children[0].trash ? " (the clone is in the trash)" : "");
+                              s->cluster.storage, "free", name, first->image_name, n_needing > 1 ? " (and others)" : "",
+                              first->trash ? " (the clone is in the trash)" : "");
         rbd_linked_image_spec_list_cleanup(children, n);
         return r;
 }

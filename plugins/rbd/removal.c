@@ -175,14 +175,14 @@ static int rename_for_removal(RbdStore *s, Removal *removal, STORAGED_ERR)
         return r < 0 ? image_fail(s, r, "free", removal->name, err) : 0;
 }
 
-static int check_free(RbdStore *s, const char *name, char id[static IMAGE_ID_MAX], STORAGED_ERR)
+static int check_free(RbdStore *s, const char *name, bool goes_to_trash, char id[static IMAGE_ID_MAX], STORAGED_ERR)
 {
         AUTO(image_closep) rbd_image_t image = NULL;
         int r;
 
         TRY(image_open(s, name, NULL, IMAGE_READ, &image, err));
         TRY(image_check_unused(s, image, name, "free", err));
-        TRY(image_check_childless(s, image, name, "free", err));
+        TRY(image_check_childless(s, image, name, goes_to_trash, err));
         TRY(image_check_groupless(s, image, name, "free", err));
         r = rbd_get_id(image, id, IMAGE_ID_MAX);
         return r < 0 ? image_fail(s, r, "open", name, err) : 0;
@@ -204,10 +204,10 @@ int removal_begin(RbdStore *s, const char *name, STORAGED_ERR)
         Removal removal = { .name = name, .id = id, .node = s->cluster.host->node };
         int r;
 
-        TRY(check_free(s, name, id, err));
         r = has_trash_policy(s);
         if (r < 0)
                 return image_fail(s, r, "free", name, err);
+        TRY(check_free(s, name, r > 0, id, err));
         if (r > 0)
                 return remove_into_trash(s, name, err);
 

@@ -72,7 +72,8 @@ int image_scan(RbdStore *s, rbd_image_t image, const char *since, uint64_t bytes
 /* -EBUSY if a client has it open; `err` contains its address. */
 int image_check_unused(RbdStore *s, rbd_image_t image, const char *name, const char *action, STORAGED_ERR);
 /* -EBUSY if any of its snapshots has clones; `err` names one. */
-int image_check_childless(RbdStore *s, rbd_image_t image, const char *name, const char *action, STORAGED_ERR);
+/* Refuses to free an image with linked clones. An image that goes to the trash may have clones there. */
+int image_check_childless(RbdStore *s, rbd_image_t image, const char *name, bool goes_to_trash, STORAGED_ERR);
 /* -EBUSY if it belongs to an RBD group or to a snapshot of one; `err` names the group. */
 int image_check_groupless(RbdStore *s, rbd_image_t image, const char *name, const char *action, STORAGED_ERR);
 /* Makes the error for a failed call about this image: "can't <action> '<name>': …"; returns the code. */

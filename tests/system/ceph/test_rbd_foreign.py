@@ -81,6 +81,21 @@ rbd.RBD().trash_restore(ctx, entry['id'], entry['name'])
 """, self.pool)
         self.assertEqual([s["name"] for s in self.d.get(self.d.at("kube", "/snapshot"), volume=v)], ["s1"])
 
+    def test_a_template_follows_its_clone_into_the_trash(self):
+        def set_policy(value):
+            self.python(f"rbd.RBD().pool_metadata_set(io(sys.argv[1]), 'conf_rbd_move_to_trash_on_remove', '{value}')", self.pool)
+        self.d.pvesm("template", self.volume())
+        base = "kube:base-100-disk-0"
+        self.d.pvesm("clone", base, 101)
+        set_policy("true")
+        self.cli_refused(self.d.pvesm("free", base, check=False), text="free the clone first")
+        self.d.pvesm("free", base + "/vm-101-disk-0")
+        set_policy("false")
+        self.cli_refused(self.d.pvesm("free", base, check=False), text="the clone is in the trash")
+        set_policy("true")
+        self.d.pvesm("free", base)
+        self.assertEqual((self.trash(), self.images()), (["base-100-disk-0", "vm-101-disk-0", "vm-999-disk-0"], []))
+
     def test_a_move_waits_for_the_figures_of_a_new_pool(self):
         self.d.add_dir("files", content="images")
         volume = self.d.alloc("files", 100, format="raw")
