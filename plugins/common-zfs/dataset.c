@@ -101,6 +101,8 @@ static int add_row(Datasets *all, char *line, const char *pool)
                         .id = strtoull(f[ID], NULL, 10),
                         .is_filesystem = str_eq(f[TYPE], "filesystem"),
                         .is_held = at && !str_eq(f[USERREFS], "0") };
+        if (f[ORIGIN][0] && !str_eq(f[ORIGIN], "-"))
+                d.parent = d.origin ?: f[ORIGIN];
         if (d.bytes == 0)
                 d.bytes = strtoull(f[REFQUOTA], NULL, 10);
         return d.name ? VEC_PUSH(all, d) : 0;

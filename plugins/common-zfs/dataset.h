@@ -18,6 +18,7 @@ typedef struct Dataset {
         const char *name;     /* the name within the storage, such as vm-100-disk-0@one */
         const char *snapshot; /* the part after the @, or NULL */
         const char *origin;   /* a clone's origin, in the form of `name`; NULL unless in the same storage */
+        const char *parent;   /* like `origin`, or the full name of an origin outside the storage */
         const char *clones;   /* the full names of a snapshot's clones, or NULL */
         uint64_t bytes;       /* the size; for a file system, its quota or 0 */
         uint64_t data_bytes;  /* the amount of data before compression */

@@ -26,7 +26,7 @@ static int give_row(const Dataset *d, STORAGED_VOL, uint32_t content, bool with_
                                        .content = content,
                                        .volname = volname,
                                        .format = vol->format,
-                                       .parent = d->origin,
+                                       .parent = d->parent,
                                        .bytes = d->bytes,
                                        .used_bytes = d->is_filesystem ? d->data_bytes : MIN(d->data_bytes, d->bytes),
                                        .ctime = (int64_t) d->ctime,

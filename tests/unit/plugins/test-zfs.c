@@ -62,6 +62,21 @@ static void only_a_template_is_a_base(void **state)
         }
 }
 
+static void any_origin_makes_a_clone(void **state)
+{
+        AUTO(datasets_deinit)
+        Datasets all = { .text = strdup(DISK VOLUME("tank/a", "tank/v@one") VOLUME("tank/b", "base-1@__base__")) };
+        char base[ZFS_NAME_MAX];
+
+        (void) state;
+        assert_int_equal(datasets_parse(&all, "tank"), 0);
+        assert_null(all.items[0].parent);
+        assert_string_equal(all.items[1].parent, "v@one");
+        assert_string_equal(all.items[2].parent, "base-1@__base__");
+        dataset_get_base(&all.items[2], base);
+        assert_string_equal(base, "");
+}
+
 static void temporary_of_another_node(void **state)
 {
         (void) state;
@@ -129,6 +144,7 @@ int main(void)
                 cmocka_unit_test(free_needs_evidence),
                 cmocka_unit_test(volume_comes_before_its_snapshots),
                 cmocka_unit_test(only_a_template_is_a_base),
+                cmocka_unit_test(any_origin_makes_a_clone),
                 cmocka_unit_test(temporary_of_another_node),
                 cmocka_unit_test(sizes),
                 cmocka_unit_test(health_names_the_device),
