@@ -137,8 +137,11 @@ class TwoNodes(ClusterTest):
         self.assertEqual(d.get("/storage/plain")["shared"], 1)
         for change in ("--shared", 0), ("--nodes", "n1,n2"):
             self.assertIn("no cluster-wide lease", d.pvesm("set", "plain", *change).err)
-        row, = findings(d, "SAME_DATA_NOT_SHARED", "/cluster/doctor")
-        self.assertRegex(row["summary"], "^storage 'plain' .* no cluster-wide lease")
+        for path in "/cluster/doctor", "/nodes/n1/doctor":
+            row, = findings(d, "SAME_DATA_NOT_SHARED", path)
+            self.assertRegex(row["summary"], "^storage 'plain' .* no cluster-wide lease")
+        d.pvesm("set", "plain", "--delete", "shared")
+        self.assertEqual([row["object"] for row in findings(d, "SAME_DATA_NOT_SHARED", "/cluster/doctor")], ["plain"])
         d.pvesm("remove", "plain")
         self.assertIn("reach the same data", d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--shared", 0).err)
         self.assertEqual(d.get("/storage/plain")["shared"], 0)

@@ -204,6 +204,8 @@ static void check_storages(Doctor *d)
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (storage_config_is_enabled_on(c->config->storages[i], c->node))
                         check_one_storage(d, c->config->storages[i]);
+        if (!d->skips_shared)
+                check_unshared(d, true);
 }
 
 static void take_plugin(Doctor *d, const char *type, json_object *findings, const struct storaged_error *err)

@@ -175,7 +175,7 @@ static void ask_storages(Doctor *d)
 }
 
 /* With locks, each node's own check of the storage reports it. */
-static void check_unshared(Doctor *d)
+void check_unshared(Doctor *d, bool is_declared)
 {
         size_t n = 0;
 
@@ -187,6 +187,8 @@ static void check_unshared(Doctor *d)
                 char id[256];
 
                 if (s->is_shared || s->is_disabled || s->nodes.n == 1)
+                        continue;
+                if (is_declared != (storage_config_get(s, "shared") != NULL))
                         continue;
                 (void) snprintf(id, sizeof(id), "%s", s->id);
                 if (job_ask_sharing(d->job, s, &sharing, &err) < 0)
@@ -251,7 +253,7 @@ static void examine_cluster(Doctor *d)
         ask_storages(d);
         (void) job_both(d->job, doctor_examine_nodes, compare_clocks, d, &err);
         doctor_drop_repeated_alarms(d);
-        check_unshared(d);
+        check_unshared(d, false);
         check_initiators(d);
 }
 

@@ -35,6 +35,11 @@ void doctor_drop_repeated_alarms(Doctor *d);
  */
 void check_guests(Doctor *d);
 
+/*
+ * Warns of local storages whose data other nodes reach (doctor-cluster.c). `is_declared` selects those with an explicit
+ * `shared 0`, which nothing protects, so that the examination of a single node reports them, too.
+ */
+void check_unshared(Doctor *d, bool is_declared);
 /* Sends a GET request for `path` to all online nodes, and collects their answers (doctor-cluster.c). */
 void doctor_ask_nodes(Job *j, const char *path, Answers *ret);
 /* Adds the findings of each node's own checks. This function has the type job_part, and `data` is the Doctor. */
