@@ -103,6 +103,13 @@ enum move_side outcome_of_libvirt(const MoveDisk *d, const DiskRef *from, const 
         return from && from->is_attached ? runs_on_outdated(d, d->to, err) : SIDE_TO;
 }
 
+enum move_side outcome_of_settling(const char *id, const VolumeMoveState *source, const VolumeMoveState *target)
+{
+        if (str_eq(source->id, id))
+                return source->state == MOVE_PHASE_MOVED ? SIDE_TO : SIDE_UNKNOWN;
+        return !str_eq(target->id, id) || target->is_abandoned ? SIDE_FROM : SIDE_UNKNOWN;
+}
+
 bool outcome_was_there_before(const MoveDisk *d, const char *volid)
 {
         for (size_t i = 0; i < d->notes.before.n; i++)

@@ -28,6 +28,12 @@ typedef struct LostMoveFacts {
 /* Returns which copy, source or target, has the current data after the move's node was lost. */
 enum move_side outcome_without_journal(const LostMoveFacts *f);
 
+/*
+ * For a node that returns with the journal of the move `id`: returns the copy that the other nodes have chosen
+ * meanwhile, by the move states that they have left. SIDE_UNKNOWN means that they have not settled the move.
+ */
+enum move_side outcome_of_settling(const char *id, const VolumeMoveState *source, const VolumeMoveState *target);
+
 /* --- deciding which copy is live for a plain QEMU guest */
 
 /* Returns true if the guest's configuration, and not the journal, says whether the switch is committed. */

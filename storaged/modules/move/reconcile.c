@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/managed.h"
+#include "host/guest-process.h"
 #include "modules/guest/split-cluster.h"
 #include "modules/move/old-file.h"
 #include "modules/move/outcome.h"
@@ -292,10 +293,45 @@ static void note_identity(Job *j, const Move *m, MoveDisk *d)
                 d->to_identity = move_read_identity(j, d->to);
 }
 
+/* Returns the copy that the other nodes have chosen while this node was lost (lost.c), or SIDE_UNKNOWN. */
+static enum move_side read_settled_side(Job *j, const Move *m, const MoveDisk *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(volume_move_state_deinit) VolumeMoveState source = { 0 }, target = { 0 };
+
+        if (!m->was_announced || !d->has_target_state || !d->to || path_is_local(d->from))
+                return SIDE_UNKNOWN;
+        if (m->method == METHOD_MIRROR && !guest_process_has_ended(d->source.use.json, 0))
+                return SIDE_UNKNOWN;
+        if (move_states_read(j, d->from, &source, &ignored) < 0 || move_states_read(j, d->to, &target, &ignored) < 0)
+                return SIDE_UNKNOWN;
+        return outcome_of_settling(m->id, &source, &target);
+}
+
+/*
+ * Finds the live copy of each disk. What the other nodes have chosen counts most, because the guest may have run on
+ * that copy since. This node's own definition of the guest knows nothing of that.
+ */
+static int find_live_sides(Job *j, Move *m, struct storaged_error *err)
+{
+        int r = m->method == METHOD_MIRROR ? mirror_reconcile(j, m, err) : reconcile_stopped(j, m, err);
+        bool are_all_settled = true;
+
+        MOVE_EACH_DISK (d, m) {
+                enum move_side settled = read_settled_side(j, m, d);
+
+                if (settled == SIDE_UNKNOWN)
+                        are_all_settled = false;
+                else
+                        d->live = settled;
+        }
+        return are_all_settled ? 0 : r;
+}
+
 int move_reconcile(Job *j, Move *m, struct storaged_error *err)
 {
         if (m->state != MOVE_RECONCILED)
-                TRY(m->method == METHOD_MIRROR ? mirror_reconcile(j, m, err) : reconcile_stopped(j, m, err));
+                TRY(find_live_sides(j, m, err));
         MOVE_EACH_DISK (d, m) {
                 assert(d->live != SIDE_UNKNOWN);
                 note_identity(j, m, d);

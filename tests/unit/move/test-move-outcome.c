@@ -171,6 +171,24 @@ static void marks_keep_their_members(void **state)
         }
 }
 
+static void a_node_that_returns_accepts_what_was_settled(void **state)
+{
+        const VolumeMoveState none = { 0 }, foreign = { .state = MOVE_PHASE_MOVED, .id = "other" };
+        const VolumeMoveState switching = { .state = MOVE_PHASE_SWITCHING, .id = "ours" };
+        const VolumeMoveState moved = { .state = MOVE_PHASE_MOVED, .id = "ours" };
+        const VolumeMoveState incomplete = { .state = MOVE_PHASE_INCOMPLETE, .id = "ours" };
+        const VolumeMoveState abandoned = { .state = MOVE_PHASE_INCOMPLETE, .id = "ours", .is_abandoned = true };
+
+        (void) state;
+        assert_int_equal(outcome_of_settling("ours", &switching, &incomplete), SIDE_UNKNOWN);
+        assert_int_equal(outcome_of_settling("ours", &switching, &none), SIDE_UNKNOWN);
+        assert_int_equal(outcome_of_settling("ours", &none, &incomplete), SIDE_UNKNOWN);
+        assert_int_equal(outcome_of_settling("ours", &moved, &none), SIDE_TO);
+        assert_int_equal(outcome_of_settling("ours", &none, &abandoned), SIDE_FROM);
+        assert_int_equal(outcome_of_settling("ours", &none, &none), SIDE_FROM);
+        assert_int_equal(outcome_of_settling("ours", &foreign, &none), SIDE_FROM);
+}
+
 #define LOST(...) outcome_without_journal(&(LostMoveFacts) { __VA_ARGS__ })
 
 static void a_lost_nodes_switch_needs_a_configuration_that_tells(void **state)
@@ -202,6 +220,7 @@ int main(void)
                 cmocka_unit_test_setup(lease_stays_only_where_somebody_will_end_it, setup),
                 cmocka_unit_test_setup(source_switches_only_under_its_own_mark, setup),
                 cmocka_unit_test(marks_keep_their_members),
+                cmocka_unit_test(a_node_that_returns_accepts_what_was_settled),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -653,16 +653,36 @@ int job_definition_sync(Job *j, const char *id, const char *name, bool is_author
         return publish(j, id, name, err);
 }
 
-int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
+/* Finds the id of the guest's HA resource. It is NULL unless HA manages the guest, and has given it to this node. */
+static int find_own_resource(Job *j, const char *name, char **ret_id, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         int i = HA_NONE;
 
         if (ha_is_used(job_get_core(j)))
                 TRY(job_ha_store_load_one(j, name, &s, &i, err));
-        if (i == HA_NONE || !ha_store_is_managed(&s, i) || s.records[i].owner != s.self)
+        if (i != HA_NONE && ha_store_is_managed(&s, i) && s.records[i].owner == s.self)
+                *ret_id = xstrdup(s.policy.resources[i].section->id);
+        return 0;
+}
+
+int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) char *id = NULL, *current_id = NULL;
+        char lock_name[NODE_NAME_MAX + 16];
+
+        TRY(find_own_resource(j, name, &id, err));
+        if (!id)
                 return 0;
-        return job_definition_sync(j, s.policy.resources[i].section->id, name, true, err);
+        /*
+         * A node that returns to the cluster first reads its old copy of the cluster directory, in which it still owns
+         * the guests that have failed over. It gets a lock only once that copy is current, so ask again with one.
+         */
+        (void) snprintf(lock_name, sizeof(lock_name), "ha-publish-%s", job_get_core(j)->node);
+        TRY(job_lock(j, lock_name, false, LOCK_WAIT_USEC, &lock, err));
+        TRY(find_own_resource(j, name, &current_id, err));
+        return current_id ? job_definition_sync(j, current_id, name, true, err) : 0;
 }
 
 int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,
