@@ -94,7 +94,7 @@ rbd.RBD().trash_restore(ctx, entry['id'], entry['name'])
         self.cli_refused(self.d.pvesm("free", base, check=False), text="the clone is in the trash")
         set_policy("true")
         self.d.pvesm("free", base)
-        self.assertEqual((self.trash(), self.images()), (["base-100-disk-0", "vm-101-disk-0", "vm-999-disk-0"], []))
+        self.assertEqual((self.trash(), self.images()), (["base-100-disk-0", "vm-101-disk-0"], []))
 
     def test_a_move_waits_for_the_figures_of_a_new_pool(self):
         self.d.add_dir("files", content="images")
