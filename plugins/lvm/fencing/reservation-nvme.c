@@ -21,7 +21,8 @@ enum { INVALID_OPCODE = 0x01, INVALID_FIELD = 0x02, SHORT_HOST_ID = 0x18, CONFLI
 
 /* NVMe's reservation report in its extended form, which fabrics need for their long host identifiers. */
 typedef struct Report {
-        uint8_t generation[4], type, n_registrants[2], reserved[2], is_lasting, more[54];
+        uint32_t generation;
+        uint8_t type, n_registrants[2], reserved[2], is_lasting, more[54];
         struct {
                 uint64_t controller, key, more[6];
         } registrants[REGISTRANTS_MAX];
@@ -69,6 +70,7 @@ static int nvme_read(int fd, Reservation *r)
         for (r->n_keys = 0; r->n_keys < n; r->n_keys++)
                 r->keys[r->n_keys] = le64toh(report.registrants[r->n_keys].key);
         r->type = scsi_types[report.type];
+        r->generation = le32toh(report.generation);
         r->is_lasting = report.is_lasting;
         /*
          * Assume that reservations can survive a power loss. If the controller refuses that option, the command is

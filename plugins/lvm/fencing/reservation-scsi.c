@@ -9,15 +9,35 @@
 
 #define ATTENTIONS_MAX 64
 #define STATUS_CONFLICT 0x18
+#define TYPE_MASK_IS_VALID 0x80
 
 enum { WRITE_10 = 0x2a, MODE_SELECT_10 = 0x55, RESERVE_IN = 0x5e, RESERVE_OUT = 0x5f };
 enum { READ_KEYS, READ_RESERVATION, REPORT_CAPABILITIES };
 enum { SENSE_NOT_READY = 2, SENSE_ILLEGAL_REQUEST = 5, SENSE_UNIT_ATTENTION = 6 };
 
+enum { ASC_NO_SUCH_LUN = 0x25, ASC_NO_RESOURCES = 0x55 };
+
+/* Translates sense data into an error. -EAGAIN stands for a unit attention, after which the command is repeated. */
+static int judge_sense(const uint8_t sense[static 14])
+{
+        const bool has_descriptors = (sense[0] & 0x7f) >= 0x72;
+        const uint8_t key = sense[has_descriptors ? 1 : 2] & 15, code = sense[has_descriptors ? 2 : 12];
+
+        if (key == SENSE_UNIT_ATTENTION)
+                return -EAGAIN;
+        if (key == SENSE_NOT_READY)
+                return -ENOLINK;
+        if (key != SENSE_ILLEGAL_REQUEST)
+                return -EIO;
+        if (code == ASC_NO_SUCH_LUN) /* the array has unmapped the LUN from this port, but maybe not from the others */
+                return -ENOLINK;
+        return code == ASC_NO_RESOURCES ? -ENOSPC : -EOPNOTSUPP;
+}
+
 static int command(int fd, uint8_t cdb[static 10], int direction, void *data, uint32_t len)
 {
         for (int i = 0; i < ATTENTIONS_MAX; i++) {
-                uint8_t sense[64] = { 0 }, key;
+                uint8_t sense[64] = { 0 };
                 sg_io_hdr_t io = { .interface_id = 'S',
                                    .cmdp = cdb,
                                    .cmd_len = 10,
@@ -27,6 +47,7 @@ static int command(int fd, uint8_t cdb[static 10], int direction, void *data, ui
                                    .sbp = sense,
                                    .mx_sb_len = sizeof(sense),
                                    .timeout = COMMAND_MS };
+                int r;
 
                 if (ioctl(fd, SG_IO, &io) < 0)
                         return errno == ENXIO || errno == ENODEV ? -ENOLINK : -errno;
@@ -34,12 +55,9 @@ static int command(int fd, uint8_t cdb[static 10], int direction, void *data, ui
                         return -EBADE;
                 if (io.status == 0)
                         return io.host_status == 0 ? 0 : -ENOLINK;
-                key = ((sense[0] & 0x7f) >= 0x72 ? sense[1] : sense[2]) & 15;
-                if (key != SENSE_UNIT_ATTENTION) {
-                        if (key == SENSE_ILLEGAL_REQUEST)
-                                return -EOPNOTSUPP;
-                        return key == SENSE_NOT_READY ? -ENOLINK : -EIO;
-                }
+                r = judge_sense(sense);
+                if (r != -EAGAIN)
+                        return r;
         }
         return -EAGAIN;
 }
@@ -67,10 +85,12 @@ static int scsi_read(int fd, Reservation *r)
                 return -EOVERFLOW;
         for (r->n_keys = 0; r->n_keys < n; r->n_keys++)
                 r->keys[r->n_keys] = be64toh(list[1 + r->n_keys]);
+        r->generation = (uint32_t) (be64toh(list[0]) >> 32);
         r->type = holder[7] ? holder[21] & 15u : 0;
         e = ask(fd, REPORT_CAPABILITIES, capabilities, sizeof(capabilities)); /* a LUN need not support this */
         r->can_last = e == 0 && (capabilities[2] & 1);
         r->is_lasting = e == 0 && (capabilities[3] & 1);
+        r->lacks_type = e == 0 && (capabilities[3] & TYPE_MASK_IS_VALID) && !(capabilities[4] & 1u << RESERVATION_TYPE);
         return e == -ENOLINK ? e : 0;
 }
 

@@ -15,9 +15,13 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include <libdevmapper.h>
+
 #include "base/alloc.h"
 #include "base/try.h"
 #include "lvm/fencing/reservation-protocol.h"
+
+#define READ_TRIES 5
 
 /* --- finding the paths of a LUN */
 
@@ -33,6 +37,44 @@ static const char *read_line(const char *dir, const char *name, char ret[static 
 }
 
 DEFINE_CLEANUP(DIR *, closedir)
+DEFINE_CLEANUP(struct dm_task *, dm_task_destroy)
+
+/* Whether the status of a multipath map lists the device as failed. `number` has the form "8:16". */
+static bool is_listed_as_failed(const char *status, const char *number)
+{
+        AUTO(freep) char *words = xasprintf(" %s F ", number);
+
+        return strstr(status, words) != NULL;
+}
+
+/*
+ * Drops the paths that multipath has failed, unless no other is left. Such a path carries no writes, and may hang or
+ * lead to another LUN by now. It gets its key when multipath uses it again.
+ */
+static void drop_failed_paths(Reservation *r)
+{
+        AUTO(dm_task_destroyp) struct dm_task *task = dm_task_create(DM_DEVICE_STATUS);
+        StrList usable = STRLIST_INIT;
+        char *target = NULL, *status = NULL;
+        uint64_t start, length;
+
+        if (!task || !dm_task_set_name(task, r->map))
+                return;
+        if (!dm_task_no_flush(task) || !dm_task_run(task))
+                return;
+        (void) dm_get_next_target(task, NULL, &start, &length, &target, &status);
+        for (size_t i = 0; status && i < r->paths.n; i++) {
+                AUTO(freep) char *dir = xasprintf("/sys/class/block/%s", r->paths.items[i]);
+                char number[128];
+
+                if (!is_listed_as_failed(status, read_line(dir, "dev", number)))
+                        strlist_append(&usable, r->paths.items[i]);
+        }
+        if (usable.n == 0)
+                return;
+        strlist_deinit(&r->paths);
+        r->paths = usable;
+}
 
 static int find_paths(Reservation *r, const char *link)
 {
@@ -107,17 +149,28 @@ static int change_once(const Reservation *r, Change c)
 
 int reservation_read(Reservation *r)
 {
-        int e = -ENOLINK;
+        int result = -ENOLINK;
 
-        for (size_t i = 0; e == -ENOLINK && i < r->paths.n; i++) {
+        for (size_t i = 0; i < r->paths.n; i++) {
                 AUTO(closep) int fd = open_path(r->paths.items[i]);
+                int e = fd;
 
-                if (fd < 0)
-                        e = fd;
-                else
+                if (fd >= 0)
                         e = r->protocol->read(fd, r);
+                if (e == 0)
+                        return 0;
+                /* The LUN lacks reservations only if no path has anything else to say. */
+                if (e != -ENOLINK && (result == -ENOLINK || result == -EOPNOTSUPP))
+                        result = e;
         }
-        return e;
+        return result;
+}
+
+/* Reads the state over path `i` alone. *ret borrows that path, and needs no reservation_deinit(). */
+static int read_path(const Reservation *r, size_t i, Reservation *ret)
+{
+        *ret = (Reservation) { r->protocol, { .items = r->paths.items + i, .n = 1 } };
+        return reservation_read(ret);
 }
 
 int reservation_init(Reservation *r, const char *device)
@@ -132,6 +185,8 @@ int reservation_init(Reservation *r, const char *device)
         (void) snprintf(link, sizeof(link), "/sys/dev/block/%u:%u", major(st.st_rdev), minor(st.st_rdev));
         r->protocol = &reservation_scsi;
         TRY(find_paths(r, link));
+        if (r->map[0])
+                drop_failed_paths(r);
         return reservation_read(r);
 }
 
@@ -151,6 +206,96 @@ bool reservation_has_key(const Reservation *r, uint64_t key)
 bool reservation_is_lvm_key(uint64_t key)
 {
         return key >> 40 == 0x100000;
+}
+
+/* --- comparing what the paths show */
+
+static bool has_all_keys(const Reservation *r, const Reservation *of)
+{
+        for (size_t i = 0; i < of->n_keys; i++)
+                if (!reservation_has_key(r, of->keys[i]))
+                        return false;
+        return true;
+}
+
+static bool is_same_state(const Reservation *a, const Reservation *b)
+{
+        return a->type == b->type && has_all_keys(a, b) && has_all_keys(b, a);
+}
+
+/* Returns -EXDEV if a path that answers shows another state than `r` has. */
+static int compare_paths(Reservation *r)
+{
+        for (size_t i = 0; r->paths.n > 1 && i < r->paths.n; i++) {
+                Reservation path;
+                int e = read_path(r, i, &path);
+
+                if (e == -ENOLINK)
+                        continue;
+                TRY(e);
+                if (!is_same_state(r, &path))
+                        return -EXDEV;
+                r->lacks_type |= path.lacks_type;
+        }
+        return 0;
+}
+
+/* Another host may register between two reads, so a difference counts only if the first path has not changed. */
+int reservation_compare_paths(Reservation *r)
+{
+        for (int i = 0; i < READ_TRIES; i++) {
+                Reservation later = { r->protocol, r->paths }; /* borrows the paths of `r` */
+                int e = compare_paths(r);
+
+                if (e != -EXDEV)
+                        return e;
+                TRY(reservation_read(&later));
+                if (is_same_state(r, &later))
+                        return -EXDEV;
+                TRY(reservation_read(r));
+        }
+        return -EAGAIN;
+}
+
+/* Reads the counter of registrations on each path. A path that does not answer gets -1. */
+static void read_generations(const Reservation *r, int64_t *ret)
+{
+        for (size_t i = 0; i < r->paths.n; i++) {
+                Reservation path;
+
+                ret[i] = read_path(r, i, &path) < 0 ? -1 : (int64_t) path.generation;
+        }
+}
+
+/*
+ * Registers the key once more on one path, and checks that either all paths have counted that or none has. Two heads
+ * that keep their reservations apart show the same keys if all hosts have registered on both.
+ */
+static int compare_generations(Reservation *r, uint64_t key)
+{
+        AUTO(freep) int64_t *before = xcalloc(r->paths.n, sizeof(*before));
+        AUTO(freep) int64_t *after = xcalloc(r->paths.n, sizeof(*after));
+        bool has_changed = false, has_stayed = false;
+
+        TRY(reservation_read(r));
+        read_generations(r, before);
+        TRY(change_once(r, (Change) { REGISTER, key, key, r->is_lasting }));
+        read_generations(r, after);
+        for (size_t i = 0; i < r->paths.n; i++) {
+                if (before[i] < 0 || after[i] < 0)
+                        continue;
+                has_changed |= before[i] != after[i];
+                has_stayed |= before[i] == after[i];
+        }
+        return has_changed && has_stayed ? -EXDEV : 0;
+}
+
+int reservation_check_shared(Reservation *r, uint64_t key)
+{
+        int e = r->paths.n > 1 ? compare_generations(r, key) : 0;
+
+        /* If the array counts only new keys, one of another host may have come between two reads. */
+        return e == -EXDEV ? compare_generations(r, key) : e;
 }
 
 /* --- changing the LUN's keys and reservation */
@@ -235,8 +380,9 @@ int reservation_reserve(const Reservation *r, uint64_t key)
  * Releases the reservation. Linux's NVMe target ignores a release unless it comes from the host that made the
  * reservation. In that case, we clear the reservation with all keys, and register `key` again.
  */
-int reservation_release(Reservation *r, uint64_t key)
+static int release_path(Reservation *r, uint64_t key)
 {
+        TRY(reservation_register(r, key));
         TRY(change_once(r, (Change) { RELEASE, key }));
         TRY(reservation_read(r));
         if (r->type == 0 || r->protocol != &reservation_nvme)
@@ -244,6 +390,26 @@ int reservation_release(Reservation *r, uint64_t key)
         TRY(reservation_clear(r, key));
         TRY(reservation_read(r));
         return reservation_register(r, key);
+}
+
+int reservation_release(const Reservation *r, uint64_t key)
+{
+        int result = -ENOLINK;
+
+        for (size_t i = 0; i < r->paths.n; i++) {
+                Reservation path;
+                int e = read_path(r, i, &path);
+
+                if (e == -ENOLINK)
+                        continue;
+                TRY(e);
+                if (path.type == RESERVATION_TYPE)
+                        TRY(release_path(&path, key));
+                if (path.type == RESERVATION_TYPE)
+                        return -EBUSY;
+                result = 0;
+        }
+        return result;
 }
 
 int reservation_clear(const Reservation *r, uint64_t key)
@@ -288,6 +454,12 @@ const char *reservation_strerror(int r)
                 return "the LUN does not support this reservation command";
         case -ENOLINK:
                 return "no path answers";
+        case -EXDEV:
+                return "its paths don't share their reservations";
+        case -ENOSPC:
+                return "the array has no room for more reservation keys";
+        case -EBUSY:
+                return "the LUN is still reserved";
         case -ENOTBLK:
                 return "it is not on a single SCSI LUN or NVMe namespace";
         default:

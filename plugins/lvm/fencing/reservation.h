@@ -2,7 +2,8 @@
 #pragma once
 /*
  * Persistent reservations on one SCSI LUN or NVMe namespace. Errors: -EBADE: reservation conflict; -EOPNOTSUPP: the LUN
- * lacks the command; -ENOLINK: no path answers.
+ * lacks the command; -ENOLINK: no path answers; -EXDEV: the paths don't share their reservations; -ENOSPC: the array
+ * has no room for another key.
  */
 #include <stdint.h>
 
@@ -24,11 +25,13 @@ typedef struct ReservationProtocol {
 
 struct Reservation {
         const ReservationProtocol *protocol;
-        StrList paths; /* the paths that are up, such as "sda" */
+        StrList paths; /* the paths that are up and that multipath uses, such as "sda" */
         char map[128]; /* the name of the multipath map, or "" */
         unsigned type; /* 0: the LUN is not reserved */
         /* whether the array can keep, and does keep, keys and reservation across a power loss */
         bool can_last, is_lasting;
+        bool lacks_type;     /* the LUN says that it does not offer RESERVATION_TYPE */
+        uint32_t generation; /* a counter of the registrations */
         size_t n_keys;
         uint64_t keys[RESERVATION_KEYS_MAX]; /* one for each registered path of each host */
 };
@@ -36,7 +39,15 @@ struct Reservation {
 /* Finds the paths below a block device and reads the state. -ENOTBLK: it is not on exactly one LUN. */
 int reservation_init(Reservation *r, const char *device);
 void reservation_deinit(Reservation *r);
+/* Reads the state over the first path that answers. */
 int reservation_read(Reservation *r);
+/* Checks that every path shows the state in `r`, which may be read again. -EXDEV: reservation or keys differ. */
+int reservation_compare_paths(Reservation *r);
+/*
+ * Tests whether a change on one path reaches the others, without reserving the LUN. `key` must be registered already.
+ * -EXDEV: it does not.
+ */
+int reservation_check_shared(Reservation *r, uint64_t key);
 bool reservation_has_key(const Reservation *r, uint64_t key);
 /* Whether a key has the form that LVM and storaged use. */
 bool reservation_is_lvm_key(uint64_t key);
@@ -46,7 +57,8 @@ int reservation_register(const Reservation *r, uint64_t key);
 int reservation_unregister(const Reservation *r, uint64_t key);
 
 int reservation_reserve(const Reservation *r, uint64_t key);
-int reservation_release(Reservation *r, uint64_t key);
+/* Releases a reservation of RESERVATION_TYPE on each path that shows one. -EBUSY: a path still shows it. */
+int reservation_release(const Reservation *r, uint64_t key);
 /* Removes the reservation and all keys. */
 int reservation_clear(const Reservation *r, uint64_t key);
 /* Removes another host's key from all its paths, and aborts its commands if the LUN supports that. */
