@@ -185,13 +185,20 @@ static void note_entry(CephCluster *c, const char *address, const BlocklistRecor
                              strerror(-r));
 }
 
+/* Refuses to rely on an entry that ends within a day. */
+static int check_duration(CephCluster *c, const char *address, const BlocklistEntry *entry, STORAGED_ERR)
+{
+        if (entry->end_s >= time(NULL) + BLOCKLIST_DAY_S - BLOCKLIST_TOLERANCE_S)
+                return 0;
+        return error_set(err, -EBUSY,
+                         "storage '%s': %s is blocklisted only until %s, and Ceph does not prolong an entry: power the "
+                         "node off, run `ceph osd blocklist rm %s`, then try again",
+                         c->storage, address, entry->until, address);
+}
+
 static int rely_on_foreign_entry(CephCluster *c, const char *address, const BlocklistEntry *entry, STORAGED_ERR)
 {
-        if (entry->end_s < time(NULL) + BLOCKLIST_DAY_S - BLOCKLIST_TOLERANCE_S)
-                return error_set(err, -EBUSY,
-                                 "storage '%s': somebody else has blocklisted %s only until %s, and Ceph does not "
-                                 "prolong an entry: run `ceph osd blocklist rm %s`, then try again",
-                                 c->storage, address, entry->until, address);
+        TRY(check_duration(c, address, entry, err));
         c->host->log(c->host->handle, STORAGED_LOG_WARNING,
                      "somebody else has already blocklisted %s, so the fence ends at %s: reboot the node before then",
                      address, entry->until);
@@ -239,14 +246,18 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const ch
                 entry.record.is_fence = true;
                 note_entry(c, address, &entry.record);
         }
-        return 0;
+        return is_fence ? check_duration(c, address, &entry, err) : 0;
 }
 
 int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR)
 {
+        AUTO_JSON *list = NULL;
         char path[PATH_SIZE];
 
         TRY(blocklist_command(c, "rm", address, 0, err));
+        TRY(blocklist_read(c, &list, err));
+        if (json_get(list, address))
+                return error_set(err, -EBUSY, "%s is still on Ceph's blocklist", address);
         make_record_path(c, address, path);
         (void) unlink(path); /* a leftover record is harmless, as it matches no entry */
         return 0;

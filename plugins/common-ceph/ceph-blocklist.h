@@ -57,11 +57,14 @@ int blocklist_find(CephCluster *c, const char *address, BlocklistEntry *ret, STO
 /* Sends `osd blocklist add` or `rm`, and changes no record. `seconds` is 0 for the latter. */
 int blocklist_command(CephCluster *c, const char *operation, const char *address, int64_t seconds, STORAGED_ERR);
 /*
- * Records and adds a blocklist entry, unless the address is listed already. Returns -EBUSY if the existing entry is
- * foreign and expires within a day. `boot` is stored as BlocklistRecord.boot.
+ * Records and adds a blocklist entry, unless the address is listed already. Returns -EBUSY if the existing entry
+ * expires within a day, unless a takeover finds the entry of an earlier takeover. `boot` is stored as
+ * BlocklistRecord.boot.
  */
 int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const char *boot, STORAGED_ERR);
-/* Removes an entry of storaged's, and its record. */
+/* Removes an entry of storaged's, and its record. Returns 0 only if the list lacks the address afterwards. */
 int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR);
 
 #define BLOCKLIST_REMEDY "add 'profile rbd' to its mon caps with `ceph auth caps`"
+/* The monitors' capability that removing an entry needs. */
+#define BLOCKLIST_REMOVAL_CAP "allow command \"osd blocklist\""

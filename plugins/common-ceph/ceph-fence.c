@@ -19,10 +19,13 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "common-ceph/ceph-blocklist.h"
 #include "common-ceph/ceph-mon.h"
 #include "wire/json-rows.h"
 
+#define METHOD "Ceph blocklist"
 #define CLOCKS_S 5 /* maximum difference between the clocks of two nodes */
 
 /* --- addresses */
@@ -374,32 +377,58 @@ static int change_all(CephCluster *c, const StrList *addresses, bool is_fence, S
         return r;
 }
 
-static int confirm_all(CephCluster *c, const StrList *addresses, STORAGED_ERR)
+/* Confirms that all addresses are listed, and answers with the earliest end of their entries unless that is far off. */
+static int confirm_all(CephCluster *c, const FencingCall *f, const StrList *addresses, STORAGED_ERR)
 {
-        AUTO_JSON *list = NULL;
-        int r = blocklist_read(c, &list, err);
+        BlocklistEntry first = { .end_s = time(NULL) + BLOCKLIST_FENCE_S / 2 };
+        AUTO(freep) char *proof = NULL;
+        int r;
 
-        for (size_t i = 0; r >= 0 && i < addresses->n; i++) {
-                char entry[CEPH_ENTRY_MAX];
+        for (size_t i = 0; i < addresses->n; i++) {
+                char address[CEPH_ENTRY_MAX];
+                BlocklistEntry entry;
 
-                entry_of_address(addresses->items[i], entry);
-                if (!json_get(list, entry))
-                        return error_set(err, -EBUSY, "%s is not on Ceph's blocklist", entry);
+                entry_of_address(addresses->items[i], address);
+                TRY(blocklist_find(c, address, &entry, err));
+                if (entry.owner == BLOCKLIST_ABSENT)
+                        return error_set(err, -EBUSY, "%s is not on Ceph's blocklist", address);
+                if (entry.end_s < first.end_s)
+                        first = entry;
         }
-        if (r < 0)
-                return r;
         r = rados_wait_for_latest_osdmap(c->rados);
-        return r < 0 ? ceph_fail(c, r, err, "wait for the map in which the node is fenced") : 0;
+        if (r < 0)
+                return ceph_fail(c, r, err, "wait for the map in which the node is fenced");
+        if (first.owner == BLOCKLIST_ABSENT)
+                return fencing_answer(f, true, METHOD, "the OSD map lists %s", fencing_get(f, "addresses"));
+        proof = xasprintf("the OSD map lists %s, but only until %s", fencing_get(f, "addresses"), first.until);
+        return fencing_answer_until(f, METHOD, proof, first.end_s);
+}
+
+/* Answers `unfence` after storaged's own entries are gone, and names an entry of somebody else that stays. */
+static int answer_unfence(CephCluster *c, const FencingCall *f, const StrList *addresses)
+{
+        for (size_t i = 0; c->rados && i < addresses->n; i++) {
+                char address[CEPH_ENTRY_MAX];
+                BlocklistEntry entry;
+
+                entry_of_address(addresses->items[i], address);
+                if (blocklist_find(c, address, &entry, NULL) >= 0 && entry.owner == BLOCKLIST_FOREIGN)
+                        return fencing_answer(f, true, METHOD, "somebody else has blocklisted %s until %s", address,
+                                              entry.until);
+        }
+        return fencing_answer(f, false, METHOD, "the OSD map lacks %s", fencing_get(f, "addresses"));
 }
 
 static int connect_and_change(CephCluster *c, const char *action, const StrList *addresses, STORAGED_ERR)
 {
-        int r = ceph_cluster_connect(c, err);
-
-        if (r < 0 || str_eq(action, "fence-check"))
-                return r;
-        return str_eq(action, "fence-probe") ? check_right(c, "add", err)
-                                             : change_all(c, addresses, str_eq(action, "fence"), err);
+        TRY(ceph_cluster_connect(c, err));
+        if (str_eq(action, "fence-check"))
+                return 0;
+        if (str_eq(action, "fence-probe"))
+                return check_right(c, "add", err);
+        if (str_eq(action, "fence-probe-undo"))
+                return check_right(c, "rm", err);
+        return change_all(c, addresses, str_eq(action, "fence"), err);
 }
 
 static bool change_with_keyring(const CephCluster *c, const char *keyring, const char *action, const StrList *addresses)
@@ -440,7 +469,52 @@ static bool change_as_other(const CephCluster *c, const char *action, const StrL
         return false;
 }
 
-int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR)
+/* Whether this node could remove the entries that it would add for the storage, whose user may not remove them. */
+static bool may_undo_as_other(CephCluster *c)
+{
+        /* The user adds the entries of takeovers itself. A node lifts those only as that user or as client.admin. */
+        if (!is_denied(check_right(c, "add", NULL)))
+                return lift_as_admin(c, NULL, NULL) >= 0;
+        return change_as_other(c, "fence-probe-undo", NULL) || !change_as_other(c, "fence-probe", NULL);
+}
+
+static int probe_undo(CephCluster *c, const FencingCall *f, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        CEPH_WATCH(&c->watch, CEPH_LONG_MS, "use the blocklist");
+        TRY(ceph_cluster_connect(c, err));
+        r = check_right(c, "rm", &why);
+        if (r < 0 && !is_denied(r))
+                return error_set(err, r, "%s", why.text);
+        if (r >= 0 || may_undo_as_other(c))
+                return fencing_answer(f, false, METHOD, "entries can be removed");
+        return fencing_answer(f, true, METHOD,
+                              "client.%s may not remove entries from Ceph's blocklist: add '%s' to its mon caps with "
+                              "`ceph auth caps`",
+                              c->user, BLOCKLIST_REMOVAL_CAP);
+}
+
+/* Whether the addresses of the node that is to be fenced are all listed already, so that no right is needed. */
+static bool is_listed_already(CephCluster *c, const FencingCall *f)
+{
+        AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
+
+        if (!c->rados || fencing_get_addresses(f, "addresses", &addresses, NULL) < 0)
+                return false;
+        for (size_t i = 0; i < addresses.n; i++) {
+                char address[CEPH_ENTRY_MAX];
+                BlocklistEntry entry;
+
+                entry_of_address(addresses.items[i], address);
+                if (blocklist_find(c, address, &entry, NULL) < 0 || entry.owner == BLOCKLIST_ABSENT)
+                        return false;
+        }
+        return true;
+}
+
+static int change_blocklist(CephCluster *c, const FencingCall *f, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -451,15 +525,20 @@ int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR)
                 return r;
         CEPH_WATCH(&c->watch, CEPH_LONG_MS, "use the blocklist");
         r = connect_and_change(c, f->action, &addresses, &why);
+        if (is_denied(r) && is_probe && is_listed_already(c, f))
+                return 0;
         if (is_denied(r) && (c->rados || is_undo) && change_as_other(c, f->action, &addresses))
                 r = 0;
         if (r < 0)
                 return error_set(err, r, "%s", why.text);
-        if (is_probe || is_undo)
+        if (is_probe)
                 return 0;
-        r = confirm_all(c, &addresses, err);
-        return r < 0 ? r
-                     : fencing_answer(f, true, "Ceph blocklist", "the OSD map lists %s", fencing_get(f, "addresses"));
+        return is_undo ? answer_unfence(c, f, &addresses) : confirm_all(c, f, &addresses, err);
+}
+
+int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR)
+{
+        return str_eq(f->action, "fence-probe-undo") ? probe_undo(c, f, err) : change_blocklist(c, f, err);
 }
 
 int ceph_fence_answer_trial(const FencingCall *f, const char *method, int code)

@@ -36,7 +36,9 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
 int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR);
 /* A finding if the user may not add to the blocklist, which librbd does to break the lock of a dead client. */
 int ceph_fence_report(CephCluster *c, storaged_finding_fn fn, void *userdata);
-#define CEPH_FENCING_ACTIONS FENCING_ACTIONS, FENCING_ACTION("fence-probe", "Check the right to use the blocklist.")
+#define CEPH_FENCING_ACTIONS                                                                        \
+        FENCING_ACTIONS, FENCING_ACTION("fence-probe", "Check the right to add to the blocklist."), \
+                FENCING_ACTION("fence-probe-undo", "Check the right to remove entries from the blocklist.")
 /* These actions, except fence-try. Connects, and sets its own watch. */
 int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR);
 /* Answers fence-try by the result of a write. Returns `code` if that proves nothing. */

@@ -58,9 +58,10 @@ int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, S
 
 /*
  * Sends the answer of a fencing action as JSON. If the storage can be read but a test write has failed, `write_error`
- * is that write's error. Otherwise it is 0.
+ * is that write's error. Otherwise it is 0. `end_s` is 0 unless the storage will end the fence by itself.
  */
-static int answer(const FencingCall *f, bool is_refused, int write_error, const char *method, const char *proof)
+static int answer(const FencingCall *f, bool is_refused, int write_error, const char *method, const char *proof,
+                  int64_t end_s)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
@@ -70,6 +71,8 @@ static int answer(const FencingCall *f, bool is_refused, int write_error, const 
                 jsonw_add_uint(&b, "readable", 1);
         if (write_error == -EROFS)
                 jsonw_add_uint(&b, "read-only", 1);
+        if (end_s > 0)
+                jsonw_add_uint(&b, "ends", (uint64_t) end_s);
         jsonw_add_string(&b, "method", method);
         jsonw_add_string(&b, "proof", proof);
         jsonw_object_end(&b);
@@ -78,7 +81,12 @@ static int answer(const FencingCall *f, bool is_refused, int write_error, const 
 
 int fencing_answer_readable(const FencingCall *f, const char *method, int write_error)
 {
-        return answer(f, true, write_error, method, strerror(-write_error));
+        return answer(f, true, write_error, method, strerror(-write_error), 0);
+}
+
+int fencing_answer_until(const FencingCall *f, const char *method, const char *proof, int64_t end_s)
+{
+        return answer(f, true, 0, method, proof, end_s);
 }
 
 int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
@@ -89,5 +97,5 @@ int fencing_answer(const FencingCall *f, bool is_refused, const char *method, co
         va_start(ap, fmt);
         (void) vsnprintf(proof, sizeof(proof), fmt, ap);
         va_end(ap);
-        return answer(f, is_refused, 0, method, proof);
+        return answer(f, is_refused, 0, method, proof, 0);
 }

@@ -29,6 +29,8 @@ const char *fencing_get(const FencingCall *f, const char *key);
 int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, STORAGED_ERR);
 /* Answers `fence-try` with the result that the write was refused, but a read has succeeded. */
 int fencing_answer_readable(const FencingCall *f, const char *method, int write_error);
+/* Answers `fence` or `fence-check` for a fence that the storage will end by itself, in seconds since 1970. */
+int fencing_answer_until(const FencingCall *f, const char *method, const char *proof, int64_t end_s);
 /* Answers a fencing action. `is_refused` says that the storage refuses the node's writes. */
 int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
         __attribute__((format(printf, 4, 5)));

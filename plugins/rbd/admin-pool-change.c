@@ -13,6 +13,7 @@
 #include <rbd/librbd.h>
 #include <sys/stat.h>
 
+#include "common-ceph/ceph-blocklist.h"
 #include "rbd/store.h"
 #include "wire/json-rows.h"
 
@@ -154,12 +155,14 @@ static int make_data_pool(Admin *a, NewPool *p, STORAGED_ERR)
         return r;
 }
 
-static json_object *client_caps(const NewPool *p)
+/* `existing` is the answer of `auth get`, or NULL. A user that an earlier release has made keeps its narrower caps. */
+static json_object *client_caps(const NewPool *p, json_object *existing)
 {
+        const char *mon = json_get_string(json_get(json_get_row(existing, 0), "caps"), "mon");
         json_object *caps = json_object_new_array();
 
         json_append(caps, "mon");
-        json_append(caps, "profile rbd");
+        json_append(caps, "%s", str_eq(mon, "profile rbd") ? mon : "profile rbd, " BLOCKLIST_REMOVAL_CAP);
         json_append(caps, "osd");
         if (p->data[0])
                 json_append(caps, "profile rbd pool=%s, profile rbd pool=%s", p->name, p->data);
@@ -210,7 +213,7 @@ static int make_client(Admin *a, NewPool *p, STORAGED_ERR)
         p->has_client = ceph_mon(&a->cluster, &there, NULL, "auth get", "entity", entity, NULL) == -ENOENT;
         json_add_string(o, "prefix", "auth get-or-create");
         json_add_string(o, "entity", entity);
-        json_add_new(o, "caps", client_caps(p));
+        json_add_new(o, "caps", client_caps(p, there));
         r = ceph_mon_object(&a->cluster, o, &answer, err);
         if (r < 0) {
                 p->has_client = false;

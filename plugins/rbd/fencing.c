@@ -162,7 +162,7 @@ int rbdstore_fencing_act(RbdStore *s, const FencingCall *f, STORAGED_ERR)
 {
         if (str_eq(f->action, "fence-try"))
                 return try_write(s, f, err);
-        if (storaged_config_get_bool(f->args, "keep-ceph"))
+        if (storaged_config_get_bool(f->args, "keep-ceph") && !str_skip(f->action, "fence-probe"))
                 return act_on_caps(s, f, err);
         {
                 STORE_WATCH(s, "reach pool '%s'", s->pool);

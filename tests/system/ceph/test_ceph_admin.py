@@ -401,7 +401,7 @@ class Pools(Admin):
         vol = self.d.alloc("kubestore", 100, "", "8M")
         self.assertEqual(vol, "kubestore:vm-100-disk-0")
         user = self.mon("auth get", entity="client.kubestore")[0]
-        self.assertEqual(user["caps"], {"mon": "profile rbd", "osd": "profile rbd pool=kube"})
+        self.assertEqual(user["caps"], {"mon": 'profile rbd, allow command "osd blocklist"', "osd": "profile rbd pool=kube"})
         key = os.path.join(self.d.root, "etc/pve/priv/ceph/kubestore.keyring")
         self.assertEqual(os.stat(key).st_mode & 0o777, 0o600)
         with open(os.path.join(self.d.root, "etc/pve/storage.cfg"), encoding="utf-8") as f:
