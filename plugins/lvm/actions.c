@@ -837,6 +837,7 @@ const struct storaged_action lvm_actions[] = {
         { "check-merge", "Check that a running guest could merge a snapshot.", STORAGE, p_snapshot },
         GROUP_ACTIONS,
         FENCING_ACTIONS,
+        FENCING_ACTION("fence-probe", "Check all that a fence needs, without reserving the LUNs."),
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),
         FENCING_ACTION("fence-withdraw", "Remove this node's reservation key."),
         FENCING_ACTION("fence-lockspaces", "Check that DLM locks nothing here but the fenced groups."),

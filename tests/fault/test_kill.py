@@ -34,7 +34,7 @@ def named_steps():
     elsewhere += ("migration.", "migration-snapshots.")  # test_guest_migrate_kill, test_guest_migrate
     elsewhere += ("thin.", "loan.", "snap.", "resume.")  # lab_thin, lab_thin_room, lab_snapshot_kills, test_in_use
     elsewhere += ("dir.replace.", "dir.activate.before-mount")  # lab_cifs
-    elsewhere += ("export.guest.", "rename.following", "vg.unused", "fencing.probe")  # test_export, test_in_use, lab_lvm, lab_ha
+    elsewhere += ("export.guest.", "rename.following", "vg.unused", "fencing.")  # test_export, test_in_use, lab_lvm, lab_ha
     return sorted(s for s in found if not s.startswith(elsewhere))
 
 

@@ -29,6 +29,7 @@ typedef struct Walk {
         const char *device;
         const ReservationProtocol *protocol; /* NVMe's protocol if any LUN is an NVMe namespace */
         unsigned n_accepted, n_refused;
+        bool is_undo; /* a LUN without reservations has nothing to undo, and is skipped */
 } Walk;
 
 static int fail(const Walk *w, int r, const char *what, STORAGED_ERR)
@@ -46,7 +47,12 @@ static int each_lun(Walk *w, int (*fn)(Walk *w, Reservation *lun, STORAGED_ERR),
                 if (w->vg->pvs[i].is_missing)
                         continue;
                 w->device = w->vg->pvs[i].device;
-                r = fail(w, reservation_init(&lun, w->device), "read the reservation of", err);
+                r = reservation_init(&lun, w->device);
+                if (w->is_undo && (r == -ENOTBLK || r == -EOPNOTSUPP)) {
+                        r = 0;
+                        continue;
+                }
+                r = fail(w, r, "read the reservation of", err);
                 if (lun.protocol == &reservation_nvme)
                         w->protocol = lun.protocol;
                 if (r >= 0)
@@ -179,19 +185,43 @@ static uint64_t find_foreign_key(const Walk *w, const Reservation *lun)
         return 0;
 }
 
-static int check_others(Walk *w, Reservation *lun, STORAGED_ERR)
+static int compare_paths(const Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        return fail(w, reservation_compare_paths(lun), "rely on", err);
+}
+
+/* Checks all that a fence needs of the LUN. The fence and its dry run both begin with this. */
+static int check_preconditions(Walk *w, Reservation *lun, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
 
         if (strlist_split(&words, fencing_get(w->call, "needed-keys"), ",=") < 0 || words.n == 0)
                 return error_set_param(err, -EINVAL, "needed-keys", "the keys of the nodes that stay are missing");
+        TRY(compare_paths(w, lun, err));
+        TRY(check_not_foreign(w, lun, err));
+        if (lun->lacks_type)
+                return error_set(err, -EPROTONOSUPPORT,
+                                 "%s lacks the reservation type 'write exclusive, all registrants'", w->device);
         for (size_t i = 0; lun->type == 0 && i + 1 < words.n; i += 2)
                 if (!reservation_has_key(lun, strtoull(words.items[i + 1], NULL, 16)))
-                        return error_set(err, -EBUSY,
+                        return error_set(err, -ENOKEY,
                                          "a reservation would also lock out node '%s', which has no key on %s: "
                                          "start that node, or fence it too",
                                          words.items[i], w->device);
-        return check_not_foreign(w, lun, err);
+        return 0;
+}
+
+/*
+ * The dry run of a fence. A real fence shows whether its reservation has reached all paths. So if no node is about to
+ * be fenced, a registration is watched instead.
+ */
+static int probe(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        TRY(register_key(w, lun, err));
+        TRY(fail(w, reservation_read(lun), "read the reservation of", err));
+        if (!*fencing_get(w->call, "member"))
+                TRY(fail(w, reservation_check_shared(lun, w->key), "rely on", err));
+        return check_preconditions(w, lun, err);
 }
 
 static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
@@ -214,8 +244,10 @@ static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
 
 static int confirm(Walk *w, Reservation *lun, STORAGED_ERR)
 {
-        uint64_t stranger = find_foreign_key(w, lun);
+        uint64_t stranger;
 
+        TRY(compare_paths(w, lun, err));
+        stranger = find_foreign_key(w, lun);
         if (lun->type != RESERVATION_TYPE)
                 return error_set(err, -EBUSY, "%s is not reserved", w->device);
         return stranger ? error_set(err, -EBUSY, "the key " KEY " is registered on %s", stranger, w->device) : 0;
@@ -223,14 +255,7 @@ static int confirm(Walk *w, Reservation *lun, STORAGED_ERR)
 
 static int release(Walk *w, Reservation *lun, STORAGED_ERR)
 {
-        int r;
-
-        if (lun->type != RESERVATION_TYPE)
-                return 0;
-        r = reservation_register(lun, w->key);
-        if (r >= 0)
-                r = reservation_release(lun, w->key);
-        return fail(w, r, "release the reservation of", err);
+        return fail(w, reservation_release(lun, w->key), "release the reservation of", err);
 }
 
 static int try_write(Walk *w, Reservation *lun, STORAGED_ERR)
@@ -255,7 +280,7 @@ static int act_check(Lvm *l, Walk *w, STORAGED_ERR)
 
 static int act_fence(Lvm *l, Walk *w, STORAGED_ERR)
 {
-        TRY(each_lun(w, check_others, err));
+        TRY(each_lun(w, check_preconditions, err));
         TRY(each_lun(w, shut_out, err));
         return act_check(l, w, err);
 }
@@ -297,12 +322,6 @@ static int act_unlock(Lvm *l, Walk *w, STORAGED_ERR)
         return r;
 }
 
-/* Turns "reservations are not supported" into success, because such a LUN has nothing to undo. */
-static int ignore_unsupported(int r)
-{
-        return r == -ENOTBLK || r == -EOPNOTSUPP ? 0 : r;
-}
-
 int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
 {
         Walk w = { .call = f,
@@ -325,8 +344,8 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
                                       l->vg);
         if (r == -ENOENT && (str_eq(f->action, "fence-withdraw") || str_eq(f->action, "fence-register")))
                 /*
-                 * Succeed, because this node sees no LUN of the group. If it does need a key, check_others() reports
-                 * the missing key.
+                 * Succeed, because this node sees no LUN of the group. If it does need a key, check_preconditions()
+                 * reports the missing key.
                  */
                 return 0;
         if (r < 0)
@@ -341,9 +360,12 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
                 return error_set(err, -EINVAL, "node '%s' has no reservation key: it is in no cluster", l->host->node);
         if (str_eq(f->action, "fence-register"))
                 return each_lun(&w, register_key, err);
+        if (str_eq(f->action, "fence-probe"))
+                return each_lun(&w, probe, err);
+        w.is_undo = !str_eq(f->action, "fence");
         if (str_eq(f->action, "fence-withdraw"))
-                return ignore_unsupported(each_lun(&w, withdraw_key, err));
+                return each_lun(&w, withdraw_key, err);
         if (str_eq(f->action, "unfence"))
-                return storaged_config_get_bool(f->args, "last") ? ignore_unsupported(each_lun(&w, release, err)) : 0;
+                return storaged_config_get_bool(f->args, "last") ? each_lun(&w, release, err) : 0;
         return act_fence(l, &w, err);
 }

@@ -8,6 +8,8 @@
  * `by` is the node that has fenced it; `alone` is 1 if that node had no majority; `automatic` is 1 if HA has made
  * the fence, and so ends it, too. `only` limits such a fence to the storages of the guests that HA has recovered.
  * ROW is {"fenced", "method", "proof", "place", "params"}; it has `params` once the storage may have been changed.
+ * A row that is not fenced has "lapsed" if the storage had confirmed the fence before, and "added" if the storage came
+ * after the fence. "ends" is when the storage will end the fence by itself, and "restored" when it was last restored.
  */
 #include "base/paths.h"
 #include "base/str.h"

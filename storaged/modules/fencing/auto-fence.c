@@ -203,9 +203,11 @@ int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struc
         int r = job_fencing_state_load(j, &fencing_state, err);
 
         if (r >= 0 && is_gone_unfenced(job_get_core(j), &fencing_state, node))
-                r = job_fencing_list_able(j, storages, &able, NULL, err);
-        if (r < 0 || able.n == 0)
+                r = job_fencing_list_able(j, node, storages, &able, NULL, err);
+        if (r < 0)
                 return r;
+        if (able.n == 0)
+                return 0;
         r = is_silent(j, &fencing_state, node, err);
         return r <= 0 ? r : run_task(j, STEP_FENCE_SILENT, node, NULL, err);
 }
@@ -216,7 +218,7 @@ int job_fence_for_recovery(Job *j, const char *node, const StrList *storages, st
         int r;
 
         /* If the guest can't start anyway, a fence on its other storages would only harm the node's other guests. */
-        TRY(job_fencing_list_able(j, storages, &able, &silent, err));
+        TRY(job_fencing_list_able(j, node, storages, &able, &silent, err));
         VEC_EACH (storage, storages)
                 if (!strlist_has(&able, *storage) && !strlist_has(&silent, *storage))
                         return error_set(err, -EOPNOTSUPP, "storage '%s' can't fence", *storage);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The functions of cutoff.c that fence-node.c uses, too. The caller must have loaded the FencingState with
- * job_fencing_state_lock().
+ * The functions of cutoff.c that this module's other files use, too. For those that change a storage or the record of
+ * fences, the caller must have loaded the FencingState with job_fencing_state_lock().
  */
 #include "modules/fencing/cutoff.h"
 #include "modules/fencing/fencing-state.h"
@@ -29,6 +29,18 @@ int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err);
  * there is no answer.
  */
 int cutoff_is_refused(const Cutoff *x);
+/*
+ * Checks all that cutoff_run() needs of the storage, with the same code, and shuts nobody out. If `x->node` is "", the
+ * result holds for each node that may use the storage. -ENOKEY: a node has no reservation key on a LUN.
+ */
+int cutoff_dry_run(const Cutoff *x, struct storaged_error *err);
+/*
+ * Asks the storage whether it still enforces the recorded fence. *ret_params gets the parameters that it has confirmed,
+ * which name the keys of nodes that were admitted since, too.
+ */
+int cutoff_confirm(const Cutoff *x, CutoffProof *ret, json_object **ret_params, struct storaged_error *err);
+/* Whether cutoff_confirm() can be called: the node that would ask the storage may run an older release. */
+bool cutoff_can_confirm(const Cutoff *x);
 /* Cuts the node off one storage. Saves the result, even a failure, in the storage's row in the record of fences. */
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err);
 /*

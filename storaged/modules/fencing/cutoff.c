@@ -12,11 +12,14 @@
 
 #include <errno.h>
 
+#include "base/clock.h"
 #include "base/fault.h"
+#include "base/log.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/each.h"
+#include "core/nodes/releases.h"
 #include "core/storage/vg-nodes.h"
 #include "core/volume/held.h"
 #include "modules/fencing/rules.h"
@@ -103,6 +106,7 @@ static void take_proof(json_object *answer, CutoffProof *ret)
         (void) snprintf(ret->text, sizeof(ret->text), "%s", text ? text : "");
         ret->can_read = json_get_int(answer, "readable", 0) == 1;
         ret->is_read_only = json_get_int(answer, "read-only", 0) == 1;
+        ret->end_s = json_get_uint(answer, "ends", 0);
 }
 
 /* --- collecting the network addresses and reservation keys for a fence */
@@ -218,19 +222,37 @@ static const char *get_place(const Cutoff *x)
         return vg ? vg : x->storage;
 }
 
+static json_object *get_row(const Cutoff *x)
+{
+        return fenced_get_row(x->fencing_state->fenced, x->node, x->storage);
+}
+
+/* Whether the storage has confirmed this fence at some time. */
+static bool was_confirmed(json_object *row)
+{
+        return json_get(row, "method") || json_get(row, "lapsed");
+}
+
 /*
- * Saves the storage's entry in the record of fences. `method` is NULL if the node is not fenced. `params` is borrowed,
- * and NULL if the storage was not changed.
+ * Saves the storage's entry in the record of fences. `fence` is NULL if the node is not fenced, and `failure` then says
+ * why. `params` is borrowed, and NULL if the storage was not changed.
  */
-static int save_row(const Cutoff *x, const char *method, const char *proof, json_object *params,
+static int save_row(const Cutoff *x, const CutoffProof *fence, const char *failure, json_object *params,
                     struct storaged_error *err)
 {
         AUTO_JSON *row = json_object_new_object();
+        const char *method = fence ? fence->method : NULL, *proof = fence ? fence->text : failure;
+        json_object *old = get_row(x);
         char shown[STORAGED_ERROR_TEXT];
 
         JSON_SET(row, J_BOOL01("fenced", method), J_STRING("method", method),
                  J_STRING("proof", str_show(proof, strlen(proof), shown, sizeof(shown))),
-                 J_STRING("place", get_place(x)));
+                 J_STRING("place", get_place(x)), J_COPY("restored", old));
+        if (fence)
+                JSON_SET(row, J_IF(fence->end_s > 0, J_UINT("ends", fence->end_s)));
+        else
+                JSON_SET(row, J_IF(params && was_confirmed(old), J_BOOL01("lapsed", true)),
+                         J_IF(may_offer(x, "fence"), J_COPY("added", old)));
         if ((params && json_add(row, "params", json_object_get(params)) < 0) ||
             json_add(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), x->storage, TAKE(row)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -399,6 +421,92 @@ static int pass(const char *point, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%s: %s", point, strerror(-r)) : 0;
 }
 
+/* Lets the plugin check its preconditions for the fence. Succeeds if the plugin has no such check. */
+static int probe(const Cutoff *x, struct storaged_error *err)
+{
+        const char *agent = pick_agent(x);
+        AUTO_JSON *params = NULL;
+
+        if (!offers_group_step(x, "fence-probe") || !release_is_current(job_get_core(x->job), agent))
+                return 0;
+        TRY(make_params(x, &params, err));
+        return act(x, agent, "fence-probe", params, NULL, err);
+}
+
+int cutoff_dry_run(const Cutoff *x, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        if (uses_keys(x) && !offers_group_step(x, "fence-probe"))
+                return act(x, pick_agent(x), "fence-register", NULL, NULL, err);
+        r = probe(x, &why);
+        if (r != -ENOKEY)
+                return r < 0 ? error_set(err, r, "%s", why.text) : 0;
+        /* A fence always begins with this step. Here it is taken only when needed, because each node probes often. */
+        why = (struct storaged_error) STORAGED_ERROR_INIT;
+        if (register_others(x, &why) >= 0)
+                return probe(x, err);
+        TRY(job_check_stop(x->job, err));
+        return error_set(err, -ENOKEY, "%s", why.text);
+}
+
+bool cutoff_can_confirm(const Cutoff *x)
+{
+        return may_offer(x, "fence-check") && json_get(get_row(x), "params") &&
+               release_is_current(job_get_core(x->job), pick_agent(x));
+}
+
+/* Adds the keys of the nodes that have joined, or were unfenced, since `params` were recorded. */
+static int add_later_keys(const Cutoff *x, json_object *params)
+{
+        AUTO(strlist_deinit) StrList keys = STRLIST_INIT;
+        AUTO_JSON *now = json_empty_object();
+        size_t n_recorded;
+
+        TRY(add_keys(x, now));
+        TRY(merge(&keys, json_get_string(params, "other-keys"), NULL));
+        n_recorded = keys.n;
+        TRY(merge(&keys, json_get_string(now, "other-keys"), NULL));
+        return keys.n > n_recorded ? add_list(params, "other-keys", &keys) : 0;
+}
+
+int cutoff_confirm(const Cutoff *x, CutoffProof *ret, json_object **ret_params, struct storaged_error *err)
+{
+        AUTO_JSON *params = NULL, *answer = NULL;
+
+        if (json_object_deep_copy(json_get(get_row(x), "params"), &params, NULL) < 0 || add_later_keys(x, params) < 0)
+                return error_oom(err);
+        TRY(job_fencing_step(x->job, &(FencingStep) { pick_agent(x), x->storage, "fence-check", params }, &answer,
+                             err));
+        if (ret)
+                take_proof(answer, ret);
+        if (ret_params)
+                *ret_params = TAKE(params);
+        return 0;
+}
+
+/* Makes the storage refuse the node. For `params`, see attempt(). */
+static int change_storage(const Cutoff *x, json_object **params, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *ours = NULL;
+        int r;
+
+        /* If the probe fails, even by a timeout, the storage is certainly unchanged, and `unfence` need not reach it.
+         */
+        if (!(x->flags & CUTOFF_KEEP_CEPH))
+                TRY(probe(x, err));
+        TRY(make_params(x, &ours, err));
+        TRY(save_row(x, NULL, "not finished", ours, err));
+        TRY(pass("cutoff.noted", err));
+        r = act(x, pick_agent(x), "fence", ours, ret, err);
+        if (uses_keys(x) || (r != -EOPNOTSUPP && r != -EINVAL)) {
+                json_object_put(*params);
+                *params = TAKE(ours);
+        }
+        return r;
+}
+
 /*
  * Tries the fence once. *params has the parameters of an earlier attempt or NULL, and is replaced if the storage may
  * have been changed.
@@ -406,21 +514,14 @@ static int pass(const char *point, struct storaged_error *err)
 static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, struct storaged_error *err)
 {
         bool has_keys = uses_keys(x);
-        AUTO_JSON *answer = NULL, *ours = NULL;
+        AUTO_JSON *answer = NULL;
         int r;
 
         if (has_keys)
                 TRY(register_others(x, err));
         else
                 TRY(cutoff_check_own_access(x, err));
-        TRY(make_params(x, &ours, err));
-        TRY(save_row(x, NULL, "not finished", ours, err));
-        TRY(pass("cutoff.noted", err));
-        r = act(x, pick_agent(x), "fence", ours, &answer, err);
-        if (has_keys || (r != -EOPNOTSUPP && r != -EINVAL)) {
-                json_object_put(*params);
-                *params = TAKE(ours);
-        }
+        r = change_storage(x, params, &answer, err);
         if (r == -EOPNOTSUPP && !has_keys &&
             /*
              * A read-only export is enough only for a fence. A node that is being separated from the cluster must lose
@@ -437,17 +538,30 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
         return try_both_sides(x, ret, err);
 }
 
+/* Whether a fence that has lapsed is really gone. Otherwise the storage was only out of reach for a while. */
+static bool is_gone(const Cutoff *x)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        return json_get(get_row(x), "lapsed") && cutoff_can_confirm(x) && cutoff_confirm(x, NULL, NULL, &ignored) < 0;
+}
+
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
 {
-        AUTO_JSON *params =
-                json_object_get(json_get(fenced_get_row(x->fencing_state->fenced, x->node, x->storage), "params"));
+        AUTO_JSON *params = json_object_get(json_get(get_row(x), "params"));
         struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const bool was_gone = is_gone(x);
         int r = attempt(x, &params, ret, err);
 
-        if (r >= 0)
-                return save_row(x, ret->method, ret->text, params, err);
-        (void) save_row(x, NULL, err->text, params, &ignored); /* the first error matters more */
-        return r;
+        if (r < 0) {
+                (void) save_row(x, NULL, err->text, params, &ignored); /* the first error matters more */
+                return r;
+        }
+        if (was_gone) {
+                log_error("storage '%s' had lost the fence of node '%s', which is restored", x->storage, x->node);
+                JSON_SET(get_row(x), J_UINT("restored", clock_usec(CLOCK_REALTIME) / USEC_PER_SEC));
+        }
+        return save_row(x, ret, NULL, params, err);
 }
 
 /*
@@ -511,6 +625,60 @@ static bool is_last(const Cutoff *x)
         return true;
 }
 
+/* Whether the node is online, and the storage accepts its trial write. */
+static bool can_write(const Cutoff *x)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        CutoffProof trial;
+
+        return fencing_state_is_online(job_get_core(x->job), x->node) &&
+               job_cutoff_try(x->job, x->node, x->storage, &trial, &ignored) == CUTOFF_E_WRITTEN;
+}
+
+/*
+ * Registers the node's key on LUNs that stay reserved for another fence. An offline node does that by itself when it
+ * returns.
+ */
+static int admit(const Cutoff *x, struct storaged_error *err)
+{
+        AUTO_JSON *params = JSON_OBJECT(J_STRING("admitted", "1"));
+
+        if (is_last(x) || !fencing_state_is_online(job_get_core(x->job), x->node))
+                return 0;
+        return act(x, x->node, "fence-register", params, NULL, err);
+}
+
+/* Verifies an unfence for which the plugin has given no proof of its own, such as that of an export hook. */
+static int check_lifted(const Cutoff *x, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const StorageConfig *s = find_storage(x);
+        CutoffProof proof;
+
+        if (!s || fencing_may_be_read_only(s->contents, storage_config_get(s, "options")))
+                return 0; /* the storage may refuse the node's writes without a fence, too */
+        if (!cutoff_can_confirm(x) || cutoff_confirm(x, &proof, NULL, &ignored) < 0 || can_write(x))
+                return job_check_stop(x->job, err);
+        return error_set(err, -EBUSY, "the storage still refuses node '%s': %.800s", x->node, proof.text);
+}
+
+/*
+ * Whether a failed undo does not matter, because the storage has never confirmed the fence: it accepts the node's
+ * writes, or it is disabled and not known to refuse them.
+ */
+static bool is_without_effect(const Cutoff *x, int failure)
+{
+        const StorageConfig *s = find_storage(x);
+        int refused;
+
+        if (!s || was_confirmed(get_row(x)))
+                return false;
+        if (uses_keys(x))
+                return s->is_disabled && failure == -ENOENT;
+        refused = cutoff_is_refused(x);
+        return refused == 0 || (refused < 0 && s->is_disabled);
+}
+
 /*
  * Undoes the fence of the storage that `row` describes. The node from pick_agent() is asked to do so even if the local
  * node lacks the storage's plugin.
@@ -519,20 +687,31 @@ static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         json_object *params = json_get(row, "params");
+        AUTO_JSON *answer = NULL;
         int r;
 
         if (!json_object_is_type(params, json_type_object))
                 return 0;
         if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
                 return error_oom(err);
-        r = act(x, pick_agent(x), "unfence", params, NULL, &why);
+        r = act(x, pick_agent(x), "unfence", params, &answer, &why);
         /*
          * There is nothing to undo if the storage's type can't fence. An interrupted attempt leaves parameters in the
          * record of fences even for such a type.
          */
-        if (r == -EOPNOTSUPP && !json_get(row, "method") && !fencing_step_is_offered(find_storage(x), "unfence"))
+        if (r == -EOPNOTSUPP && !was_confirmed(row) && !fencing_step_is_offered(find_storage(x), "unfence"))
                 return 0;
-        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
+        if (r < 0 && is_without_effect(x, r)) {
+                job_log(x->job, "%s: it has never confirmed the fence, so this is ignored: %s", x->storage, why.text);
+                return job_check_stop(x->job, err);
+        }
+        if (r < 0)
+                return error_set(err, r, "%s", why.text);
+        if (json_get_int(answer, "refused", 0) == 1)
+                job_log(x->job, "%s: warning: %s", x->storage, json_get_string(answer, "proof"));
+        if (json_get(answer, "proof") || !is_user(x, x->node) || json_get(params, "keep-ceph"))
+                return 0;
+        return uses_keys(x) ? admit(x, err) : check_lifted(x, err);
 }
 
 int cutoff_revert(const Cutoff *x, struct storaged_error *err)

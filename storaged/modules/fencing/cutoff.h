@@ -12,6 +12,7 @@ typedef struct CutoffProof {
         char text[STORAGED_ERROR_TEXT];
         bool can_read;     /* a trial write was refused, but a read has succeeded */
         bool is_read_only; /* the storage refused the write as read-only, and not for lack of permission */
+        uint64_t end_s;    /* when the storage will end the fence by itself, in seconds since 1970; or 0 */
 } CutoffProof;
 
 enum {

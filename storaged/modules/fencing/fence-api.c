@@ -85,9 +85,17 @@ static const ParamSpec unfence_params[] = {
         { 0 },
 };
 
-static const char *const actions[] = { "fence",          "fence-lockspaces", "fence-probe",
-                                       "fence-register", "fence-try",        "fence-unlock",
-                                       "fence-withdraw", "unfence",          NULL };
+static const char *const actions[] = { "fence",
+                                       "fence-check",
+                                       "fence-lockspaces",
+                                       "fence-probe",
+                                       "fence-probe-undo",
+                                       "fence-register",
+                                       "fence-try",
+                                       "fence-unlock",
+                                       "fence-withdraw",
+                                       "unfence",
+                                       NULL };
 
 static const ParamSpec step_params[] = {
         { .name = "storage", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Storage id." },

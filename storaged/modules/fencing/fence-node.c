@@ -27,6 +27,7 @@
 #include "modules/fencing/locks.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
+#include "modules/fencing/upkeep.h"
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/store.h"
 #include "wire/json-literal.h"
@@ -99,6 +100,14 @@ static int list_storages(Job *j, const char *node, StrList *ret, struct storaged
         }
         if (ret->n == 0)
                 job_log(j, "node %s shares no storage with other nodes", node);
+        return 0;
+}
+
+int job_fence_node_list_storages(Job *j, json_object *fenced, const char *node, StrList *ret,
+                                 struct storaged_error *err)
+{
+        TRY(list_storages(j, node, ret, err));
+        (void) fenced_limit_storages(fenced, node, ret);
         return 0;
 }
 
@@ -225,7 +234,10 @@ static int set_state(Job *j, FencingState *fencing_state, const char *node, cons
                      struct storaged_error *err)
 {
         TRY(cutoff_enter(fencing_state, node, state, err));
-        return job_fencing_state_save(j, fencing_state, err);
+        TRY(job_fencing_state_save(j, fencing_state, err));
+        /* Not every kind of cluster directory reports the change, and the checks of the fence have to begin. */
+        background_task_schedule(job_get_core(j), &fencing_background_task, 0);
+        return 0;
 }
 
 /* Returns whether a storage refuses writes from this partition of the cluster. */
@@ -326,24 +338,41 @@ enum fence_kind {
          * on them.
          */
         FENCE_KIND_RETRY,
+        FENCE_KIND_DUE, /* like a retry, but only of the storages that follow_up_list_due() names */
 };
+
+/* The administrator's new fence covers all storages, and acknowledges the alarm about an earlier loss of the fence. */
+static void forget_history(json_object *entry)
+{
+        if (!entry)
+                return;
+        json_object_object_del(entry, "only");
+        json_object_object_foreach (json_get(entry, "storages"), id, row)
+                if (*id)
+                        json_object_object_del(row, "restored");
+}
 
 static int fence(Job *j, FencingState *fencing_state, const char *node, enum fence_kind kind,
                  struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, open = STRLIST_INIT, done = STRLIST_INIT;
         const Membership *members = job_get_core(j)->members;
-        bool is_retry = kind == FENCE_KIND_RETRY, is_limited;
+        bool is_retry = kind == FENCE_KIND_RETRY || kind == FENCE_KIND_DUE, is_limited;
 
-        if (kind == FENCE_KIND_NEW && json_get(fencing_state->fenced, node))
-                json_object_object_del(json_get(fencing_state->fenced, node), "only");
+        if (kind == FENCE_KIND_NEW)
+                forget_history(json_get(fencing_state->fenced, node));
         TRY(list_storages(j, node, &storages, err));
         is_limited = fenced_limit_storages(fencing_state->fenced, node, &storages);
         if (str_eq(json_get_string(json_get(fencing_state->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
-        if (is_retry)
+        if (kind == FENCE_KIND_DUE)
+                follow_up_list_due(job_get_core(j), fencing_state, node, &open);
+        VEC_EACH (storage, &open)
+                if (!strlist_has(&storages, *storage))
+                        strlist_append(&storages, *storage);
+        if (kind == FENCE_KIND_RETRY)
                 TRY(filter_proven(fencing_state, node, &storages, false, &open, err));
-        else
+        if (!is_retry)
                 TRY(begin_fence(j, fencing_state, node, &storages, kind == FENCE_KIND_AUTOMATIC, err));
         TRY(sweep(j, &(Sweep) { fencing_state, node, is_retry ? &open : &storages, cut_off_storage }, err));
         TRY(filter_proven(fencing_state, node, &storages, true, &done, err));
@@ -423,7 +452,7 @@ static int list_unrecorded(Job *j, FencingState *fencing_state, const char *node
                            struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList all = STRLIST_INIT;
-        TRY(list_storages(j, node, &all, err));
+        TRY(job_fence_node_list_storages(j, fencing_state->fenced, node, &all, err));
         VEC_EACH (storage, &all)
                 if (!fenced_get_row(fencing_state->fenced, node, *storage))
                         strlist_append(ret, *storage);
@@ -440,8 +469,12 @@ static int list_unrecorded(Job *j, FencingState *fencing_state, const char *node
 static bool revert_unrecorded(const Cutoff *x, bool is_forced)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = cutoff_revert_unrecorded(x, &why), refused = r < 0 ? cutoff_is_refused(x) : 0;
-        bool is_left = refused > 0 || (refused < 0 && r != -EOPNOTSUPP && !is_forced);
+        const int r = cutoff_revert_unrecorded(x, &why);
+        const StorageConfig *s = config_find(job_get_core(x->job)->config, x->storage);
+        const bool is_disabled = s && s->is_disabled, is_retired = is_disabled && r == -ENOENT;
+        const bool needs_answer = r != -EOPNOTSUPP && !is_forced && !is_disabled;
+        const int refused = r < 0 && !is_retired ? cutoff_is_refused(x) : 0;
+        const bool is_left = refused > 0 || (refused < 0 && needs_answer);
 
         if (r >= 0)
                 job_log(x->job, "%s: no fence is left", x->storage);
@@ -606,6 +639,8 @@ static bool is_alone(const Core *c, const FencingState *fencing_state)
 /* Whether an automatic fence is still needed, after the task has waited for the lock. */
 static bool is_needed(const Core *c, const FencingState *fencing_state, const FenceNode *f)
 {
+        if (f->work == FENCE_NODE_DUE)
+                return follow_up_has_due(c, fencing_state, f->node);
         if (f->work == FENCE_NODE_AGAIN)
                 return follow_up_is_retry_due(c, fencing_state, f->node);
         return f->work != FENCE_NODE_LOST ||
@@ -638,6 +673,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 job_log(j, "node %s no longer needs to be fenced", f->node);
                 return 0;
         }
+        if (f->work == FENCE_NODE_DUE)
+                return fence(j, &fencing_state, f->node, FENCE_KIND_DUE, err);
         if (f->work < FENCE_NODE_UNDO)
                 return fence(j, &fencing_state, f->node,
                              f->work == FENCE_NODE_AGAIN ? FENCE_KIND_RETRY : FENCE_KIND_NEW, err);
@@ -656,7 +693,7 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
         JobSpec spec = { .name = request->work >= FENCE_NODE_UNDO ? "unfence" : "fence",
                          .id = request->node,
                          .has_task = true,
-                         .is_sync = request->work == FENCE_NODE_LOST || request->work == FENCE_NODE_AGAIN,
+                         .is_sync = request->work != FENCE_NODE && request->work < FENCE_NODE_UNDO,
                          .user = request->user,
                          .run = run,
                          .data = f,
@@ -665,6 +702,16 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
         if (f)
                 *f = (FenceNode) { request->work, strdup(request->node), strdup(request->dead_nodes ?: "") };
         job_begin(c, &spec, fn, userdata);
+}
+
+int job_fence_node_task(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err)
+{
+        JobCall *call = job_call_new(j, err, "fencing node %s", node);
+
+        if (!call)
+                return err->code;
+        fence_node_begin(job_get_core(j), &(FenceRequest) { .work = work, .node = node }, job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, NULL, err);
 }
 
 /* --- fencing and unfencing on behalf of the HA manager */

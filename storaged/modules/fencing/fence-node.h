@@ -7,6 +7,7 @@ enum fence_node_work {
         FENCE_NODE,
         FENCE_NODE_LOST,  /* an automatic fence, made only if the node is still offline */
         FENCE_NODE_AGAIN, /* an automatic retry, only of the storages that have failed */
+        FENCE_NODE_DUE,   /* an automatic fence of the storages that have lost it, or were added after it */
         FENCE_NODE_UNDO,
         FENCE_NODE_UNDO_FORCED, /* unfences the node although it has not rebooted */
 };
@@ -23,6 +24,12 @@ typedef struct FenceRequest {
  * reply comes only when the task has ended.
  */
 void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata);
+
+/* Runs an automatic request as a task of its own, and waits for the result. */
+int job_fence_node_task(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err);
+/* Lists the storages that a fence of the node has to cover. `fenced` is the record of fences, which may limit them. */
+int job_fence_node_list_storages(Job *j, json_object *fenced, const char *node, StrList *ret,
+                                 struct storaged_error *err);
 
 /* --- fencing for the HA manager; this runs in the caller's job, whose task log shows the proofs of the fence */
 

@@ -8,10 +8,13 @@
 #include <errno.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/fencing/fencing-state.h"
+#include "modules/fencing/rules.h"
+#include "modules/fencing/upkeep.h"
 #include "modules/guest/inventory.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
@@ -23,6 +26,8 @@ static int add_rows(json_object *rows, json_object *to)
         json_object_object_foreach (rows, id, row) {
                 json_object_object_del(row, "params");
                 json_object_object_del(row, "place");
+                json_object_object_del(row, "lapsed");
+                json_object_object_del(row, "added");
                 if (json_add_string(row, "storage", id) < 0 || json_push(to, json_object_get(row)) < 0)
                         return -ENOMEM;
         }
@@ -161,6 +166,58 @@ static void add_fenced(Problems *list, const FencingState *fencing_state, const 
                     is_back ? "has rebooted and rejoined, but is still" : "is");
 }
 
+static const char *format_time(Problems *list, uint64_t seconds)
+{
+        const time_t t = (time_t) seconds;
+        char text[32] = "";
+        struct tm tm;
+
+        if (gmtime_r(&t, &tm))
+                (void) strftime(text, sizeof(text), "%Y-%m-%d %H:%M UTC", &tm);
+        return problem_text(list, "%s", text);
+}
+
+static void add_restored(Problems *list, const char *node, const char *storage, uint64_t restored_s)
+{
+        const Problem p = { "FENCE_RESTORED",
+                            SEVERITY_ERROR,
+                            .member = node,
+                            .since = restored_s,
+                            .object = problem_text(list, "%s/%s", node, storage),
+                            .remedy = problem_text(list,
+                                                   "power the node off, and check the disks that were taken over "
+                                                   "from it; `pvesm fence %s` then ends this alarm",
+                                                   node),
+                            .alarm = { "fence-restored", node, storage, .is_shared = true, .is_immediate = true } };
+
+        problem_add(list, &p,
+                    "storage '%s' had lost the fence of node '%s', which may have written there until storaged "
+                    "restored the fence at %s",
+                    storage, node, format_time(list, restored_s));
+}
+
+static void add_ending(Problems *list, const char *node, const char *storage, json_object *row)
+{
+        const uint64_t end_s = json_get_uint(row, "ends", 0);
+        Problem p = { "FENCE_ENDS", .member = node, .object = problem_text(list, "%s/%s", node, storage),
+                      .remedy = "reboot the node or power it off before then" };
+
+        if (fencing_ends_soon(end_s, clock_usec(CLOCK_REALTIME) / USEC_PER_SEC))
+                p.alarm = (ProblemAlarm) { "fence-ends", node, storage, .is_error = true, .is_shared = true };
+        problem_add(list, &p, "the fence of node '%s' on storage '%s' (%s) ends at %s, and can't be prolonged", node,
+                    storage, json_get_string(row, "method") ?: "", format_time(list, end_s));
+}
+
+static void check_rows(Problems *list, const char *node, json_object *entry)
+{
+        json_object_object_foreach (json_get(entry, "storages"), id, row) {
+                if (json_get(row, "restored"))
+                        add_restored(list, node, id, json_get_uint(row, "restored", 0));
+                if (json_get(row, "ends") && json_get_int(row, "fenced", 0) == 1)
+                        add_ending(list, node, id, row);
+        }
+}
+
 static void check_majority(Problems *list)
 {
         const Membership *m = list->core->members;
@@ -192,18 +249,21 @@ static void check_record(Problems *list, const FencingState *fencing_state)
                         add_fenced_for_recovery(list, fencing_state, node);
                 else if (fenced_has(fencing_state->fenced, node))
                         add_fenced(list, fencing_state, node, entry);
+                if (fencing_is_in_force(state))
+                        check_rows(list, node, entry);
         }
 }
 
 void problems_of_fences(Problems *list)
 {
-        static const char *const alarms[] = { "node-fenced", "fence-incomplete", "fencing-off" };
+        static const char *const alarms[] = { "node-fenced", "fence-incomplete", "fence-restored", "fence-ends",
+                                              "fencing-off" };
         const Problem damaged = { "FENCE_RECORD_DAMAGED", SEVERITY_ERROR, .object = "state.json" };
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        if (!membership_is_cluster(list->core->members))
+        if (!membership_is_cluster(list->core->members) && !fencing_has_fences(list->core))
                 return;
         check_majority(list);
         r = job_fencing_state_load(list->job, &fencing_state, &why);

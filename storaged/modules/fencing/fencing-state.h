@@ -23,7 +23,7 @@ typedef struct FencingState {
         json_object *fenced; /* the record of fenced nodes (core/nodes/fenced.h) */
         /*
          * The record that each present or former member has published about itself: {NODE: {"boot", "addresses",
-         * "nvme-host", "watchdog"}}.
+         * "nvme-host", "watchdog", "cannot-fence"}}.
          */
         json_object *records;
         RemovedNodes removed;

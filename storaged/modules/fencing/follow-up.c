@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -71,8 +72,9 @@ int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err
 
 /* --- deciding whether this node retries a failed or interrupted fence */
 
-static bool is_keeper(const Core *c, const FencingState *fencing_state, json_object *entry)
+bool follow_up_is_keeper(const Core *c, const FencingState *fencing_state, const char *fenced_node)
 {
+        json_object *entry = json_get(fencing_state->fenced, fenced_node);
         AUTO(freep) KeeperFacts *members = calloc(fencing_state->nodes.n, sizeof(*members));
         size_t n = members ? fencing_state->nodes.n : 0, keeper;
 
@@ -86,6 +88,25 @@ static bool is_keeper(const Core *c, const FencingState *fencing_state, json_obj
         }
         keeper = fencing_pick_keeper(members, n);
         return keeper < n && str_eq(fencing_state->nodes.items[keeper], c->node);
+}
+
+void follow_up_list_due(const Core *c, const FencingState *fencing_state, const char *node, StrList *ret)
+{
+        json_object *entry = json_get(fencing_state->fenced, node);
+
+        if (!fencing_is_in_force(json_get_string(entry, "state")))
+                return;
+        json_object_object_foreach (json_get(entry, "storages"), id, row)
+                if (config_find(c->config, id) && (json_get(row, "lapsed") || json_get(row, "added")))
+                        strlist_append(ret, id);
+}
+
+bool follow_up_has_due(const Core *c, const FencingState *fencing_state, const char *node)
+{
+        AUTO(strlist_deinit) StrList due = STRLIST_INIT;
+
+        follow_up_list_due(c, fencing_state, node, &due);
+        return due.n > 0;
 }
 
 bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, const char *node)
@@ -102,7 +123,7 @@ bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, co
         json_object_object_foreach (json_get(entry, "storages"), id, row)
                 facts.has_failed_storage |= json_get_int(row, "fenced", 0) != 1 &&
                                             fencing_step_may_be_offered(c, config_find(c->config, id), "fence");
-        return fencing_wants_retry(&facts) && is_keeper(c, fencing_state, entry);
+        return fencing_wants_retry(&facts) && follow_up_is_keeper(c, fencing_state, node);
 }
 
 /* --- telling the lock manager DLM that a node it waits for is fenced */

@@ -12,6 +12,11 @@ int follow_up_find_dropped(const char *self, json_object *before, json_object *a
 /* Puts a lost entry back into the record of fences, if a storage confirms that it still refuses the node. */
 int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err);
 
+/* Whether this node is the one that checks and repeats the fence of `node`. */
+bool follow_up_is_keeper(const Core *c, const FencingState *fencing_state, const char *node);
+/* Appends the storages that have lost the node's fence, or that were added after it and don't have it yet. */
+void follow_up_list_due(const Core *c, const FencingState *fencing_state, const char *node, StrList *ret);
+bool follow_up_has_due(const Core *c, const FencingState *fencing_state, const char *node);
 /* Whether this node has to repeat the fence of `node`. */
 bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, const char *node);
 

@@ -5,6 +5,8 @@
 
 typedef struct FencingModuleState {
         struct Fencing *upkeep; /* owned by upkeep.c; NULL in a read-only Core, which runs no background tasks */
+        /* Owned by ability.c: {STORAGE: why it can't fence, or "" if it can}, as this node has last found. Or NULL. */
+        json_object *obstacles;
 } FencingModuleState;
 
 FencingModuleState *fencing_module_state(const Core *c);

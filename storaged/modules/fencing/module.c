@@ -4,6 +4,7 @@
 #include "core/module.h"
 #include "core/problem/problem.h"
 #include "modules/fencing/auto-fence.h"
+#include "modules/fencing/doctor-fencing.h"
 #include "modules/fencing/fence-status.h"
 #include "modules/fencing/module-state.h"
 #include "modules/fencing/power.h"
@@ -28,6 +29,11 @@ static const ProblemCheck problem_checks[] = {
         { 0 },
 };
 
+static const DoctorCheck doctor_checks[] = {
+        { "fencing setup", check_fencing, .order = 195 },
+        { 0 },
+};
+
 const Module fencing_module = {
         .name = "fencing",
         .needs = MODULE_NEEDS("guest", "ha-state"),
@@ -36,6 +42,7 @@ const Module fencing_module = {
                                                     &power_background_task, &fencing_options_background_task),
         .records = fencing_record_kinds,
         .problem_checks = problem_checks,
+        .doctor_checks = doctor_checks,
         .state = &state,
         .hooks = {
                 .add_evidence = watchdog_add_evidence,

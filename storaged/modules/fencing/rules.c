@@ -20,6 +20,9 @@
 #define WATCHDOG_S 60u
 #define DELAY_S 20u
 #define HA_WATCHDOG_S 15u
+#define RECHECK_S 30u
+#define RECHECK_MIN_S 2u
+#define END_NOTICE_S (7 * 86400u)
 /*
  * With HA, fencing starts this many seconds before the lost node's watchdog expires, since the HA manager has to wait
  * until then anyway.
@@ -130,7 +133,7 @@ static int rank_keeper(const KeeperFacts *m)
         if (!m->is_online || m->is_fenced)
                 return 0;
         if (m->has_watchdog)
-                return 3;
+                return m->is_author ? 4 : 3;
         return m->is_author ? 2 : 1;
 }
 
@@ -186,8 +189,26 @@ size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n)
         return found;
 }
 
+bool fencing_is_in_force(const char *state)
+{
+        return str_eq(state, "fencing") || str_eq(state, "incomplete") || str_eq(state, "fenced");
+}
+
+bool fencing_ends_soon(uint64_t end_s, uint64_t now_s)
+{
+        return end_s > 0 && end_s <= now_s + END_NOTICE_S;
+}
+
+uint64_t fencing_get_recheck_usec(uint64_t end_s, uint64_t now_s)
+{
+        if (end_s == 0 || end_s > now_s + RECHECK_S)
+                return RECHECK_S * USEC_PER_SEC;
+        return (end_s > now_s + RECHECK_MIN_S ? end_s - now_s : RECHECK_MIN_S) * USEC_PER_SEC;
+}
+
 bool fencing_is_refusal(int code)
 {
         return code == -EOPNOTSUPP || code == -ENOTBLK || code == -ENOTTY || code == -EINVAL || code == -EOVERFLOW ||
-               code == -EPERM || code == -EACCES || code == -EBUSY;
+               code == -EPERM || code == -EACCES || code == -EBUSY || code == -ENOKEY || code == -ENOSPC ||
+               code == -EXDEV || code == -EPROTONOSUPPORT;
 }

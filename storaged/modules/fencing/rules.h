@@ -90,5 +90,13 @@ typedef struct RescueFacts {
  */
 size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n);
 
+/* Whether the storages have to refuse a node in this state of the record of fences. `state` may be NULL. */
+bool fencing_is_in_force(const char *state);
+
+/* Whether it is time for the alarm about a fence that the storage will end at `end_s`. 0 means that it never will. */
+bool fencing_ends_soon(uint64_t end_s, uint64_t now_s);
+/* The time until a fence is checked again. It is short around `end_s`, because the node can write from then on. */
+uint64_t fencing_get_recheck_usec(uint64_t end_s, uint64_t now_s);
+
 /* Returns whether a probe's error code shows that the storage can't fence. Other errors may be temporary. */
 bool fencing_is_refusal(int code);

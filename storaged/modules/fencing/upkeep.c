@@ -24,11 +24,13 @@
 #include "core/record-kinds.h"
 #include "core/storage/action.h"
 #include "host/uevents.h"
+#include "modules/fencing/ability.h"
 #include "modules/fencing/auto-fence.h"
 #include "modules/fencing/fence-node.h"
 #include "modules/fencing/follow-up.h"
 #include "modules/fencing/idle-watchdog.h"
 #include "modules/fencing/module-state.h"
+#include "modules/fencing/recheck.h"
 #include "modules/fencing/record-kinds.h"
 #include "modules/fencing/fencing-state.h"
 #include "modules/fencing/rules.h"
@@ -216,8 +218,12 @@ static void on_uevent(void *userdata, const Uevent *e)
 {
         Fencing *f = userdata;
 
-        if (!e || may_add_path(e))
-                background_task_schedule(f->core, &keys_background_task, 0);
+        if (e && !may_add_path(e))
+                return;
+        background_task_schedule(f->core, &keys_background_task, 0);
+        /* A path may have returned because the array has restarted, and has forgotten its reservations. */
+        if (!e || str_skip(e->name, "sd") || str_eq(e->dm_action, "PATH_REINSTATED"))
+                recheck_schedule(f->core, true);
 }
 
 /*
@@ -262,7 +268,7 @@ static int follow_fences(Fencing *f, const FencingState *fencing_state, struct s
 {
         const Core *c = f->core;
         char key[FENCING_STATE_KEY_SIZE];
-        bool had_fences = has_fences(f), was_out = json_get(f->fenced, c->node);
+        bool had_fences = has_fences(f), was_out = json_get(f->fenced, c->node), is_first = !f->fenced;
         int r = publish_key(
                 f,
                 fenced_has(fencing_state->fenced, c->node) ? "" : fencing_state_get_key(fencing_state, c, c->node, key),
@@ -274,8 +280,10 @@ static int follow_fences(Fencing *f, const FencingState *fencing_state, struct s
                 background_task_schedule(f->core, &restore_background_task, 0);
         json_object_put(f->fenced);
         f->fenced = json_object_get(fencing_state->fenced);
-        if (has_fences(f))
+        if (has_fences(f)) {
                 schedule_dlm_check(f);
+                recheck_schedule(f->core, is_first);
+        }
         if (has_fences(f) && !ha_is_used(c) && background_task_get_pause(c, &auto_fence_background_task) == 0)
                 background_task_schedule(f->core, &auto_fence_background_task, 0);
         if (had_fences != has_fences(f) || was_out || background_task_get_pause(c, &keys_background_task) > 0)
@@ -288,16 +296,6 @@ static int follow_fences(Fencing *f, const FencingState *fencing_state, struct s
 }
 
 /* --- retrying fences that have failed */
-
-static int run_fence(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err)
-{
-        JobCall *call = job_call_new(j, err, "fencing node %s", node);
-
-        if (!call)
-                return err->code;
-        fence_node_begin(job_get_core(j), &(FenceRequest) { .work = work, .node = node }, job_call_on_reply, call);
-        return job_call_wait(call, NULL, NULL, NULL, err);
-}
 
 /* Lists the fences to retry. Takes the lock of fencing, so as to wait for a fence that is still running. */
 static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
@@ -321,7 +319,7 @@ static int retry_fences(Job *j, void *data, struct storaged_error *err)
         for (size_t i = 0; r != -ECANCELED && i < nodes.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (run_fence(j, FENCE_NODE_AGAIN, nodes.items[i], &why) < 0)
+                if (job_fence_node_task(j, FENCE_NODE_AGAIN, nodes.items[i], &why) < 0)
                         r = error_set(err, why.code, "%s", why.text);
         }
         return r;
@@ -565,6 +563,7 @@ static int update_record(Job *j, Fencing *f, const FencingState *fencing_state, 
         r = follow_fences(f, fencing_state, err);
         JSON_SET(record, J_BOOL01("watchdog", f->watchdog || f->is_guard_armed),
                  J_IF(f->watchdog && !f->is_disarming, J_UINT("resets-after", watchdog_get_timeout(f->watchdog))),
+                 J_VALUE("cannot-fence", ability_describe_obstacles(c, json_get(fencing_state->records, c->node))),
                  J_IF(pve_manages_multipath(c), J_BOOL01(PVE_MULTIPATH_ABILITY, true)));
         const bool may_write = r >= 0 && is_member && is_quorate;
         if (may_write && !json_object_equal(record, json_get(fencing_state->records, c->node))) {
@@ -644,7 +643,7 @@ static int fence_lost(Job *j, void *data, struct storaged_error *err)
                         background_task_schedule(c, &losses_background_task, due - now);
                         continue;
                 }
-                r = run_fence(j, FENCE_NODE_LOST, node, err);
+                r = job_fence_node_task(j, FENCE_NODE_LOST, node, err);
         }
         return r;
 }
@@ -657,6 +656,8 @@ static void on_event(Core *c, const BackgroundEvent *e)
 
         if (!f || c->is_stopping)
                 return;
+        if (e->trigger == WAKE_ON_CONFIG && has_fences(f))
+                recheck_schedule(c, true);
         if (e->trigger == WAKE_ON_START || e->trigger == WAKE_ON_MEMBERS)
                 schedule_dlm_check(f);
         /*
@@ -686,6 +687,11 @@ static const BackgroundTask retries_background_task = { FENCING_BACKGROUND_TASK(
 bool fencing_is_automatic(const Core *c)
 {
         return fencing_module_state(c)->upkeep && fencing_module_state(c)->upkeep->options.is_automatic;
+}
+
+bool fencing_has_fences(const Core *c)
+{
+        return fencing_module_state(c)->upkeep && has_fences(fencing_module_state(c)->upkeep);
 }
 
 bool fencing_is_watchdog_busy(Core *c)
@@ -738,6 +744,7 @@ void fencing_close(Core *c)
         Fencing *f = TAKE(fencing_module_state(c)->upkeep);
         AUTO_JSON *record = NULL;
 
+        json_object_put(TAKE(fencing_module_state(c)->obstacles));
         if (!f)
                 return;
         (void) follow_guard(f, NULL);

@@ -18,6 +18,8 @@ int fencing_open(Core *c);
 void fencing_close(Core *c);
 /* Whether cluster.cfg has `fencing: auto`. */
 bool fencing_is_automatic(const Core *c);
+/* Whether the record of fences had an entry when it was last read. */
+bool fencing_has_fences(const Core *c);
 /* The watchdog, if storaged has armed it; else -EBADF. Borrowed. */
 int fencing_get_watchdog_fd(const Core *c);
 /*

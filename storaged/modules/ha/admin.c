@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
+#include "modules/fencing/ability.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/ha-state/rules/command.h"
 #include "modules/ha/adopt.h"
@@ -87,6 +88,7 @@ static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_err
                 return job_ha_adopt(j, resource, ret_xml, err);
         (void) snprintf(what, sizeof(what), "add %s", edit->id);
         TRY(job_ha_check_setup(j, what, err));
+        TRY(job_fencing_check_undo(j, what, err));
         return job_ha_adopt(j, resource, ret_xml, err);
 }
 

@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
+#include "core/config/traits.h"
 #include "core/nodes/guard-client.h"
 #include "core/storage/storage.h"
 #include "core/volume/held.h"
@@ -19,7 +20,9 @@
 #include "modules/ha/module-state.h"
 #include "modules/ha/local-resource.h"
 
-#define ASK_USEC (300 * USEC_PER_SEC) /* the storages are polled, as no event announces a new export hook */
+#define ASK_USEC (300 * USEC_PER_SEC)     /* the storages are polled, as no event announces a new export hook */
+#define ASK_LUNS_USEC (60 * USEC_PER_SEC) /* any machine on the SAN can leave a key on a LUN */
+#define REFRESH_USEC (15 * USEC_PER_SEC)
 #define DELAY_USEC USEC_PER_SEC
 
 /*
@@ -44,7 +47,11 @@ static int ask_storages(Job *j, const StrList *before, StrList *ret, struct stor
                 if (is_active || strlist_has(before, s->id))
                         strlist_append(is_active ? &active : ret, s->id);
         }
-        r = job_fencing_list_able(j, &active, ret, &silent, err);
+        r = job_fencing_list_able(j, NULL, &active, ret, &silent, err);
+        if (r == ABILITY_E_KEY_MISSING) { /* a node that has just got the storage is about to register its key */
+                result = BACKGROUND_E_AGAIN;
+                r = 0;
+        }
         VEC_EACH (id, &silent) {
                 log_info("storage '%s' has not said whether it can fence this node, and will be asked again", *id);
                 if (strlist_has(before, *id))
@@ -62,6 +69,20 @@ static bool has_all(const StrList *list, const StrList *wanted)
                 if (!strlist_has(list, wanted->items[i]))
                         return false;
         return true;
+}
+
+/* Removes the storages that can't fence according to any node. Returns whether there was one. */
+static bool remove_blocked(StrList *list, const StrList *blocked)
+{
+        StrList kept = STRLIST_INIT;
+        const size_t n = list->n;
+
+        VEC_EACH (id, list)
+                if (!strlist_has(blocked, *id))
+                        strlist_append(&kept, *id);
+        strlist_deinit(list);
+        *list = kept;
+        return kept.n < n;
 }
 
 static bool is_up(const Core *c, const HaStore *s)
@@ -86,16 +107,23 @@ static int write_list(Job *j, StrList *list, struct storaged_error *err)
         return job_ha_store_write_node(j, &s, s.self, &s.nodes[s.self], err);
 }
 
-static int keep_list(Job *j, struct storaged_error *err)
+/* Updates the list. Unless `asks` is set, it only follows what the nodes have published about the storages. */
+static int keep_list(Job *j, bool asks, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList list = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList list = STRLIST_INIT, blocked = STRLIST_INIT;
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int none, asked;
+        int none, asked = 0;
 
         TRY(job_ha_store_load_one(j, "", &s, &none, err));
         if (!is_up(job_get_core(j), &s))
                 return 0;
-        asked = TRY(ask_storages(j, &s.can_fence[s.self], &list, err));
+        if (asks)
+                asked = TRY(ask_storages(j, &s.can_fence[s.self], &list, err));
+        for (size_t i = 0; !asks && i < s.can_fence[s.self].n; i++)
+                strlist_append(&list, s.can_fence[s.self].items[i]);
+        TRY(job_fencing_list_blocked(j, &blocked, err));
+        if (remove_blocked(&list, &blocked))
+                asked = BACKGROUND_E_AGAIN;
         if (list.n == s.can_fence[s.self].n && has_all(&list, &s.can_fence[s.self]))
                 return asked;
         if (!has_all(&list, &s.can_fence[s.self]))
@@ -124,22 +152,33 @@ static int keep_flag(Job *j, struct storaged_error *err)
         return ha_can_fence_all(&s.can_fence[s.self], &held) ? job_guard_set_fenceable(j, true, err) : 0;
 }
 
+static uint64_t get_interval_usec(const Core *c)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && storage_get_volume_group(c->config->storages[i]))
+                        return ASK_LUNS_USEC;
+        return ASK_USEC;
+}
+
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         HaAgent *a = ha_module_state(c)->agent;
-        int r = 0;
+        bool asks;
+        int r;
 
         (void) data;
         if (!ha_is_used(c) || !a || !a->has_joined)
                 return 0;
-        if (now_usec() >= a->ask_storages_usec) {
-                a->ask_storages_usec = now_usec() + ASK_USEC;
-                r = keep_list(j, err);
-                if (r != 0)
-                        a->ask_storages_usec = 0;
-        }
-        background_task_schedule(c, &ha_can_fence_background_task, ASK_USEC);
+        asks = now_usec() >= a->ask_storages_usec;
+        if (asks)
+                a->ask_storages_usec = now_usec() + get_interval_usec(c);
+        r = keep_list(j, asks, err);
+        if (r != 0)
+                a->ask_storages_usec = 0;
+        background_task_schedule(c, &ha_can_fence_background_task,
+                                 a->ask_storages_usec > now_usec() ? a->ask_storages_usec - now_usec()
+                                                                   : get_interval_usec(c));
         if (r < 0)
                 return r;
         TRY(keep_flag(j, err));
@@ -166,10 +205,21 @@ static void on_event(Core *c, const BackgroundEvent *e)
         background_task_schedule(c, &ha_can_fence_background_task, DELAY_USEC);
 }
 
+void ha_can_fence_refresh(Core *c)
+{
+        HaAgent *a = ha_module_state(c)->agent;
+
+        if (!a || a->ask_storages_usec == 0 || a->ask_storages_usec + REFRESH_USEC > now_usec() + get_interval_usec(c))
+                return;
+        a->ask_storages_usec = 0;
+        background_task_schedule(c, &ha_can_fence_background_task, 0);
+}
+
 const BackgroundTask ha_can_fence_background_task = {
         .name = "ha",
         .id = "can-fence",
         .wake_on = WAKE_ON_CONFIG | WAKE_ON_VOLUME,
+        .files = WATCHED_FILES("priv/storaged/fencing/node-*"),
         .on_event = on_event,
         .run = run,
         .retry_first_usec = 2 * USEC_PER_SEC,

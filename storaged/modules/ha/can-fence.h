@@ -8,3 +8,6 @@
 
 /* The background task that updates the list and the flag. The agent also schedules it each time the node joins HA. */
 extern const BackgroundTask ha_can_fence_background_task;
+
+/* Asks the storages again now, unless that has just been done or is being retried. */
+void ha_can_fence_refresh(Core *c);

@@ -8,6 +8,7 @@
 #include "core/config/config.h"
 #include "modules/ha-state/rules/plan.h"
 #include "modules/ha/admin.h"
+#include "modules/ha/can-fence.h"
 #include "modules/ha/setup.h"
 #include "wire/json-rows.h"
 
@@ -139,6 +140,7 @@ int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct s
         FailurePlan o = { .view = &v, .core = c };
         int r;
 
+        ha_can_fence_refresh(job_get_core(j));
         TRY(job_ha_view_load(j, &v, err));
         TRY(job_ha_find_hazards(j, &v, &hazards, err));
         o.detect_s = (unsigned) ((membership_get_stall_usec(c->members) + USEC_PER_SEC - 1) / USEC_PER_SEC);

@@ -173,6 +173,19 @@ def late_port_follows(lab, serial):
     _show(lab, 2, 1, f"lun{serial}-late", serial)
 
 
+def second_head(lab, serial, *nodes):
+    """One more port with the same data, but with reservations of its own. late_port_ends() removes it."""
+    _admin(lab, "--mode", "target", "--op", "new", "--tid", "2", "-T", LATE)
+    _admin(lab, "--mode", "target", "--op", "bind", "--tid", "2", "-I", "ALL")
+    _show(lab, 2, 1, f"lun{serial}", serial)
+    for n in nodes:
+        node.must(lab, n, f"iscsiadm -m node -T {LATE} -p {net.PORTALS[0]} -o new && iscsiadm -m node -T {LATE} -l", timeout=60)
+
+
+def unmap_second_head(lab):
+    wait_for("unmapping at the second head", lambda: _lun(lab, "delete", 1, tid=2, check=False).returncode == 0, 20)
+
+
 def late_port_ends(lab, n):
     node.execute(lab, n, f"iscsiadm -m node -T {LATE} -u; iscsiadm -m node -T {LATE} -o delete", timeout=60)
     _admin(lab, "--mode", "target", "--op", "delete", "--tid", "2", "--force", check=False)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm fence with Ceph: the blocklist, takeovers, crashes, and caps for a node that keeps another pool."""
+import errno
 import json
 import os
 import shutil
@@ -13,14 +14,18 @@ from unittest import mock
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from ceph import CephNodes, mds_key
 from harness import main, wait_until
+from monitoring import Inbox
 from test_rbd_nodes import Writer
 
 ENTRY = "10.77.1.2:0/0"
 
 
 class Base(CephNodes):
+    FAULTS = f"fencing.recheck=error:{errno.EIO}"  # or the entries that the tests remove would come back
+
     def setUp(self):
-        super().setUp()
+        with mock.patch.dict(os.environ, STORAGED_FAULTS=self.FAULTS):
+            super().setUp()
         self.addCleanup(self.mon, "osd blocklist clear")
         for name in ("n1", "n2"):
             os.makedirs(f"{self.n1.root}/etc/pve/nodes/{name}", exist_ok=True)
@@ -86,12 +91,12 @@ class Pool(Base):
                 self.n1.pvesm("fence", "n2")
                 self.n1.pvesm("unfence", "n2", "--force")
                 self.assertEqual(days_left(), days)
-        with self.subTest("a later one stays"):
+        with self.subTest("one that has replaced the fence's entry stays"):
             self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
             self.n1.pvesm("fence", "n2")
             self.assertEqual(days_left(), 3650)
             add(30)
-            self.n1.pvesm("unfence", "n2", "--force")
+            self.assertIn("somebody else has blocklisted", self.n1.pvesm("unfence", "n2", "--force").out)
             self.assertEqual(days_left(), 30)
         with self.subTest("0.4.0 recorded only the fenced node"):
             self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
@@ -157,6 +162,51 @@ class Pool(Base):
     def test_user_who_may_not_blocklist_is_reported(self):
         self.add_rbd(pool="rbd", username="old", keyring=self.new_key("old", mon="allow r", osd="allow rwx pool=rbd"))
         self.assertIn("client.old may not add to Ceph's blocklist", self.n1.pvesm("doctor", check=False).out)
+
+    def test_user_who_may_not_unfence_is_reported(self):
+        def findings():
+            return [row for row in self.n1.get("/nodes/n1/doctor") if row["code"] == "CANNOT_UNFENCE"]
+        self.add_rbd(pool="rbd", username="narrow", keyring=self.new_key("narrow", mon="profile rbd", osd="profile rbd"))
+        row, = findings()
+        self.assertEqual(row["severity"], "warning")
+        self.assertIn('allow command "osd blocklist"', row["summary"])
+        admin = Path(self.n1.root, "etc/pve/priv/ceph.client.admin.keyring")
+        admin.write_text(self.admin_keyring())
+        self.assertEqual(findings(), [])
+        admin.unlink()
+        self.mon("auth caps", entity="client.narrow", caps=["mon", 'profile rbd, allow command "osd blocklist"', "osd", "profile rbd"])
+        self.assertEqual(findings(), [])
+
+
+class ShortEntry(Base):
+    FAULTS = ""
+
+    def test_the_end_of_an_entry_is_announced_and_the_fence_restored(self):
+        def row():
+            return self.n1.get("/cluster/fence")["nodes"][1]["storages"][0]
+
+        def findings():
+            return {row["code"]: row["summary"] for row in self.n1.get("/nodes/n1/doctor")}
+        self.add_rbd(pool="rbd")
+        self.wait_recorded()
+        volume = self.n2.alloc("kube", size="8192")
+        self.n2.pvesm("activate", volume)
+        self.n1.pvesm("monitor", "set", "--delay", "0", "--interval", "1")
+        inbox = Inbox(self.n1, self.tmp)
+        self.mon("osd blocklist", blocklistop="add", addr=ENTRY, expire=2 * 86400.0)
+        until = self.mon("osd dump")["blocklist"][ENTRY]
+        self.assertIn(f"but only until {until}", self.n1.pvesm("fence", "n2").out)
+        self.assertEqual(row()["ends"], int(datetime.fromisoformat(until).timestamp()))
+        self.assertIn("can't be prolonged", findings()["FENCE_ENDS"])
+        wait_until(lambda: inbox.events("fence-ends:n2:kube") == ["raised"], "the alarm comes beforehand", 90)
+        self.n1.pvesm("activate", volume, "--force")
+        self.assertIn("all clients of address 10.77.1.2 are fenced", self.n1.log, "a short entry is no proof for a takeover")
+        self.assertEqual(self.mon("osd dump")["blocklist"][ENTRY], until)
+
+        self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)  # as the monitors do when the time has come
+        wait_until(lambda: row().get("restored"), "the fence is restored", 120, 1)
+        self.assertGreater(datetime.fromisoformat(self.mon("osd dump")["blocklist"][ENTRY]).timestamp(), time.time() + 3000 * 86400)
+        self.assertEqual({"FENCE_ENDS", "FENCE_RESTORED"} & set(findings()), {"FENCE_RESTORED"})
 
 
 class FileSystem(Base):

@@ -30,6 +30,8 @@ class Takeover(FenceCase):
         self.n1.d.pvesm("fence", "n3")
         self.assertLessEqual({"storage-sx", "other", "alive"}, self.locks(), "n3 is a member")
         self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
+        wait_until(lambda: "can't fence" in str(self.node_state()["storages"]), "the fence has tried the new storage", 60)
+        wait_until(lambda: "storaged-fence" not in self.locks(), "it has ended", 60)
         os.mkdir(f"{self.n3.pve}/priv/lock/storaged-fence")
         self.lose(self.n3)
 

@@ -8,8 +8,10 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import openapi
+from ceph import MONITOR, start_beside_nodes
 from cluster import ClusterTest, Witness, cluster_is_possible
 from harness import main, needs_program, run, wait_until
+from labkit import ceph
 from release import release
 
 
@@ -133,6 +135,24 @@ class QuorumDevice(SetupCase):
         self.assert_refused("invalid watchdog-timeout '7'", ("HA_FENCING_MANUAL", "cluster.cfg"))
         self.write("cluster.cfg", "fencing: auto\n")
         self.assertEqual(self.hazards(), [])
+
+
+@needs_program("mmdebstrap")
+class OnCeph(SetupCase):
+    def test_a_user_that_could_not_unfence_is_refused(self):
+        self.start_all()
+        self.wait_reachable(*self.nodes)
+        for n in self.nodes:
+            touch(n, "dev/watchdog")
+        self.write("cluster.cfg", "fencing: auto\n")
+        lab = start_beside_nodes(self)
+        user = {"entity": "client.kube", "caps": ["mon", "profile rbd", "osd", "profile rbd"]}
+        Path(self.tmp, "key").write_text(ceph.command(lab, {"prefix": "auth get-or-create", **user})[0][0]["key"], "ascii")
+        self.d.pvesm("add", "rbd", "kube", "--monhost", MONITOR, "--username", "kube", "--keyring", f"{self.tmp}/key")
+        self.assert_refused("""add 'allow command "osd blocklist"' to its mon caps""")
+        user["caps"][1] += ', allow command "osd blocklist"'
+        ceph.command(lab, {"prefix": "auth caps", **user})
+        self.assertNotIn("blocklist", self.d.pvesm("ha", "add", "unit:web", check=False).err)
 
 
 if __name__ == "__main__":

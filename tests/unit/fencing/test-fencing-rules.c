@@ -125,6 +125,7 @@ static void one_node_repeats_a_fence_that_can_still_succeed(void **state)
         assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { offline, plain, plain }, 3), 1);
         assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { plain, author }, 2), 1);
         assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { author, armed, armed }, 3), 1);
+        assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { armed, { true, false, true, true } }, 2), 1);
 
         assert_true(fencing_wants_retry(&(RetryFacts) { "incomplete", false, false, true }));
         assert_true(fencing_wants_retry(&(RetryFacts) { "incomplete", true, true, true }));
@@ -161,8 +162,26 @@ static void outage_is_no_refusal_to_fence(void **state)
         (void) state;
         for (const int *e = (int[]) { ETIMEDOUT, ENOLINK, ENODEV, EIO, EAGAIN, ECONNREFUSED, ENOMEM, 0 }; *e; e++)
                 assert_false(fencing_is_refusal(-*e));
-        for (const int *e = (int[]) { EOPNOTSUPP, ENOTBLK, EPERM, EACCES, EBUSY, 0 }; *e; e++)
+        for (const int *e =
+                     (int[]) { EOPNOTSUPP, ENOTBLK, EPERM, EACCES, EBUSY, ENOKEY, ENOSPC, EXDEV, EPROTONOSUPPORT, 0 };
+             *e; e++)
                 assert_true(fencing_is_refusal(-*e));
+}
+
+static void fence_that_ends_is_announced_and_watched(void **state)
+{
+        const uint64_t now = 1800000000, day = 86400;
+
+        (void) state;
+        assert_false(fencing_ends_soon(0, now));
+        assert_false(fencing_ends_soon(now + 8 * day, now));
+        assert_true(fencing_ends_soon(now + 7 * day, now));
+        assert_true(fencing_ends_soon(now - 1, now));
+
+        assert_int_equal(fencing_get_recheck_usec(0, now), 30 * USEC_PER_SEC);
+        assert_int_equal(fencing_get_recheck_usec(now + day, now), 30 * USEC_PER_SEC);
+        assert_int_equal(fencing_get_recheck_usec(now + 9, now), 9 * USEC_PER_SEC);
+        assert_int_equal(fencing_get_recheck_usec(now - 9, now), 2 * USEC_PER_SEC);
 }
 
 int main(void)
@@ -170,6 +189,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(automatic_fencing_needs_one_quorum_and_a_fitting_timeout),
                 cmocka_unit_test(outage_is_no_refusal_to_fence),
+                cmocka_unit_test(fence_that_ends_is_announced_and_watched),
                 cmocka_unit_test(defaults_are_shorter_with_ha),
                 cmocka_unit_test(watchdog_is_fed_only_on_recent_evidence),
                 cmocka_unit_test(reservation_is_explained_only_by_a_fence_that_reached_its_group),

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Runs the dry runs of ability.c in every fencing mode, because a fence by hand needs the same. */
+#include "modules/fencing/doctor-fencing.h"
+
+#include "base/alloc.h"
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/job/each.h"
+#include "core/storage/storage.h"
+#include "modules/fencing/ability.h"
+#include "modules/fencing/rules.h"
+#include "modules/fencing/step.h"
+#include "modules/ha-state/store.h"
+
+typedef struct Examination {
+        Doctor *doctor;
+        FencingState fencing_state;
+        StrList storages;
+} Examination;
+
+static void examination_deinit(Examination *e)
+{
+        fencing_state_deinit(&e->fencing_state);
+        strlist_deinit(&e->storages);
+}
+
+static bool has_luns_to_fence(const Core *c, const StorageConfig *s)
+{
+        return fencing_step_is_offered(s, "fence-register") && s->is_shared && s->nodes.n != 1 &&
+               membership_is_cluster(c->members);
+}
+
+static void check_luns(Job *j, Examination *e, const char *storage)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const int r = job_fencing_probe(j, &e->fencing_state, NULL, storage, &why);
+        /* A LUN without any reservations is a choice of hardware, and not a fault that could be repaired. */
+        const bool has_no_reservations = r == -EOPNOTSUPP || r == -ENOTBLK || r == -ENOTTY;
+        const char *reason = fencing_is_refusal(r) ? why.text : NULL;
+
+        /* Only HA makes the nodes probe regularly. Without it, what the others have published may be old. */
+        if (!reason && ha_is_used(job_get_core(j)))
+                reason = ability_find_obstacle(job_get_core(j), &e->fencing_state, storage);
+        if (reason)
+                doctor_row(e->doctor, has_no_reservations ? "info" : "warning", "STORAGE_CANNOT_FENCE", storage,
+                           "until that changes, only a watchdog or a power-off stops a lost node's writes there",
+                           "storage '%s' can't fence a node: %s", storage, reason);
+}
+
+static void check_undo(Job *j, Examination *e, const char *storage)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (job_fencing_probe_undo(j, job_get_core(j)->node, storage, &why) == -EPERM)
+                doctor_row(e->doctor, e->fencing_state.nodes.n > 1 ? "warning" : "info", "CANNOT_UNFENCE", storage,
+                           "give the storage's user that right before a node fails", "%s", why.text);
+}
+
+static int check_storage(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        Examination *e = data;
+        const char *id = e->storages.items[i];
+
+        if (has_luns_to_fence(c, config_find(c->config, id)))
+                check_luns(j, e, id);
+        if (ability_can_probe_undo(config_find(c->config, id)))
+                check_undo(j, e, id);
+        return job_check_stop(j, err);
+}
+
+void check_fencing(Doctor *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(examination_deinit) Examination e = { d };
+        Core *c = d->core;
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (!has_luns_to_fence(c, s) && !ability_can_probe_undo(s))
+                        continue;
+                /* Other checks report a storage that does not answer, and a record that can't be read. */
+                if (storage_config_is_enabled_on(s, c->node) && storage_get_status(c, s)->state == STORAGE_ACTIVE)
+                        strlist_append(&e.storages, s->id);
+        }
+        if (e.storages.n > 0 && job_fencing_state_load(d->job, &e.fencing_state, &ignored) >= 0)
+                (void) job_each(d->job, e.storages.n, FENCING_STEPS_AT_ONCE, check_storage, &e, &ignored);
+}
