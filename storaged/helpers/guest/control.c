@@ -170,12 +170,32 @@ static int read_state_in_migration(Qmp *q, json_object **ret, struct storaged_er
         return 0;
 }
 
+/* Counts what the guest has completed on one drive. A request that has paused the guest is not counted yet. */
+static int read_progress(Qmp *q, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        const char *key = json_get_string(args, "device") ? "device" : "qdev";
+        AUTO_JSON *disks = NULL;
+        json_object *stats;
+
+        TRY(qmp_call(q, "query-blockstats", NULL, &disks, err));
+        stats = json_get(json_find_row(disks, key, json_get_string(args, key) ?: ""), "stats");
+        if (!stats)
+                return error_set(err, -ENOENT, "its state has changed meanwhile");
+        TRY(qmp_call(q, "query-status", NULL, ret, err));
+        JSON_SET(*ret, J_UINT("reads", json_get_uint(stats, "rd_operations", 0)),
+                 J_UINT("writes",
+                        json_get_uint(stats, "wr_operations", 0) + json_get_uint(stats, "flush_operations", 0)));
+        return 0;
+}
+
 int control_run(Qmp *q, const char *op, json_object *args, json_object **ret, struct storaged_error *err)
 {
         if (str_eq(op, "resume"))
                 return resume(q, args, ret, err);
         if (str_eq(op, "cancel-migration"))
                 return cancel_migration(q, err);
+        if (str_eq(op, "progress"))
+                return read_progress(q, args, ret, err);
         if (json_get_bool(args, "with-disk-use", false))
                 return read_state_in_migration(q, ret, err);
         return qmp_call(q, str_eq(op, "suspend") ? "stop" : "query-status", NULL, ret, err);

@@ -44,7 +44,8 @@ static void prune(json_object *o, unsigned depth)
 
 static bool is_control(const char *op)
 {
-        return str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume") || str_eq(op, "cancel-migration");
+        return str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume") || str_eq(op, "cancel-migration") ||
+               str_eq(op, "progress");
 }
 
 static bool is_for_block_job(const char *op)

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Tracks and reports the guests that an I/O error has paused; resume.c decides when to resume them. A guest that fails
- * again after each resume counts as continuously paused.
+ * Tracks and reports the guests that an I/O error has paused; resume.c decides when to resume them. A pause has ended
+ * only when the guest has completed a write, so a guest that fails again after each resume stays in the list.
  */
 #include "modules/guest/pauses.h"
 
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/macro.h"
 #include "modules/guest/module-state.h"
@@ -26,15 +27,27 @@ static void drop(Pauses *pauses, size_t i)
 {
         free(pauses->all.items[i].guest);
         free(pauses->all.items[i].why);
+        free(pauses->all.items[i].slot);
         VEC_REMOVE(&pauses->all, i);
 }
 
-static bool may_be_paused(const Inventory *guests, const char *id)
+static const DiskRef *find_counted_disk(const Pause *p, const Guest *g)
+{
+        if (p->pid != g->pid)
+                return NULL;
+        GUEST_EACH_DISK_REF (disk, g)
+                if (disk->is_attached && disk_ref_is_drive(disk) && str_eq(disk->slot, p->slot))
+                        return disk;
+        return NULL;
+}
+
+static bool may_be_paused(const Inventory *guests, const Pause *p)
 {
         INVENTORY_EACH (g, guests) {
                 bool may_be_stalled = g->is_running && (!g->state || guest_is_stalled(g));
+                bool is_retrying = str_eq(g->state, "running") && find_counted_disk(p, g);
 
-                if (str_eq(g->id, id) && may_be_stalled)
+                if (str_eq(g->id, p->guest) && (may_be_stalled || is_retrying))
                         return true;
         }
         return false;
@@ -55,7 +68,7 @@ int pauses_keep(Core *c, const Inventory *guests)
         if (!guest_module_state(c)->pauses && !(guest_module_state(c)->pauses = calloc(1, sizeof(Pauses))))
                 return -ENOMEM;
         for (size_t i = guest_module_state(c)->pauses->all.n; i-- > 0;)
-                if (!may_be_paused(guests, guest_module_state(c)->pauses->all.items[i].guest))
+                if (!may_be_paused(guests, &guest_module_state(c)->pauses->all.items[i]))
                         drop(guest_module_state(c)->pauses, i);
         /*
          * Add the paused guests to the list now, before pauses_note() has recorded why they are paused. Otherwise an
@@ -79,18 +92,77 @@ int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
                 !why || !disk || (MODULE_CALL(grows_thin_disks, false, c) && str_eq(disk->io_status, "nospace"));
         const char *volname;
 
-        if (!p)
-                p = add(guest_module_state(c)->pauses, g);
-        if (!p)
-                return -ENOMEM;
-        if (is_resumed && p->why) { /* the cause of the pause is gone */
-                pauses_forget(c, g);
+        if (!p) /* it has ended meanwhile */
+                return 0;
+        p->was_resumed |= is_resumed;
+        if (is_resumed && p->why && !p->is_array_full) { /* the cause seems to be gone, and the next look tells */
+                free(TAKE(p->why));
+                p->lasts = false;
                 return 0;
         }
         if (!disk || !disk->volid || volid_split(disk->volid, p->storage, &volname, NULL) < 0)
                 p->storage[0] = '\0';
         p->lasts = !may_pass || now_usec() - p->first_usec >= MOMENT_USEC;
-        return why ? str_set(&p->why, why) : 0;
+        return why || is_resumed ? str_set(&p->why, why) : 0;
+}
+
+const DiskRef *pauses_get_watched_disk(const Core *c, const Guest *g)
+{
+        const Pause *p = find(c, g);
+
+        if (guest_is_stalled(g))
+                return guest_find_failed_disk(g);
+        return p && str_eq(g->state, "running") ? find_counted_disk(p, g) : NULL;
+}
+
+static uint64_t count_completed(const Pause *p, const DiskProgress *progress)
+{
+        return progress->n_writes + (p->counts_reads ? progress->n_reads : 0);
+}
+
+void pauses_note_progress(Core *c, const Guest *g, const DiskRef *disk, const DiskProgress *progress)
+{
+        Pause *p = find(c, g);
+        const bool is_counted = p && p->pid == g->pid && str_eq(p->slot, disk->slot);
+
+        if (is_counted && count_completed(p, progress) != p->n_completed) {
+                pauses_forget(c, g);
+                p = NULL;
+        }
+        if (!progress->is_stalled || !disk->io_status || !guest_module_state(c)->pauses)
+                return;
+        if (!p)
+                p = add(guest_module_state(c)->pauses, g);
+        alloc_check(p && str_set(&p->slot, disk->slot) >= 0);
+        p->pid = g->pid;
+        p->counts_reads = !str_eq(disk->io_status, "nospace");
+        p->n_completed = count_completed(p, progress);
+        p->has_failed_again = is_counted && p->was_resumed;
+        p->is_array_full &= !p->counts_reads;
+}
+
+/* A thin disk that has just grown looks the same at first. Only a raw volume is known not to grow. */
+void pauses_suspect_array(Core *c, const Guest *g, const DiskRef *disk)
+{
+        Pause *p = find(c, g);
+
+        if (p && (p->has_failed_again || str_eq(disk->format, "raw")))
+                p->is_array_full = true;
+}
+
+bool pauses_show_full_array(const Core *c, const char *storage)
+{
+        if (!guest_module_state(c)->pauses)
+                return false;
+        VEC_EACH (pause, &guest_module_state(c)->pauses->all)
+                if (pause->is_array_full && pause->lasts && str_eq(pause->storage, storage))
+                        return true;
+        return false;
+}
+
+bool pauses_exist(const Core *c)
+{
+        return guest_module_state(c)->pauses && guest_module_state(c)->pauses->all.n > 0;
 }
 
 void pauses_forget(Core *c, const Guest *g)
@@ -128,6 +200,13 @@ static void report_lost_lock(Problems *list, const char *guest)
                     list->core->node);
 }
 
+static const char *explain(Problems *list, const Pause *p)
+{
+        if (!p->is_array_full)
+                return p->why ?: "its disk keeps failing";
+        return p->why ? problem_text(list, "%s; %s", "the array has no space", p->why) : "the array has no space";
+}
+
 void pauses_report(Problems *list)
 {
         if (!guest_module_state(list->core)->pauses) {
@@ -151,7 +230,7 @@ void pauses_report(Problems *list)
                         continue;
                 if (pause->lasts)
                         problem_add(list, &p, "guest %s on node '%s' is paused by a disk error: %s", pause->guest,
-                                    list->core->node, pause->why ?: "its disk keeps failing");
+                                    list->core->node, explain(list, pause));
                 else
                         problem_undecided(list, ALARM, pause->guest);
         }

@@ -19,6 +19,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/config/traits.h"
 #include "core/volume/state.h"
 #include "host/guest-process.h"
 #include "modules/guest/agent.h"
@@ -193,6 +194,32 @@ static int check_device_size(Job *j, const Guest *g, const DiskRef *disk, struct
         return r;
 }
 
+/* Whether writes go straight to LUNs. They then need no free space on the storage, but on its array. */
+static bool is_on_luns(const Core *c, const char *id)
+{
+        const StorageConfig *s = config_find(c->config, id);
+
+        return storage_has_whole_luns(s) ||
+               (storage_get_volume_group(s) && !storage_has_trait(s, STORAGED_TRAIT_ZEROES_ALLOCATE));
+}
+
+static int check_failed_disk(Job *j, Round *round, const Guest *g, const DiskRef *disk, const char *storage,
+                             struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = round->grown ? check_grown(round, disk, &why) : check_storage(j, round, storage, disk, &why);
+        const bool lacks_space = str_eq(disk->io_status, "nospace");
+        const bool may_be_array = lacks_space && is_on_luns(job_get_core(j), storage);
+
+        if (r < 0 && (r != -ENOSPC || !may_be_array))
+                return error_set(err, r, "%s", why.text);
+        if (!round->grown && lacks_space && check_device_size(j, g, disk, err) < 0)
+                return r < 0 ? error_set(err, r, "%s", why.text) : err->code;
+        if (may_be_array)
+                pauses_suspect_array(job_get_core(j), g, disk);
+        return 0;
+}
+
 static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_error *err)
 {
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
@@ -219,14 +246,8 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                         continue;
                 has_cause |= disk->io_status != NULL;
                 TRY(volid_split(disk->volid, storage, &volname, err));
-                if (disk->io_status) {
-                        if (round->grown)
-                                TRY(check_grown(round, disk, err));
-                        else
-                                TRY(check_storage(j, round, storage, disk, err));
-                }
-                if (!round->grown && str_eq(disk->io_status, "nospace"))
-                        TRY(check_device_size(j, g, disk, err));
+                if (disk->io_status)
+                        TRY(check_failed_disk(j, round, g, disk, storage, err));
         }
         /*
          * Require a known cause for the pause. There may be none, because a guest that was migrated while paused
@@ -247,6 +268,25 @@ static void flush(Job *j, const Guest *g)
 
         if (job_guest_agent(j, g, NULL, "stack-flush-all", json_object_new_object(), NULL, &err) < 0)
                 log_warning("guest %s: %s", g->id, err.text);
+}
+
+/* Asks what a guest that is or was paused has completed on its failed disk. Without an answer, its pause stays. */
+static void note_progress(Job *j, const Guest *g)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const DiskRef *disk = pauses_get_watched_disk(job_get_core(j), g);
+        AUTO_JSON *answer = NULL;
+        const char *state;
+
+        if (!disk || job_guest_agent(j, g, NULL, "progress",
+                                     JSON_OBJECT(J_STRING("slot", disk->slot), J_STRING("device", disk->device),
+                                                 J_STRING("qdev", disk->qdev)),
+                                     &answer, &ignored) < 0)
+                return;
+        state = json_get_string(answer, "status");
+        pauses_note_progress(job_get_core(j), g, disk,
+                             &(DiskProgress) { json_get_uint(answer, "writes", 0), json_get_uint(answer, "reads", 0),
+                                               str_eq(state, "io-error") || guest_state_is_after_save(state) });
 }
 
 static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged_error *why)
@@ -280,15 +320,13 @@ int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *nam
         TRY(job_read_policy(j, &round.policy, err));
         TRY(job_inventory_here(j, &query, &round.guests, err));
         INVENTORY_EACH (g, &round.guests) {
-                bool is_paused = guest_is_stalled(g);
-
-                if (g->pid != pid)
+                if (g->pid != pid || !guest_is_stalled(g))
                         continue;
-                if (is_paused && handle(j, &round, g, err) != OUTCOME_RESUMED)
+                note_progress(j, g);
+                background_task_schedule(job_get_core(j), &resume_background_task, 2 * SPACING_USEC);
+                if (handle(j, &round, g, err) != OUTCOME_RESUMED)
                         return err->code;
-                pauses_forget(job_get_core(j), g);
-                if (is_paused)
-                        return 0;
+                return pauses_note(job_get_core(j), g, NULL, true) < 0 ? error_oom(err) : 0;
         }
         return error_set(err, -EALREADY, "its state has changed meanwhile");
 }
@@ -312,6 +350,8 @@ static int note_guests(Job *j, const Round *round, struct storaged_error *err)
 
         if (pauses_keep(job_get_core(j), &round->guests) < 0)
                 return error_oom(err);
+        INVENTORY_EACH (g, &round->guests)
+                note_progress(j, g);
         if (job_lost_locks_find(j, &round->guests, round->mode == RESUME_DRY_RUN, &why) < 0)
                 log_warning("can't test the guests' NFS locks: %s", why.text);
         return 0;
@@ -400,7 +440,7 @@ static int check_paused_guests(Job *j, void *data, struct storaged_error *err)
         r = fault_point("resume.look") < 0 ? 0 : examine(j, &round, err);
         if (r <= 0)
                 return r;
-        if (round.paused.n > 0)
+        if (round.paused.n > 0 || pauses_exist(c))
                 return BACKGROUND_E_AGAIN;
         background_task_schedule(c, &resume_background_task, INTERVAL_USEC);
         return 0;

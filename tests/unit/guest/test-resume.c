@@ -156,10 +156,53 @@ static void only_a_pause_that_lasts_is_a_problem(void **state)
         pauses_end(&c);
 }
 
+static bool look_with_writes(Core *c, Guest *g, uint64_t n_writes)
+{
+        static uint64_t n_reads;
+        const DiskRef *disk;
+
+        assert_int_equal(pauses_keep(c, &(Inventory) { .guests = { .items = g, .n = 1 } }), 0);
+        disk = pauses_get_watched_disk(c, g);
+        assert_non_null(disk);
+        pauses_note_progress(c, g, disk, &(DiskProgress) { n_writes, n_reads++, guest_is_stalled(g) });
+        if (guest_is_stalled(g)) {
+                pauses_suspect_array(c, g, disk);
+                guest_module_state(c)->pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
+                assert_int_equal(pauses_note(c, g, NULL, true), 0);
+        }
+        return pauses_exist(c);
+}
+
+static void a_pause_ends_only_with_a_completed_write(void **state)
+{
+        DiskRef disk = {
+                DISK_REF_DISK,      "vda", .volid = "san:vm-1-disk-0.qcow2", .io_status = "nospace", .is_drive = true,
+                .is_attached = true
+        };
+        Guest g = { .id = "1", .is_running = true, .state = "io-error", .disk_refs = { .items = &disk, .n = 1 } };
+        Core c = { .node = "n1" };
+
+        (void) state;
+        modules_register_all();
+        /* A thin disk that fills up again after some writes is no sign of a full array. */
+        assert_true(look_with_writes(&c, &g, 10));
+        assert_true(look_with_writes(&c, &g, 11));
+        assert_false(pauses_show_full_array(&c, "san"));
+        assert_true(look_with_writes(&c, &g, 11));
+        assert_true(pauses_show_full_array(&c, "san"));
+        assert_false(pauses_show_full_array(&c, "other"));
+        g.state = "running";
+        disk.io_status = NULL;
+        assert_true(look_with_writes(&c, &g, 11));
+        assert_false(look_with_writes(&c, &g, 12));
+        pauses_end(&c);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(only_a_pause_that_lasts_is_a_problem),
+                cmocka_unit_test(a_pause_ends_only_with_a_completed_write),
                 cmocka_unit_test(the_policy_orders_before_the_guests_and_their_ids),
                 cmocka_unit_test(only_whole_names_are_skipped),
                 cmocka_unit_test(a_full_storage_stops_only_a_disk_that_lacked_space),

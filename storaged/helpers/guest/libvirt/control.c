@@ -6,6 +6,7 @@
 #include "base/str.h"
 #include "base/try.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 /*
  * Waits for an earlier suspend request whose caller has given up, and which may still be blocked on a disk. The
@@ -33,6 +34,24 @@ static int add_disk_use(virDomain *domain, json_object *o, struct storaged_error
         return json_add_bool01(o, "used-disks", total.rd_req > 0 || total.wr_req > 0);
 }
 
+/* Counts what the guest has completed on one drive. A request that has paused the guest is not counted yet. */
+static int read_progress(virDomain *domain, const char *slot, json_object **ret, struct storaged_error *err)
+{
+        virTypedParameter stats[16] = { 0 };
+        long long reads = 0, writes = 0, flushes = 0;
+        int n = sizeof(stats) / sizeof(stats[0]), state, reason;
+
+        if (virDomainBlockStatsFlags(domain, slot, stats, &n, 0) < 0 ||
+            virDomainGetState(domain, &state, &reason, 0) < 0)
+                return domain_fail("read the state", err);
+        (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_READ_REQ, &reads);
+        (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_WRITE_REQ, &writes);
+        (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_FLUSH_REQ, &flushes);
+        *ret = JSON_OBJECT(J_STRING("status", domain_state_to_string(state, reason)), J_INT("reads", reads),
+                           J_INT("writes", writes + flushes));
+        return 0;
+}
+
 int control_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                           struct storaged_error *err)
 {
@@ -40,6 +59,8 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
         int state, reason;
         bool is_waiting;
 
+        if (str_eq(op, "progress"))
+                return read_progress(domain, json_get_string(args, "slot") ?: "", ret, err);
         if (str_eq(op, "suspend"))
                 return virDomainSuspend(domain) < 0 ? domain_fail("pause it", err) : 0;
         if (str_eq(op, "resume") && await_suspension(domain, err) < 0)

@@ -136,6 +136,11 @@ static virConnect *connect_below(const char *root)
                        : virConnectOpen(uri);
 }
 
+static bool is_control(const char *op)
+{
+        return str_eq(op, "state") || str_eq(op, "progress") || str_eq(op, "suspend") || str_eq(op, "resume");
+}
+
 static int run_connected(virConnect *connection, const char *op, json_object *call, json_object **ret,
                          struct storaged_error *err)
 {
@@ -186,7 +191,7 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 TRY(block_job_run_in_domain(domain, op, args, ret, err));
                 return fault_point(point);
         }
-        if (str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume")) {
+        if (is_control(op)) {
                 TRY(control_run_in_domain(domain, op, args, ret, err));
                 return fault_point(point);
         }
