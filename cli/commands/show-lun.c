@@ -99,15 +99,21 @@ static void add_nodes_text(json_object *row, json_object *nodes)
         (void) json_add_string(row, "_nodes", b.data ? b.data : "-");
 }
 
+static void print_finding(json_object *row, const char *text)
+{
+        (void) printf("%s: ", text_of(row, "wwid"));
+        output_text(stdout, text);
+        (void) fputc('\n', stdout);
+}
+
 static void print_findings(json_object *row)
 {
         json_object *findings = json_get(row, "findings");
 
-        for (size_t i = 0; findings && i < json_object_array_length(findings); i++) {
-                (void) printf("%s: ", text_of(row, "wwid"));
-                output_text(stdout, json_object_get_string(json_object_array_get_idx(findings, i)));
-                (void) fputc('\n', stdout);
-        }
+        for (size_t i = 0; findings && i < json_object_array_length(findings); i++)
+                print_finding(row, json_object_get_string(json_object_array_get_idx(findings, i)));
+        if (json_get_string(row, "remark"))
+                print_finding(row, json_get_string(row, "remark"));
 }
 
 void show_luns(Cli *c, json_object *data)

@@ -6,9 +6,11 @@
 
 #include "base/shell.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
 #include "multipath/inventory.h"
+#include "wire/json-rows.h"
 
 #define OUTAGE_SECONDS 90 /* what a switch may need to reboot */
 #define CONFIG_MS 2000
@@ -33,12 +35,38 @@ static bool is_friendly(const char *name)
                name[5 + strspn(name + 5, "abcdefghijklmnopqrstuvwxyz")] == '\0';
 }
 
+/* multipathd maps a LUN only when it is allowed, which the setup of a volume group does. */
+static bool is_spare(json_object *lun)
+{
+        return str_eq(act_text(lun, "state"), "nomap") && str_eq(act_text(lun, "content"), "none") &&
+               json_count_rows(json_get(lun, "holders")) == 0;
+}
+
+/* Reads the LUNs' content only if one lacks a map, because that takes I/O on all of them. */
+static int collect(Act *a, json_object **ret)
+{
+        AUTO_JSON *all = NULL;
+
+        TRY(act_collect(a, NULL, false, &all));
+        if (json_find_row(json_get(all, "luns"), "state", "nomap"))
+                return act_collect(a, NULL, true, ret);
+        *ret = TAKE(all);
+        return 0;
+}
+
 static size_t check_lun(Act *a, json_object *lun)
 {
         const char *state = act_text(lun, "state"), *wwid = act_text(lun, "wwid"),
                    *queueing = act_text(lun, "queueing");
         size_t n = 0;
 
+        if (str_eq(state, "ok") && json_get_uint(lun, "n_paths", 0) == 1) {
+                row(a, "info", "LUN_SINGLE_PATH", wwid,
+                    "connect a second path; with iSCSI, name the array's other portals with `pvesm set STORAGE "
+                    "--portals`",
+                    "it has only one path, so there is no redundancy");
+                n++;
+        }
         if (strcmp(state, "ok") != 0) {
                 bool is_error = strcmp(state, "failed") == 0 || strcmp(state, "changed") == 0;
                 AUTO(freep) char *word = shell_quote(wwid);
@@ -49,6 +77,10 @@ static size_t check_lun(Act *a, json_object *lun)
                                         word ?: "WWID");
                 else
                         (void) snprintf(action, sizeof(action), "run `pvesm lun show %s` for details", word ?: "WWID");
+                if (is_spare(lun)) {
+                        row(a, "info", "LUN_UNUSED", wwid, action, "it is empty, and not in use");
+                        return 0;
+                }
                 row(a, is_error ? "error" : "warning", is_error ? "LUN_BROKEN" : "LUN_DEGRADED", wwid, action,
                     act_text(lun, "reason"));
                 n++;
@@ -118,7 +150,7 @@ int act_doctor(Act *a)
         json_object *luns;
         size_t n_san = 0, n_found = 0;
         char text[128];
-        int r = act_collect(a, NULL, false, &all);
+        int r = collect(a, &all);
 
         if (r < 0)
                 return r;

@@ -149,6 +149,10 @@ static int compare(json_object *row, const NodeAnswer *answers, size_t n)
         for (size_t i = 0; r >= 0 && i < n; i++)
                 if (is_shared(first) || json_get(nodes, answers[i].node))
                         r = compare_node(row, &answers[i], most);
+        if (r >= 0 && most == 1 && is_shared(first))
+                r = json_add_string(row, "remark",
+                                    "it has only one path, so there is no redundancy; connect a second path; with "
+                                    "iSCSI, name the array's other portals with `pvesm set STORAGE --portals`");
         return r;
 }
 

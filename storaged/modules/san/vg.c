@@ -140,6 +140,8 @@ static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_erro
                 job_log(j, "LUN %s: all %zu nodes see the same unused LUN over all paths", v->wwid, v->nodes.n);
         else
                 job_log(j, "LUN %s: all %zu nodes see the same unused LUN", v->wwid, v->nodes.n);
+        if (json_get_string(luns_find_in(matrix, v->wwid), "remark"))
+                job_log(j, "LUN %s: %s", v->wwid, json_get_string(luns_find_in(matrix, v->wwid), "remark"));
         return 0;
 }
 

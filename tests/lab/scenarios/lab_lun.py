@@ -377,7 +377,8 @@ while usable() != 4:
         self.use_debians_defaults()
         _, wwid = self.new_lun()
         self.assertEqual(self.row(wwid)["state"], "nomap")
-        self.assertIn(f"pvesm lun allow {wwid}", self.on(1, "pvesm doctor", timeout=120)[1])
+        rows = json.loads(self.on(1, "pvesm doctor --output-format json", timeout=120)[1])
+        self.assertEqual([(r["severity"], f"pvesm lun allow {wwid}" in r["action"]) for r in rows if r.get("object") == wwid], [("info", True)])
         self.addCleanup(self.on, 1, f"pvesm vg remove fresh; pvesm lun disallow {wwid}")
         self.must(1, f"pvesm vg add {wwid} --vgname fresh", timeout=180)
         for n in NODES:

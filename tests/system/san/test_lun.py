@@ -119,6 +119,23 @@ class Recorded(DaemonTest):
         self.assertIn("2:0:0:1", shown)
         self.assertEqual(len(set(re.findall(r"iqn.2026-01.lab:array (\S+:3260)$", shown, re.M))), 4, shown)
 
+    def test_a_single_path_gets_a_remark(self):
+        self.begin()
+        self.assertNotIn("redundancy", self.d.pvesm("lun", "list").out)
+        for path in self.lun()["paths"][1:]:
+            os.unlink(f"{self.root}/sys/block/{path['dev']}")
+        with open(f"{self.root}/run/multipath-maps.json", "r+", encoding="ascii") as f:
+            maps = json.load(f)
+            for group in maps["maps"][0]["path_groups"]:
+                group["paths"] = [p for p in group["paths"] if os.path.lexists(f"{self.root}/sys/block/{p['dev']}")]
+            f.seek(0)
+            f.truncate()
+            json.dump(maps, f)
+        self.assertRegex(self.d.pvesm("lun", "list", "--fresh").out, f"{FIRST}: it has only one path.*--portals")
+        self.assertIn("no redundancy", self.d.pvesm("lun", "show", FIRST).out)
+        rows = self.d.get("/nodes/localhost/actions/multipath/doctor")
+        self.assertEqual([r["object"] for r in rows if r["code"] == "LUN_SINGLE_PATH"], [FIRST])
+
     def test_a_failed_path_degrades(self):
         def fail(maps):
             maps["maps"][0]["path_groups"][0]["paths"][0].update(dm_st="failed", chk_st="faulty")

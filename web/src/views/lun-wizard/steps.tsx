@@ -7,6 +7,7 @@ import { StateText } from '../../parts/state';
 import { Button, Checkbox } from '../../pf';
 import { hints, labels } from '../add/texts';
 import { useLun, useSan } from '../san/queries';
+import { t as sanText } from '../san/texts';
 import { contentLabel } from '../storages/model';
 import { canDiscard, storageId, whyLeftOut, type Draft } from './model';
 import { t } from './texts';
@@ -121,6 +122,11 @@ export function CheckStep({ check: { data, error, objections, isChecking, again 
           {node}
         </StateText>
       ))}
+      {data?.nodes.some(({ ok, n_paths }) => ok && n_paths === 1) && (
+        <StateText state="warning" why={sanText('onePathAdvice')}>
+          {sanText('onePath')}
+        </StateText>
+      )}
       {(error ?? data?.ok === 0) && (
         <div>
           <Button variant="secondary" size="sm" onClick={again}>

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { findCauses } from './causes';
 import { exampleSan, FIRST_LOSS, TIB } from './example';
-import { tellCause } from './sentences';
+import { cellsOf } from './model';
+import { tellCause, tellCell } from './sentences';
 
 type Example = ReturnType<typeof exampleSan>;
 const told = ({ san, ports }: Example) =>
@@ -94,6 +95,15 @@ test('paths that the kernel has deleted are missed', () => {
   const example = exampleSan();
   Object.assign(example.lun(1).nodes.hv02 ?? {}, { n_paths: 2, n_active: 2 });
   expect(kinds(example)).toEqual(['fewerPaths']);
+});
+
+test('a single path is no fault, but gets a remark', () => {
+  const example = exampleSan({ luns: 1 });
+  const lun = example.lun(1);
+  for (const view of Object.values(lun.nodes)) Object.assign(view, { n_paths: 1, n_active: 1 });
+  expect(kinds(example)).toEqual([]);
+  for (const cell of cellsOf(lun, example.san.nodes))
+    expect(tellCell(lun, cell, 'of')).toContain('no redundancy');
 });
 
 test('a missing map is a fault only once the LUN is in use', () => {

@@ -5,7 +5,7 @@ import { DataTable, type Column } from '../../parts/data-table';
 import { QueryError } from '../../parts/feedback';
 import { Marks, Named, StateText } from '../../parts/state';
 import { Ago } from '../../parts/time';
-import { arrayPort, cellsOf, pathMarks, portRows, type Cell } from './model';
+import { arrayPort, cellsOf, isOnSan, mostPaths, pathMarks, portRows, type Cell } from './model';
 import { useLun } from './queries';
 import { tellCell } from './sentences';
 import { t } from './texts';
@@ -53,6 +53,11 @@ export function LunPaths({ lun, nodes }: { lun: Lun; nodes: SanNode[] }) {
   return (
     <>
       <QueryError error={error} />
+      {isOnSan(lun) && mostPaths(lun) === 1 && (
+        <StateText state="warning" why={t('onePathAdvice')}>
+          {t('onePath')}
+        </StateText>
+      )}
       <DataTable
         label={t('paths')}
         columns={columns}

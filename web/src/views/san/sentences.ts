@@ -40,5 +40,6 @@ export function tellContent({ held, vg, content, signature, label }: Lun): strin
 export function tellCell(lun: Lun, { node, state, up, expected }: Cell, form: 'of' | 'pathsOf'): string {
   const view = lun.nodes[node];
   if (!view) return t(state === 'off' ? 'unknown' : 'notSeen');
+  if (state === 'ok' && expected === 1) return t('onePath');
   return view.state === 'nomap' && state !== 'ok' ? t('noMap') : t(form, { n: up, all: expected });
 }

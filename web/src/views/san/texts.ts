@@ -106,6 +106,18 @@ export const t = catalogue({
   allPaths: ['all paths', 'alle Pfade', '所有路径', 'усі шляхи'],
   somePaths: ['some', 'einige', '部分', 'частина'],
   notSeen: ['not seen', 'nicht sichtbar', '不可见', 'не видно'],
+  onePath: [
+    '1 path, no redundancy',
+    '1 Pfad, keine Redundanz',
+    '1 条路径，无冗余',
+    '1 шлях, без резервування',
+  ],
+  onePathAdvice: [
+    'Connect a second path. With iSCSI, enter the other addresses of the array as the portals of its storage (--portals).',
+    'Einen zweiten Pfad anschließen. Bei iSCSI die übrigen Adressen des Arrays als Portale seines Speichers eintragen (--portals).',
+    '请连接第二条路径。使用 iSCSI 时，请将阵列的其他地址填入其存储的门户（--portals）。',
+    "Під'єднайте другий шлях. Для iSCSI вкажіть інші адреси масиву як портали його сховища (--portals).",
+  ],
   noMap: ['no multipath map', 'keine Multipath-Map', '无多路径映射', 'немає мапи multipath'],
   paths: ['Paths', 'Pfade', '路径', 'Шляхи'],
   pathsOfLun: ['Paths of {lun}', 'Pfade von {lun}', '{lun} 的路径', 'Шляхи {lun}'],

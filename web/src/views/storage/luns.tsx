@@ -29,7 +29,7 @@ export function Luns({ luns = [] }: { luns?: (Lun & { node?: string })[] }) {
               <Link href={lunPage(wwid)}>LUN {named ? lunName(named) : wwid}</Link>
               <Marks of={Array.from({ length: n_paths }, (_, index) => (index < n_active ? 'ok' : 'gone'))}>
                 {node && lostOf(lun) > 0 && `${node}: `}
-                {t('paths', { up: n_active, n: n_paths })}
+                {n_active === 1 && n_paths === 1 ? t('onePath') : t('paths', { up: n_active, n: n_paths })}
               </Marks>
             </div>
           );

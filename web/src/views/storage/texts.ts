@@ -284,6 +284,12 @@ export const t = catalogue({
   useMine: ['Use mine', 'Meine übernehmen', '使用我的', 'Взяти мої'],
   useTheirs: ['Use theirs', 'Andere übernehmen', '使用对方的', 'Взяти їхні'],
   date: ['Date', 'Datum', '日期', 'Дата'],
+  onePath: [
+    '1 path, no redundancy',
+    '1 Pfad, keine Redundanz',
+    '1 条路径，无冗余',
+    '1 шлях, без резервування',
+  ],
   paths: ['{up} of {n} paths', '{up} von {n} Pfaden', '{up}/{n} 条路径', 'шляхів: {up} з {n}'],
   repair: ['Repair', 'Reparieren', '修复', 'Виправити'],
   searching: [
