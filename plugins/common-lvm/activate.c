@@ -14,8 +14,10 @@
 #include <string.h>
 
 #include "base/blockdev.h"
+#include "base/try.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/store.h"
+#include "common-lvm/stray.h"
 
 /* --- who has it open */
 
@@ -54,6 +56,13 @@ static int wait_closed(Lvm *l, const char *name, DmDevice *d, struct storaged_er
                 r = dm_lookup(l->vg, name, d, err);
         }
         return r;
+}
+
+bool lvm_is_in_use(Lvm *l, const char *name)
+{
+        DmDevice d;
+
+        return dm_lookup(l->vg, name, &d, NULL) == 0 && wait_closed(l, name, &d, NULL) == 0 && d.n_open > 0;
 }
 
 static int refuse_open(Lvm *l, const char *name, const DmDevice *d, struct storaged_error *err)
@@ -161,6 +170,38 @@ static bool needs_refresh(const Lvm *l, const VgLv *lv, const DmDevice *d)
         return d->n_open == 0 && (!lv->is_loaded || d->is_suspended || !vg_is_beneath(&l->state, d));
 }
 
+static int is_pvmove(void *userdata, const char *name, const DmDevice *d)
+{
+        (void) userdata, (void) d;
+        return str_skip(name, LVM_PVMOVE_PREFIX) != NULL;
+}
+
+static bool runs_pvmove(const Lvm *l)
+{
+        return dm_each(l->vg, l->state.uuid, is_pvmove, NULL, NULL) > 0;
+}
+
+/*
+ * pvmove mirrors the extents only on its own node. A second node would start a mirror of its own, and would keep it
+ * after the move has ended.
+ */
+static int refuse_moving(Lvm *l, const VgLv *lv, struct storaged_error *err)
+{
+        if (!lv || !lv->is_moving || !l->is_shared || runs_pvmove(l))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "pvmove is moving volume %s:%s on another node: use the volume there, or wait for the end of "
+                         "the move; if no node runs it any more, run `pvmove --abort`",
+                         l->storage, lv->name);
+}
+
+int lvm_refresh_unless_stray(Lvm *l, const char *name, const DmDevice *d, struct storaged_error *err)
+{
+        if (d->n_open > 0 && TRY(stray_is_outdated(l, name, err)) > 0 && lvm_is_in_use(l, name))
+                return 0;
+        return lvm_refresh(l, name, err);
+}
+
 /*
  * A killed command may have loaded a table whose extents it never committed. If the table in effect matches the
  * metadata, LVM's refresh loads nothing, and its resume would put that other table into effect. So we drop it first.
@@ -168,8 +209,10 @@ static bool needs_refresh(const Lvm *l, const VgLv *lv, const DmDevice *d)
 int lvm_refresh(Lvm *l, const char *name, struct storaged_error *err)
 {
         const VgLv *lv = vg_find(&l->state, name);
-        int r = lv ? dm_drop_loaded_table(l->state.uuid, lv->uuid) : 0;
+        int r;
 
+        TRY(refuse_moving(l, lv, err));
+        r = lv ? dm_drop_loaded_table(l->state.uuid, lv->uuid) : 0;
         if (r < 0)
                 return error_set(err, r, "%s: cannot %s: %s", l->storage, "refresh a volume's table", strerror(-r));
         return lvm_cmd(&l->cmd, "refresh a volume's table", err, "lvchange --refresh %s/%s", l->vg, name);
@@ -201,6 +244,8 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
         }
         if (r == 0 && before.exists && !vg_is_beneath(&l->state, &before))
                 r = refuse_open_copy(l, name, &before, err);
+        if (r == 0 && (!before.exists || before.n_open == 0))
+                r = refuse_moving(l, lv, err);
         if (r < 0)
                 return r;
         if (!before.exists || vg_is_shared(&l->state)) {
@@ -212,7 +257,7 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
         if (!before.exists) {
                 l->state.lvs[lv - l->state.lvs].is_loaded = true;
         } else if (needs_refresh(l, lv, &before)) {
-                r = lvm_refresh(l, name, err);
+                r = lvm_refresh_unless_stray(l, name, &before, err);
                 if (r < 0)
                         return r;
         }
@@ -248,6 +293,9 @@ int lvm_deactivate(Lvm *l, const char *name, struct storaged_error *err)
                 return d.exists ? lvm_forget(l, name, err) : 0;
         if (!d.exists && !vg_is_shared(&l->state))
                 return 0;
+        /* The move's mirror would go with its last volume, and pvmove would end. The device is removed later. */
+        if (vg_find(&l->state, name)->is_moving && !vg_is_shared(&l->state) && runs_pvmove(l))
+                return 0;
         r = lvm_cmd(&l->cmd, "deactivate a volume", err, "lvchange -y -an %s/%s", l->vg, name);
         /*
          * A volume that was cut off has no device any more; its locks are released, or will be when a new lvmlockd
@@ -268,6 +316,10 @@ int lvm_hold(Lvm *l, const char *name, uint32_t mode, enum LvmHold *ret, struct 
                 return r;
         if (d.exists && is_current(l, name, &d) && d.bytes == lv->bytes && !d.is_error &&
             vg_is_beneath(&l->state, &d)) {
+                if (d.n_open == 0)
+                        TRY(refuse_moving(l, lv, err));
+                if (d.n_open == 0 && TRY(stray_is_outdated(l, name, err)) > 0)
+                        TRY(lvm_refresh(l, name, err));
                 *ret = LVM_HELD_BEFORE;
                 return 0;
         }

@@ -18,6 +18,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -28,6 +29,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/clock.h"
 #include "base/str.h"
 #include "common-lvm/child.h"
 #include "common-lvm/disk.h"
@@ -54,6 +56,7 @@ typedef struct Answer {
         bool was_stopped;          /* before it wrote anything, because LVM missed a device of that group */
         bool has_mark;             /* other nodes wait for the command */
         char awaited_lock[256];    /* the lock file that it is waiting for, or was when it was stopped; or "" */
+        bool is_array_full;        /* a device has refused a write for lack of space */
         bool has_started;          /* LVM could be initialized */
         int status;                /* LVM's exit status */
 } Answer;
@@ -114,6 +117,21 @@ static void limit_lock_wait(Answer *a, const char *message)
         child_end_after(LOCK_WAIT_S);
 }
 
+/*
+ * LVM does not say why a write has failed, so we repeat one at that place. That changes no data, because LVM still
+ * holds its locks while it logs the message.
+ */
+static void ask_why_write_failed(Answer *a, const char *message)
+{
+        const char *device = str_skip(message, "Error writing device "), *at = device ? strstr(device, " at ") : NULL;
+        char path[PATH_MAX];
+
+        if (!at || device[0] != '/' || a->is_array_full)
+                return;
+        (void) snprintf(path, sizeof(path), "%.*s", (int) (at - device), device);
+        a->is_array_full = disk_rewrite_sector(path, strtoull(at + strlen(" at "), NULL, 10)) == -ENOSPC;
+}
+
 static void on_line(int level, const char *file, int line, int dm_errno, const char *message)
 {
         Answer *a = current;
@@ -131,6 +149,7 @@ static void on_line(int level, const char *file, int line, int dm_errno, const c
         if (a->has_mark)
                 limit_lock_wait(a, message);
         stop_if_partial(a, message);
+        ask_why_write_failed(a, message);
         if (level > LVM2_LOG_ERROR)
                 return;
         if (!a->first[0])
@@ -214,6 +233,11 @@ int lvm_cmd_limit(LvmCmd *c, const char *const *devices, size_t n)
         return 0;
 }
 
+static bool activates(const char *command)
+{
+        return str_skip(command, "lvchange -y -a") && !str_skip(command, "lvchange -y -an ");
+}
+
 static int make_line(const LvmCmd *c, const char *command, enum lvm_access kind, char **ret)
 {
         AUTO(freep) char *line = NULL;
@@ -223,6 +247,9 @@ static int make_line(const LvmCmd *c, const char *command, enum lvm_access kind,
         if (!f)
                 return -ENOMEM;
         (void) fputs(command, f);
+        /* Else LVM would continue a pvmove that another node runs, and commit it without any lock. */
+        if (activates(command))
+                (void) fputs(" --poll n", f);
         if (c->skips_locks)
                 (void) fputs(" --nolocking", f);
         if (!c->is_hosts)
@@ -398,6 +425,12 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, unsigned wait_s, struct stora
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
+int lvm_cmd_blame_array(LvmCmd *c, const char *action, struct storaged_error *err)
+{
+        c->array_full_usec = now_usec();
+        return error_set(err, -EDQUOT, "%s: cannot %s: %s", c->what, action, "the array has no space");
+}
+
 const char *lvm_cmd_find_protected(LvmCmd *c)
 {
         const VgRecord *record = &c->pin.record;
@@ -450,6 +483,11 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
                 if (c->is_unlocked)
                         return err ? error_set(err, 0, "%s", "") : 0;
         }
+        if (r < 0 && a.is_array_full)
+                return lvm_cmd_blame_array(c, action, err);
+        /* A removal may follow a failed write into the new volume, and proves nothing about new blocks. */
+        if (r == 0 && a.changed_group && !str_skip(fmt, "lvremove "))
+                c->array_full_usec = 0;
         /* LVM only says that it could not write. */
         lun = r == -EIO && strcasestr(a.said, "writ") ? lvm_cmd_find_protected(c) : NULL;
         return lun ? error_set(err, -EIO, "%s: cannot %s: LUN %s is write-protected; lift that on the array", c->what,

@@ -3,6 +3,7 @@
 /* Runs LVM commands through its library, one at a time, with text or JSON output. */
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include <json-c/json.h>
 
@@ -28,7 +29,8 @@ typedef struct LvmCmd {
         bool is_removing;   /* the changes are steps of a removal, so LVM archives the metadata */
         bool lacks_device;  /* in the last report on the group */
         bool is_protected;  /* the last result of lvm_cmd_find_protected() was a LUN */
-        VgPin pin;          /* which group its name stands for */
+        uint64_t array_full_usec; /* when the array last refused a write for lack of space; 0 after a change */
+        VgPin pin;                /* which group its name stands for */
         const char *vg; /* borrowed: if a command finds that the locks of this group are not started, start them; NULL:
                            fail */
         const char *group;      /* borrowed: the name of the group that its commands change; or NULL */
@@ -45,7 +47,8 @@ int lvm_cmd_limit(LvmCmd *c, const char *const *devices, size_t n);
 /*
  * Runs one LVM command. Returns 0 or an error with LVM's message. `action`, such as "create volume x", is for that
  * message. -EBUSY (locked or being changed by another host, or in use), -ENOENT, -EEXIST, -ENOSPC, -EAGAIN (the VG's
- * locks are not started), -ENODEV (it would change a group that lacks a device), -EIO for all others.
+ * locks are not started), -ENODEV (it would change a group that lacks a device), -EDQUOT (the array has no space), -EIO
+ * for all others.
  */
 int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const char *fmt, ...)
         __attribute__((format(printf, 4, 5)));
@@ -54,6 +57,8 @@ int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct stor
         __attribute__((format(printf, 5, 6)));
 /* The checks of lvm_cmd() for missing devices and a majority, for callers that change something else first. */
 int lvm_cmd_check_change(const LvmCmd *c, const char *action, struct storaged_error *err);
+/* Records that a LUN has refused a write for lack of space. Returns -EDQUOT, as -ENOSPC means the group's space. */
+int lvm_cmd_blame_array(LvmCmd *c, const char *action, struct storaged_error *err);
 /* Asks the LUNs of the group. The first that is write-protected, borrowed; or NULL. */
 const char *lvm_cmd_find_protected(LvmCmd *c);
 /*

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -124,4 +125,19 @@ bool disk_is_write_protected(const char *device)
         int is_read_only = 0;
 
         return fd >= 0 && ((ioctl(fd, BLKROGET, &is_read_only) == 0 && is_read_only) || scsi_is_write_protected(fd));
+}
+
+int disk_rewrite_sector(const char *device, uint64_t offset)
+{
+        AUTO(closep) int fd = open(device, O_RDWR | O_DIRECT | O_CLOEXEC);
+        AUTO(freep) void *sector = NULL;
+        int size = 0;
+
+        if (fd < 0 || ioctl(fd, BLKSSZGET, &size) < 0)
+                return -errno;
+        sector = aligned_alloc((size_t) size, (size_t) size);
+        offset -= offset % (uint64_t) size;
+        if (!sector || pread(fd, sector, (size_t) size, (off_t) offset) != size)
+                return -EIO;
+        return pwrite(fd, sector, (size_t) size, (off_t) offset) < 0 ? -errno : 0;
 }

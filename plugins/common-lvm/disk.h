@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Finds out which LUN a block device is on. Only disk_is_write_protected() causes I/O. */
+/* Finds out which LUN a block device is on. Only the last two functions cause I/O. */
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "base/str.h"
@@ -17,3 +18,5 @@ void disk_get_lun(const char *device, char ret[static WWID_SIZE]);
 bool disk_is_called(const char *device, const char *lun, const char *name);
 /* Whether the kernel or the array has made the device read-only. */
 bool disk_is_write_protected(const char *device);
+/* Reads the sector that contains `offset`, and writes it back. Nobody else may write there. Returns 0 or an errno. */
+int disk_rewrite_sector(const char *device, uint64_t offset);

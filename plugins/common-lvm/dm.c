@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <libdevmapper.h>
@@ -139,6 +140,31 @@ int dm_lookup(const char *vg, const char *lv, DmDevice *ret, struct storaged_err
         }
         *ret = d;
         return 0;
+}
+
+int dm_each_linear(const char *vg, const char *lv, int (*fn)(void *userdata, const DmLinear *target), void *userdata)
+{
+        AUTO(dm_task_destroyp) struct dm_task *t = NULL;
+        void *next = NULL;
+        int r = task_new(DM_DEVICE_TABLE, vg, lv, &t);
+
+        if (r < 0)
+                return r;
+        if (!dm_task_run(t))
+                return -EIO;
+        do {
+                char *type = NULL, *params = NULL;
+                unsigned major, minor;
+                DmLinear target;
+
+                next = dm_get_next_target(t, next, &target.start, &target.length, &type, &params);
+                if (!type || strcmp(type, "linear") != 0 ||
+                    sscanf(params, "%u:%u %" SCNu64, &major, &minor, &target.offset) != 3)
+                        continue;
+                target.device = makedev(major, minor);
+                r = fn(userdata, &target);
+        } while (r == 0 && next);
+        return r;
 }
 
 bool dm_is_of_vg(const DmDevice *d, const char *vg_uuid, const char **ret_lv)

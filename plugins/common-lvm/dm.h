@@ -3,6 +3,7 @@
 /* The kernel's devices of logical volumes, which tell for certain what is active on this node. */
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include <storaged/plugin.h>
 
@@ -35,6 +36,14 @@ int dm_remove(const char *vg, const char *lv, STORAGED_ERR);
 /* Calls fn for every device of the VG on this node. */
 typedef int (*DmFn)(void *userdata, const char *lv, const DmDevice *d);
 int dm_each(const char *vg, const char *vg_uuid, DmFn fn, void *userdata, STORAGED_ERR);
+/* A linear target of a device's table. The numbers are sectors. */
+typedef struct DmLinear {
+        uint64_t start, length;
+        dev_t device;
+        uint64_t offset;
+} DmLinear;
+/* Calls fn for each linear target of the table that is in effect, until it returns something other than 0. */
+int dm_each_linear(const char *vg, const char *lv, int (*fn)(void *userdata, const DmLinear *target), void *userdata);
 /* Makes all I/O to the device fail, even if it is open, so that this node can't write to the storage any more. */
 int dm_make_error(const char *vg, const char *lv, STORAGED_ERR);
 /* Drops the table that was loaded for the LV's device, and is not in effect yet. The UUIDs may have dashes. */

@@ -18,6 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/str.h"
 #include "common-lvm/suspended.h"
 
@@ -86,14 +87,18 @@ void lvm_unpin(Lvm *l)
         lvm_cmd_deinit(&l->cmd);
 }
 
+/* Only a write tells whether the array has space again, and the group may not be changed for days. */
+#define ARRAY_FULL_USEC (600 * USEC_PER_SEC)
 #define PROTECTED_TEXT "LUN %.120s is write-protected: the writes of guests fail"
 
-void lvm_tell_protected(Lvm *l, char *reason, size_t size)
+void lvm_tell_unwritable(Lvm *l, char *reason, size_t size)
 {
         const char *lun = l->cmd.is_protected ? lvm_cmd_find_protected(&l->cmd) : NULL;
 
         if (lun)
                 (void) snprintf(reason, size, "LUN_WRITE_PROTECTED: " PROTECTED_TEXT, lun);
+        else if (l->cmd.array_full_usec > 0 && now_usec() - l->cmd.array_full_usec < ARRAY_FULL_USEC)
+                (void) snprintf(reason, size, "ARRAY_FULL: %s", "the array has no space");
 }
 
 int lvm_find_protected(Lvm *l, storaged_finding_fn fn, void *userdata)

@@ -16,6 +16,7 @@
 /* + a qcow2 volume's name: Proxmox VE uses it to activate the volume with its snapshots */
 #define LVM_CHAIN_TAG "pve-"
 #define LVM_REPLACED_PREFIX "storaged-old-" /* + a volume's name: one of its layers, on its way out */
+#define LVM_PVMOVE_PREFIX "pvmove"          /* + a number: the temporary LV of a pvmove */
 #define LVM_NAME_MAX 128                    /* of a VG or LV, including the NUL */
 
 /*
@@ -48,6 +49,7 @@ struct Lvm {
         uint64_t saferemove_step; /* bytes */
         uint64_t guarded_report;  /* state.number when the devices file was last completed */
         uint64_t hinted_bytes;    /* the size of the VG when the hints of the host's LVM were last dropped */
+        MdaState surveyed;        /* the metadata that all devices were last found to match (stray.c) */
         LvmCmd cmd;
         Vg state; /* the VG when it was last read */
 };
@@ -62,8 +64,8 @@ void lvm_stop_common(Lvm *l);
 int lvm_reach(Lvm *l, STORAGED_ERR);
 /* Forgets which group the name stood for, so that the next call reads the record or searches again. */
 void lvm_unpin(Lvm *l);
-/* For `status`, after a write has failed: sets `reason` while a LUN is write-protected. */
-void lvm_tell_protected(Lvm *l, char *reason, size_t size);
+/* For `status`, after a write has failed: sets `reason` while a LUN is write-protected or its array is full. */
+void lvm_tell_unwritable(Lvm *l, char *reason, size_t size);
 /* For `health`, which always asks. */
 int lvm_find_protected(Lvm *l, storaged_finding_fn fn, void *userdata);
 /* The VG's UUID. */
@@ -127,6 +129,8 @@ int lvm_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *userdata,
 int lvm_activate(Lvm *l, const char *name, uint32_t mode, STORAGED_ERR);
 /* Gives the device of an active LV the table that the metadata describes, and resumes it if it is suspended. */
 int lvm_refresh(Lvm *l, const char *name, STORAGED_ERR);
+/* The same, except for a stray device (stray.h): a new table would take data away from its guest. */
+int lvm_refresh_unless_stray(Lvm *l, const char *name, const DmDevice *d, STORAGED_ERR);
 int lvm_deactivate(Lvm *l, const char *name, STORAGED_ERR);
 /*
  * Removes the device of a volume that was cut off from its storage, without LVM. -EBUSY: it is open; `err` says by
@@ -138,6 +142,8 @@ int lvm_hold(Lvm *l, const char *name, uint32_t mode, enum LvmHold *ret, STORAGE
 void lvm_let_go(Lvm *l, const char *name, enum LvmHold hold);
 /* Removes a stale device on this node that has the name of the LV. -EBUSY: it is open. */
 int lvm_forget(Lvm *l, const char *name, STORAGED_ERR);
+/* Whether the device is open, other than for a moment by udev or a worker. */
+bool lvm_is_in_use(Lvm *l, const char *name);
 /* -EBUSY if a process on this node keeps the volume open. */
 int lvm_refuse_open(Lvm *l, const char *name, STORAGED_ERR);
 

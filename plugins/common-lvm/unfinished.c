@@ -52,6 +52,12 @@ void unfinished_tag(const Lvm *l, char ret[static UNFINISHED_TAG_MAX])
                         start_of(getpid()));
 }
 
+/* No process has started that late. */
+void unfinished_tag_as_left(const Lvm *l, char ret[static UNFINISHED_TAG_MAX])
+{
+        (void) snprintf(ret, UNFINISHED_TAG_MAX, TAG "%.100s/1/%llu", l->host->node, ULLONG_MAX);
+}
+
 int unfinished_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of,
                     struct storaged_error *err)
 {

@@ -15,6 +15,8 @@ bool unfinished_is_left(const Lvm *l, const VgLv *lv);
 /* The tag for this process; the tag of an LV, "" if it has none. */
 void unfinished_tag(const Lvm *l, char ret[static UNFINISHED_TAG_MAX]);
 void unfinished_tag_of(const VgLv *lv, char ret[static UNFINISHED_TAG_MAX]);
+/* The tag for a process of this node that has ended. */
+void unfinished_tag_as_left(const Lvm *l, char ret[static UNFINISHED_TAG_MAX]);
 /* Marks a volume as unfinished, because it is being removed. */
 int unfinished_begin(Lvm *l, const char *name, STORAGED_ERR);
 /*

@@ -86,6 +86,7 @@ static int read_lvs(Vg *v, json_object *rows)
                         .ctime = (int64_t) number(row, "lv_time"),
                         .is_autoactivated = is_set(row, "lv_autoactivation"),
                         .is_skipped = is_set(row, "lv_skip_activation"),
+                        .is_moving = is_set(row, "lv_allocation_locked"),
                 };
         }
         qsort(v->lvs, v->n_lvs, sizeof(*v->lvs), by_name);
@@ -217,7 +218,8 @@ static int ask(LvmCmd *c, const char *name, const char *options, json_object **r
                 "vg_uuid,vg_seqno,vg_size,vg_free,vg_extent_size,vg_lock_type,vg_lock_args,vg_systemid,"
                 "vg_missing_pv_count,vg_exported,vg_autoactivation,vg_mda_size,vg_mda_free --configreport pv -o "
                 "pv_name,pv_uuid,pv_missing,pv_mda_used_count,pe_start --configreport lv -o "
-                "lv_name,lv_uuid,lv_size,lv_time,lv_layout,pool_lv,origin,lv_autoactivation,lv_skip_activation,lv_tags "
+                "lv_name,lv_uuid,lv_size,lv_time,lv_layout,pool_lv,origin,lv_autoactivation,lv_skip_activation,"
+                "lv_allocation_locked,lv_tags "
                 "--configreport pvseg -o pvseg_start -S pvseg_start<0 --configreport seg -o seg_start -S "
                 "seg_start<0",
                 name, options);

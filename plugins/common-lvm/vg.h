@@ -34,6 +34,7 @@ typedef struct VgLv {
         int64_t ctime;
         bool is_autoactivated; /* if its group is */
         bool is_skipped;       /* LVM activates it only with -K */
+        bool is_moving;        /* pvmove has locked it */
         bool is_loaded;        /* this process has loaded its table since the report */
 } VgLv;
 

@@ -18,6 +18,7 @@
 #include "common-lvm/signatures.h"
 #include "common-lvm/spread.h"
 #include "common-lvm/store.h"
+#include "common-lvm/stray.h"
 #include "common-lvm/unfinished.h"
 #include "common-lvm/writer.h"
 
@@ -351,6 +352,8 @@ static int activate_and_wipe(Lvm *l, const char *name, struct storaged_error *er
         if (r < 0)
                 return r;
         r = signatures_wipe(path);
+        if (r == -ENOSPC)
+                return lvm_cmd_blame_array(&l->cmd, "wipe a new volume", err);
         return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", l->storage, "wipe a new volume", strerror(-r)) : 0;
 }
 
@@ -390,6 +393,8 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
                                "lvcreate -y -an -ky -n %s -V %llub --addtag pve-vm-%u %s --thinpool "
                                "%s %s",
                                name, (unsigned long long) bytes, vmid, options, l->pool, l->vg);
+        if (r == 0)
+                r = stray_refuse_allocation(l, err);
         if (r == 0 && (thin_spare_reserve(l, name, bytes, err) < 0 || thin_spare_metadata(l, name, err) < 0))
                 return -ENOSPC;
         if (r == 0 && strstr(options, THIN_TAG))

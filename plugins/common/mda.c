@@ -195,7 +195,7 @@ static int read_part(int fd, char *to, size_t n, uint64_t offset)
 }
 
 /* The area is a ring after its header. */
-static int read_free(int fd, const MdaLocation *at, uint64_t *ret)
+static int read_text(int fd, const MdaLocation *at, char **ret)
 {
         AUTO(freep) char *text = NULL;
         size_t first;
@@ -211,15 +211,27 @@ static int read_free(int fd, const MdaLocation *at, uint64_t *ret)
         if (r == 0 && first < at->size)
                 r = read_part(fd, text + first, at->size - first, at->area_start + MDA_HEADER_BYTES);
         if (r == 0)
-                *ret = mda_count_free(text);
+                *ret = TAKE(text);
         return r;
+}
+
+int mda_read_text(const char *device, const MdaState *state, char **ret)
+{
+        AUTO(closep) int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
+        const size_t area = state->label.n_areas > 1 && (state->locations[0].flags & MDA_IGNORED);
+
+        return fd < 0 ? -errno : read_text(fd, &state->locations[area], ret);
 }
 
 int mda_read_free(const char *device, uint64_t *ret)
 {
-        AUTO(closep) int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
+        AUTO(freep) char *text = NULL;
         MdaState state = { 0 };
-        int r = fd < 0 ? -errno : mda_read(device, &state);
+        int r = mda_read(device, &state);
 
-        return r ?: read_free(fd, &state.locations[0], ret);
+        if (r == 0)
+                r = mda_read_text(device, &state, &text);
+        if (text)
+                *ret = mda_count_free(text);
+        return r;
 }

@@ -44,6 +44,8 @@ typedef struct MdaState {
 
 int mda_read(const char *device, MdaState *ret);
 bool mda_state_equal(const MdaState *a, const MdaState *b);
+/* Reads the text of the metadata that `state` points to. The caller frees *ret. */
+int mda_read_text(const char *device, const MdaState *state, char **ret);
 
 /* The group's free extents by the text of its metadata; too few if it has volumes that are built on others. */
 uint64_t mda_count_free(const char *text);

@@ -16,12 +16,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/try.h"
 #include "common-lvm/disk.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/group.h"
 #include "common-lvm/lockd.h"
 #include "common-lvm/search.h"
 #include "common-lvm/signatures.h"
+#include "common-lvm/stray.h"
 #include "common-lvm/writer.h"
 #include "lvm/discard.h"
 #include "lvm/fencing/fencing.h"
@@ -30,6 +32,7 @@
 #include "lvm/host-lvm.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/layer-links.h"
+#include "lvm/leftovers.h"
 #include "lvm/locks/cutoff.h"
 #include "lvm/locks/dlm.h"
 #include "lvm/locks/lock-daemons.h"
@@ -38,6 +41,7 @@
 #include "lvm/free-space.h"
 #include "lvm/skip.h"
 #include "lvm/thin.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 /* Enough for more than 10000 volumes: each needs about 700 bytes, and there are always two copies. */
@@ -227,6 +231,16 @@ static void let_go(const Act *a, const char *device)
         lvm_fencing_forget(a->host, device);
 }
 
+static int explain_lun_in_use(const Act *a, const char *device)
+{
+        return error_set(
+                a->err, -EBUSY,
+                "%s still holds volumes of group %s. Move their disks to another storage with `pvesm move`. Or "
+                "migrate all running guests of the group to one node, and run `pvmove %s` there: guests on "
+                "other nodes would lose their writes",
+                device, a->vg, device);
+}
+
 static int vg_reduce(Act *a)
 {
         const char *device = NULL;
@@ -237,6 +251,8 @@ static int vg_reduce(Act *a)
         if (r == 0)
                 r = lvm_cmd(&a->cmd, "remove the device from the volume group", a->err, "vgreduce -qq %s %s", a->vg,
                             device);
+        if (r == -EBUSY && strstr(a->err->text, "still in use"))
+                return explain_lun_in_use(a, device);
         if (r == 0)
                 r = lvm_cmd(&a->cmd, "remove LVM's label from the device", a->err, "pvremove -qq %s", device);
         if (r == 0)
@@ -552,6 +568,21 @@ static int await_luns(Act *a)
         return 0;
 }
 
+/* {"stray": [{"lv"}]} */
+static int list_stray(Act *a)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        json_object *rows;
+
+        TRY(vg_refresh(&a->l->state, &a->l->cmd, a->l->vg, a->err));
+        TRY(stray_list(a->l, &names, a->err));
+        rows = json_array();
+        for (size_t i = 0; i < names.n; i++)
+                json_array_append(rows, JSON_OBJECT(J_STRING("lv", names.items[i])));
+        a->answer = JSON_OBJECT(J_VALUE("stray", rows));
+        return 0;
+}
+
 static int list_thin(Act *a)
 {
         return grow_list(a->l, &a->answer, a->err);
@@ -651,6 +682,23 @@ static int wipe(Act *a)
         return lvm_wipe(a->l, &a->answer, a->err);
 }
 
+static int list_leftovers(Act *a)
+{
+        return leftovers_list(a->l, &a->answer, a->err);
+}
+
+static int adopt_leftovers(Act *a)
+{
+        return leftovers_adopt(a->l, arg(a, "lost-node") ?: "", a->err);
+}
+
+static int clean_up(Act *a)
+{
+        TRY(vg_refresh(&a->l->state, &a->l->cmd, a->l->vg, a->err));
+        TRY(a->host->may_commit(a->host->handle, a->err));
+        return lvm_clean_up(a->l, a->err);
+}
+
 static int reap(Act *a)
 {
         const char *volumes = arg(a, "volumes");
@@ -734,6 +782,14 @@ static const struct storaged_property p_volumes[] = { { .name = "volumes",
                                                         .description = "Their names, separated by commas." },
                                                       { 0 } };
 
+static const struct storaged_property p_lost_node[] = {
+        { .name = "lost-node",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The node's name." },
+        { 0 },
+};
+
 static const struct storaged_property p_skip[] = {
         P_VG,
         { .name = "except",
@@ -785,6 +841,10 @@ static const struct {
         { "check-merge", check_merge },
         { "wipe", wipe },
         { "reap", reap },
+        { "leftovers", list_leftovers },
+        { "adopt", adopt_leftovers },
+        { "clean-up", clean_up },
+        { "stray-list", list_stray },
         { "thin-list", list_thin },
         { "thin-measure", measure_thin },
         { "thin-lend", lend_thin },
@@ -825,6 +885,11 @@ const struct storaged_action lvm_actions[] = {
         { "wipe", "Zero or discard the volumes that were removed on this node.", STORAGE | STORAGED_ACTION_TASK,
           p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },
+        { "leftovers", "List the volumes whose creation or removal is unfinished.", STORAGE | READ, p_none },
+        { "adopt", "Take those of a node that is off for good.", STORAGE, p_lost_node },
+        { "clean-up", "Remove what interrupted operations of this node have left.", STORAGE, p_none },
+        { "stray-list", "List the open devices that map extents which are not their volume's.", STORAGE | READ,
+          p_none },
         { "thin-list", "List the thin disks that are active on this node.", STORAGE | READ, p_none },
         { "thin-measure", "Show where the image of an active thin disk ends.", STORAGE | READ, grow_measure_params },
         { "thin-lend", "Extend a thin disk for a program that can't wait for room.", STORAGE, p_volume },

@@ -14,6 +14,7 @@
 
 #include "base/try.h"
 #include "common-lvm/disk.h"
+#include "common-lvm/stray.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/links.h"
 #include "lvm/places.h"
@@ -214,6 +215,7 @@ static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
         int r;
 
         TRY(lvm_before(l, "thin.locked", err));
+        TRY(stray_refuse_allocation(l, err));
         /*
          * If the LV is also active on another node, the daemon refreshes it there, because LVM's own remote refresh
          * does not work.
@@ -310,7 +312,7 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
                 if (g->is_unlocked)
                         return error_set(err, -EUSERS, "volume %s:%s may be migrating", l->storage, g->name);
                 TRY(lvm_fault(l, "thin.refresh", err));
-                TRY(lvm_refresh(l, g->name, err));
+                TRY(lvm_refresh_unless_stray(l, g->name, &g->device, err));
                 if (g->is_for_guest)
                         return 0;
         }

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "common-lvm/dm.h"
+#include "common-lvm/stray.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/template.h"
@@ -226,6 +227,8 @@ int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mod
         Lvm *l = self;
         int r = vg_reload(&l->state, &l->cmd, l->vg, err);
 
+        if (r == 0)
+                r = stray_refuse_activation(l, vol->name, err);
         if (r < 0)
                 return r;
         l->cmd.asks_for_lock = true;

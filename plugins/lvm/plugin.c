@@ -26,6 +26,7 @@
 #include "lvm/host-lvm.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/template.h"
+#include "lvm/leftovers.h"
 #include "lvm/locks/lost.h"
 #include "lvm/free-space.h"
 #include "lvm/space.h"
@@ -209,7 +210,7 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
         else
                 lost_tell(l, ret->reason, sizeof(ret->reason));
         if (!ret->reason[0])
-                lvm_tell_protected(l, ret->reason, sizeof(ret->reason));
+                lvm_tell_unwritable(l, ret->reason, sizeof(ret->reason));
         return 0;
 }
 
@@ -381,6 +382,8 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                 r = lvm_find_protected(l, fn, userdata);
         if (r == 0)
                 r = suspended_find(l, fn, userdata, err);
+        if (r == 0)
+                r = leftovers_find(l, fn, userdata);
         if (r == 0 && activates_too_much(l)) {
                 (void) snprintf(summary, sizeof(summary),
                                 "every node that sees volume group %s activates it and its volumes at boot, and then "

@@ -4,7 +4,7 @@
  * del-NAME, so it is no longer a volume, and gets a tag with the node's name. Then the daemon calls `wipe`, which
  * overwrites it with zeroes (by the array, if possible), discards it, or both. This needs no lock, as nobody else can
  * get the space yet. Finally it calls `reap` under the lock to free the space. After an interruption, the next `wipe`
- * on the same node continues, and in a group with locks on any node.
+ * on the same node continues, and in a group with locks on any node. See leftovers.c for a node that is lost.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -22,9 +23,8 @@
 #include "lvm/discard.h"
 #include "lvm/layers/replace.h"
 #include "lvm/layers/template.h"
+#include "lvm/leftovers.h"
 
-#define CLEAR_STEP (UINT64_C(256) << 20)
-#define REMOVING_TAG "storaged-removing/" /* + the node */
 /* The volume was removed without saferemove. Another storage on the group may be the one that wipes it. */
 #define DISCARD_ONLY_TAG "storaged-discard-only"
 
@@ -61,7 +61,6 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
                        struct storaged_error *err)
 {
         const bool discards = l->discards_removed || !zeroes;
-        const uint64_t step = zeroes ? l->saferemove_step : CLEAR_STEP;
         Discard discard;
         AUTO(closep) int fd = -EBADF;
         uint64_t bytes = 0, at = 0;
@@ -76,7 +75,7 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
         discard_init(&discard, fd, 0, bytes);
         (void) clock_gettime(CLOCK_MONOTONIC, &begin);
         while (at < bytes) {
-                uint64_t n = bytes - at < step ? bytes - at : step;
+                uint64_t n = MIN(bytes - at, l->saferemove_step);
                 int r = zeroes ? zero_range(fd, at, n, &is_punched) : 0;
 
                 if (r < 0)
@@ -93,8 +92,7 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
                                 err, -ECANCELED,
                                 "storage \"%s\": wiping %s was cancelled; the next removal on this node finishes it",
                                 l->storage, name);
-                if (zeroes)
-                        keep_pace(l, &begin, at);
+                keep_pace(l, &begin, at);
         }
         if (!discard.is_supported)
                 l->host->log(l->host->handle, STORAGED_LOG_WARNING,
@@ -120,7 +118,7 @@ int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_er
         r = fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0 ? -errno : 0;
         discard_init(&discard, fd, offset, bytes);
         for (uint64_t n; r == 0 && offset < bytes; offset += n) {
-                n = bytes - offset < CLEAR_STEP ? bytes - offset : CLEAR_STEP;
+                n = MIN(bytes - offset, l->saferemove_step);
                 if (l->is_saferemove)
                         r = zero_range(fd, offset, n, &is_punched);
                 if (r == 0 && (l->discards_removed || !l->is_saferemove) && discard_up_to(&discard, offset + n) < 0)

@@ -13,7 +13,9 @@
 
 #include "wire/image/image.h"
 #include "common/qemu-img.h"
+#include "base/try.h"
 #include "common-lvm/dm.h"
+#include "common-lvm/stray.h"
 #include "lvm/layers/chain.h"
 #include "lvm/thin.h"
 #include "common-lvm/unfinished.h"
@@ -63,6 +65,16 @@ int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_erro
         return 0;
 }
 
+/* An empty image fits into its new LV, so only the array can lack space for it. */
+static int format_new_volume(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
+{
+        int r = layer_format(l, name, "", bytes, err);
+
+        if (r < 0 && strstr(err->text, strerror(ENOSPC)))
+                return lvm_cmd_blame_array(&l->cmd, "create a volume", err);
+        return r;
+}
+
 int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volname[static STORAGED_VOLNAME_MAX],
               struct storaged_error *err)
 {
@@ -93,7 +105,7 @@ int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volna
                 return r;
         r = lvm_fault(l, "alloc.created", err);
         if (r == 0 && is_qcow2)
-                r = layer_format(l, name, "", spec->bytes, err);
+                r = format_new_volume(l, name, spec->bytes, err);
         if (r == 0 && is_qcow2)
                 r = unfinished_end(l, name, err);
         if (r == 0)
@@ -203,6 +215,7 @@ int lvm_extend_freely(Lvm *l, const VgLv *lv, uint64_t bytes, struct storaged_er
 
         if (lv->bytes >= bytes)
                 return 0;
+        TRY(stray_refuse_allocation(l, err));
         r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y -L %llub %s/%s", (unsigned long long) bytes, l->vg,
                     lv->name);
         vg_forget(&l->state);

@@ -142,7 +142,7 @@ static int thin_status(void *self, struct storaged_status *ret, struct storaged_
         else if (p.is_out_of_space)
                 (void) snprintf(ret->reason, sizeof(ret->reason), "thin pool %s/%s is full", l->vg, l->pool);
         else
-                lvm_tell_protected(l, ret->reason, sizeof(ret->reason));
+                lvm_tell_unwritable(l, ret->reason, sizeof(ret->reason));
         return 0;
 }
 

@@ -177,3 +177,11 @@ void vg_record_list_luns(const VgRecord *r, StrBuf *b)
         for (const VgRecordPv *pv = r->pvs; pv < r->pvs + r->n_pvs; pv++)
                 strbuf_addf(b, "%s%s", pv > r->pvs ? ", " : "", describe_pv(pv));
 }
+
+int vg_record_refuse_stray(const char *vg, const char *node, struct storaged_error *err)
+{
+        return error_set(err, -EUCLEAN,
+                         "nothing is allocated in volume group %s while a disk on node '%s' uses space that is not its "
+                         "own, as after pvmove or vgcfgrestore; run `pvesm doctor` there",
+                         vg, node);
+}

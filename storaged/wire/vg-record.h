@@ -9,6 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <storaged/error.h>
+
 #include "base/str.h"
 #include "wire/wwid.h"
 
@@ -26,6 +28,8 @@
  */
 #define VG_WRITERS_CLUSTER "/etc/pve/priv/storaged/vg-writers"
 #define VG_WRITERS_LOCAL "/run/storaged/vg-writers"
+/* This directory has a file GROUP@NODE.json while that node has stray devices (plugins/common-lvm/stray.h). */
+#define VG_STRAY_CLUSTER "/etc/pve/priv/storaged/vg-stray"
 /* This directory has a file for each storage whose new disks get LVM's activation-skip flag. */
 #define VG_ACTIVATION_SKIP "/etc/pve/priv/storaged/activation-skip"
 /*
@@ -91,3 +95,5 @@ bool vg_record_admits(const VgRecord *r, const VgRecord *now);
 bool vg_record_supersedes(const VgRecord *r, const VgRecord *other);
 /* Appends the record's LUNs, separated by commas. A disk without a WWID is named by its device. */
 void vg_record_list_luns(const VgRecord *r, StrBuf *b);
+/* Sets the error with which an allocation is refused because `node` has a stray device. Returns -EUCLEAN. */
+int vg_record_refuse_stray(const char *vg, const char *node, struct storaged_error *err);

@@ -118,8 +118,9 @@ static void find_trouble(Core *c, const StorageConfig *s, Trouble *t)
                 facts->find_problems(&t->problems, s);
         PROBLEMS_EACH (p, &t->problems) {
                 size_t used = keeps_reason ? strlen(t->reason) : 0;
+                bool is_cause = str_eq(p->code, "STORAGE_LUN_BROKEN") || str_eq(p->code, "INITIATOR_NAME_SHARED");
 
-                if (!p->reason || (!is_active && !str_eq(p->code, "STORAGE_LUN_BROKEN")))
+                if (!p->reason || (!is_active && !is_cause))
                         continue;
                 (void) snprintf(t->reason + used, sizeof(t->reason) - used, "%s%s", used ? "; " : "", p->reason);
                 t->since = t->since ?: p->since;

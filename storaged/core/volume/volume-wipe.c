@@ -117,7 +117,10 @@ static bool removes_data(const VolumeJob *j)
 
 void volume_wipe_note_failure(const VolumeJob *j, const struct storaged_error *err)
 {
-        if (err->code != -ECANCELED && removes_data(j) && wipe_is_wanted(config_find(j->core->config, j->storage)))
+        /* A cancelled wipe is not resumed at once, but a cancelled creation is cleaned up. */
+        const bool may_leave_space = removes_data(j) ? err->code != -ECANCELED : volume_op_has(j->op, OP_USAGE);
+
+        if (may_leave_space && wipe_may_have_leftovers(config_find(j->core->config, j->storage)))
                 wipe_leftovers_soon(j->core);
 }
 

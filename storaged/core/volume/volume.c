@@ -4,6 +4,7 @@
  * check → worker → answer. The table in volume-op.c says which of them an operation takes. The steps that wait for
  * locks and records are jobs. Callbacks connect them, so that a list or a path needs no job.
  */
+#include "core/storage/stray-ask.h"
 #include "core/volume/volume-job.h"
 
 #include <assert.h>
@@ -192,8 +193,7 @@ static void on_done(void *userdata, const char *body, size_t len, const struct s
         j->oneshot = NULL;
         j->yield = sd_event_source_disable_unref(j->yield);
         volume_merge_end(j);
-        if (!j->hold && !j->merge.is_noted &&
-            (err || !changes_records(j))) {
+        if (!j->hold && !j->merge.is_noted && (err || !changes_records(j))) {
                 job_answered(j, body, len, err);
                 return;
         }
@@ -475,9 +475,29 @@ static void job_prepare_patiently(VolumeJob *j)
                 job_prepare(j);
 }
 
+static int ask_for_stray_devices(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        const VolumeJob *v = request;
+
+        (void) ret;
+        return job_stray_ask_nodes(j, v->storage, err);
+}
+
+static void job_ask_and_prepare(VolumeJob *j)
+{
+        const bool makes_volume = volume_op_has(j->op, OP_GIVES_VOLUME) && volume_op_has(j->op, OP_USAGE);
+        const bool allocates =
+                makes_volume || j->op == &volume_ops[VOLUME_RESIZE] || j->op == &volume_ops[VOLUME_SNAPSHOT];
+
+        if (allocates && stray_can_be_elsewhere(j->core, config_find(j->core->config, j->storage)))
+                volume_job_step(j, ask_for_stray_devices, job_prepare_patiently);
+        else
+                job_prepare_patiently(j);
+}
+
 static void on_limit_known(void *userdata)
 {
-        job_prepare_patiently(userdata);
+        job_ask_and_prepare(userdata);
 }
 
 /* A part of a larger task is limited by that task, unless it is given a limit. */
@@ -490,9 +510,9 @@ static void job_start(VolumeJob *j)
                            .requested = json_get_int(j->args, "bwlimit", LIMIT_UNSET) };
 
         if (volume_job_meets_removal(j)) {
-                volume_job_step(j, volume_job_finish_removal, job_prepare_patiently);
+                volume_job_step(j, volume_job_finish_removal, job_ask_and_prepare);
         } else if (!volume_op_has(j->op, OP_LIMITED) || (!j->task && spec.requested == LIMIT_UNSET)) {
-                job_prepare_patiently(j);
+                job_ask_and_prepare(j);
         } else if (limit_new(j->core, j->task, &spec, on_limit_known, j, &j->limit) < 0) {
                 (void) error_set(&err, -ENOMEM, "out of memory");
                 volume_job_end(j, NULL, &err);

@@ -8,6 +8,7 @@
 #include "modules/health/doctor/examination.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/delivery.h"
+#include "modules/health/monitor/initiators.h"
 #include "modules/health/monitor/metrics.h"
 #include "modules/health/monitor/monitor.h"
 #include "modules/health/monitor/problems.h"
@@ -53,7 +54,7 @@ const Module health_module = {
         .name = "health",
         .needs = MODULE_NEEDS("fencing", "guest", "ha", "ha-state", "members", "move", "proxmox", "san"),
         .routes = MODULE_ROUTES(events_routes, metrics_routes, alarms_routes, resource_routes, doctor_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&monitor_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&monitor_background_task, &initiators_background_task),
         .records = health_record_kinds,
         .problem_checks = problem_checks,
         .doctor_checks = health_doctor_checks,

@@ -18,6 +18,7 @@
 #include "core/storage/storage.h"
 #include "host/uevents.h"
 #include "host/worker.h"
+#include "modules/san/array-space.h"
 #include "modules/san/lun-journal.h"
 #include "modules/san/lun-storages.h"
 #include "modules/san/lun-summary.h"
@@ -308,6 +309,7 @@ static void on_uevent(void *userdata, const Uevent *e)
                         set_old(l);
         if (*e->attention) {
                 log_info("%s: unit attention: %s", e->devpath, e->attention);
+                array_space_note_event(l->core, l->known, e);
                 add_changed(l, "all");
         }
 }

@@ -4,6 +4,7 @@
 #include "base/try.h"
 #include "core/module.h"
 #include "host/worker.h"
+#include "modules/san/array-space.h"
 #include "modules/san/doctor-groups.h"
 #include "modules/san/lun-dependents.h"
 #include "modules/san/lun-job.h"
@@ -15,7 +16,9 @@
 #include "modules/san/record-kinds.h"
 #include "modules/san/vg-majority.h"
 #include "modules/san/vg-protect.h"
+#include "modules/san/vg-stray.h"
 #include "modules/san/vg-writers.h"
+#include "wire/json-literal.h"
 
 extern const Route lun_routes[]; /* lun-api.c */
 extern const Route vg_routes[];  /* vg-api.c */
@@ -40,6 +43,8 @@ static void init_module(Core *c)
 
 static int open_module(Core *c)
 {
+        san_module_state(c)->stray = json_empty_object();
+        san_module_state(c)->published_stray = json_empty_object();
         TRY(luns_new(&san_module_state(c)->luns, c));
         return multipath_config_new(&san_module_state(c)->multipath, c);
 }
@@ -52,6 +57,18 @@ static void stop_module(Core *c)
         san->multipath = multipath_config_free(san->multipath);
 }
 
+static void close_module(Core *c)
+{
+        json_object_put(TAKE(san_module_state(c)->stray));
+        json_object_put(TAKE(san_module_state(c)->published_stray));
+}
+
+static const ProblemCheck problem_checks[] = {
+        { "stray devices", problems_of_stray_devices, .order = 115 },
+        { "arrays", problems_of_array_space, .order = 145 },
+        { 0 },
+};
+
 static const DoctorCheck doctor_checks[] = {
         { "shared volume groups", check_group_protection, .order = 210 },
         { 0 },
@@ -63,8 +80,9 @@ const Module san_module = {
         .routes = MODULE_ROUTES(lun_routes, vg_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&multipath_config_background_task, &recheck_background_task,
                                                     &lun_parked_background_task, &lun_remove_background_task,
-                                                    &vg_writers_background_task),
+                                                    &vg_stray_background_task, &vg_writers_background_task),
         .records = san_record_kinds,
+        .problem_checks = problem_checks,
         .doctor_checks = doctor_checks,
         .state = &state,
         .hooks = {
@@ -77,4 +95,5 @@ const Module san_module = {
         .init = init_module,
         .open = open_module,
         .stop = stop_module,
+        .close = close_module,
 };

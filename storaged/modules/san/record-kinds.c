@@ -54,6 +54,23 @@ const RecordKind lun_removal_record_kind = {
         SETTLED(BY_COMMAND, "`pvesm lun remove` continues it on any node."),
 };
 
+const RecordKind stray_devices_record_kind = {
+        .path = OURS "vg-stray/*.json",
+        ABOUT("0.6.0", "The node's open devices that map extents which are not their volume's, named GROUP@NODE. No "
+                       "node allocates in that group meanwhile."),
+        .decision = "0123",
+        FATE(DROPPED, REPLACED),
+};
+
+const RecordKind array_warnings_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "array-warnings.json",
+        ABOUT("0.6.0", "When the array of each LUN last warned that its pool is nearly full."),
+        .decision = "0123",
+        FATE(KEPT, KEPT),
+        .flags = RECORD_DISPOSABLE,
+};
+
 const RecordKind activation_skip_record_kind = {
         .path = OURS "activation-skip/*",
         ABOUT("0.5.0", "The storage's new disks get LVM's activation-skip flag. Lists the volumes "
@@ -91,6 +108,8 @@ const RecordKind lvm_devices_record_kind = {
 const RecordKind *const san_record_kinds[] = {
         &setup_record_kind,
         &lun_removal_record_kind,
+        &stray_devices_record_kind,
+        &array_warnings_record_kind,
         &activation_skip_record_kind,
         &multipath_applied_record_kind,
         &multipath_wwids_record_kind,

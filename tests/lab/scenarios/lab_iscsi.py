@@ -306,6 +306,20 @@ class Lio(IscsiCase):
         self.assertEqual(self.sessions(), [self.SECOND])
 
 
+class Clones(IscsiCase):
+    """Two nodes with one initiator name."""
+    UP = ("--nodes", "2", "--luns", "0", "--lock", "none", "--cluster", "--storaged")
+
+    def test_the_status_names_the_other_node(self):
+        for n in 1, 2:
+            self.sh("sed 's/:$(hostname)/:clone/' /share/node/san-up | sh", n)
+        san.up(self.lab)
+        san.add_lun(self.lab, 1, megabytes=128)
+        self.sh(ADD)
+        self.fault("path-down", 2, 2)  # tgt drops a session only if the other node's has the same number, too
+        self.wait_state("degraded", "node 'n1' has the same initiator name", n=2)
+
+
 class Cluster(IscsiCase):
     """LUN 1 is a guest's disk, LUN 2 has a volume group."""
     UP = ("--nodes", "3", "--luns", "0", "--lock", "dlm", "--storaged")

@@ -3,6 +3,7 @@
 """What is cleaned up in a volume group without a lock manager, also after a crash."""
 import os
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
@@ -127,6 +128,22 @@ class Cleanup(ThinCase):
         wait_until(lambda: "del-vm-114-disk-0" not in self.lv_sizes(), "the removal is finished", PATIENCE, 3)
         self.assertGreater(before - self.on_array(), 15)
         self.free(1, other)
+
+    def test_discards_keep_to_the_throughput(self):
+        self.set_until_the_end("on-volume-remove", "discard=1")
+        self.set_until_the_end("saferemove_throughput", "1M")
+        volume = self.alloc(1, 117, "16M")
+        begin = time.monotonic()
+        self.free(1, volume)
+        self.assertGreaterEqual(time.monotonic() - begin, 16)
+
+    def test_a_thin_disk_whose_creation_got_no_answer_is_removed(self):
+        self.set_until_the_end("thin", 1)
+        self.set_until_the_end("thin-step", 16)
+        self.restart(1, "lvm.alloc.created=kill")
+        self.assertNotEqual(self.on(1, "pvesm alloc ibm 118 '' 1G", timeout=PATIENCE)[0], 0)
+        wait_until(lambda: not self.lv_sizes(), "the space is free", PATIENCE, 3)
+        self.sh("grep 'removed ibm/vm-118-disk-0.qcow2, left by' /run/storaged.log")
 
 
 if __name__ == "__main__":

@@ -10,9 +10,10 @@
 /* Whether the health check means that I/O stops or data is damaged. */
 static bool is_error(const char *code)
 {
-        static const char *const codes[] = { "OSD_FULL",        "POOL_FULL",   "PG_AVAILABILITY", "PG_DAMAGED",
-                                             "MDS_ALL_DOWN",    "MDS_DAMAGE",  "READ_ONLY",       "LUN_WRITE_PROTECTED",
-                                             "NO_LOCK_SERVICE", "PART_MISSING" };
+        static const char *const codes[] = { "OSD_FULL",     "POOL_FULL",           "PG_AVAILABILITY",
+                                             "PG_DAMAGED",   "MDS_ALL_DOWN",        "MDS_DAMAGE",
+                                             "READ_ONLY",    "LUN_WRITE_PROTECTED", "NO_LOCK_SERVICE",
+                                             "PART_MISSING", "ARRAY_FULL" };
 
         for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
                 if (str_eq(code, codes[i]))
@@ -26,9 +27,10 @@ bool reason_locks_guests_out(const char *code)
                str_eq(code, "NO_LOCK_SERVICE") || str_eq(code, "GUEST_LOGIN_FAILS");
 }
 
-static const char *find_remedy(const char *code)
+const char *reason_find_remedy(const char *code)
 {
         static const char *const remedies[][2] = {
+                { "ARRAY_FULL", "add space to the array's pool, or free some there; paused guests then continue" },
                 { "LUN_WRITE_PROTECTED", "lift the protection on the array" },
                 { "NO_INODES", "remove small files or enlarge the file system; `df -i` shows its inodes" },
                 { "NO_LOCK_SERVICE", "start lockd and rpc.statd on the server and open their ports, or use NFSv4" },
@@ -82,7 +84,7 @@ int reason_add_checks(const char *reason, json_object *findings)
                 code[len] = '\0';
                 TRY(json_push(findings, JSON_OBJECT(J_STRING("code", code), J_STRING("summary", code + len + 2),
                                                     J_STRING("severity", is_error(code) ? "error" : "warning"),
-                                                    J_STRING("action", find_remedy(code)))));
+                                                    J_STRING("action", reason_find_remedy(code)))));
                 n_errors += is_error(code);
         }
         return n_errors;

@@ -14,3 +14,5 @@
 int reason_add_checks(const char *reason, json_object *findings);
 /* Whether that health check says that guests can't write their disks, although the storage answers. */
 bool reason_locks_guests_out(const char *code);
+/* Returns the advice for a health check in the status, or NULL. */
+const char *reason_find_remedy(const char *code);

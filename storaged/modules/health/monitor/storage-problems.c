@@ -2,9 +2,11 @@
 /* The problems of a storage: whatever keeps a guest on this node from using it, or soon will. */
 #include "core/config/traits.h"
 #include "core/storage/storage.h"
+#include "modules/guest/pauses.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/group-problems.h"
 #include "modules/health/monitor/holders.h"
+#include "modules/health/monitor/initiators.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/reason.h"
 #include "modules/health/monitor/rounds.h"
@@ -99,6 +101,16 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
         if (has_thin_volumes(list->core, s))
                 add_thin_facts(list, s, percent, &p);
         problem_add(list, &p, "%s", summary);
+}
+
+/* The alarm is that of the paused guest. The plugin reports the same if one of its own writes has failed. */
+static void check_array(Problems *list, const StorageConfig *s)
+{
+        const Problem p = { "ARRAY_FULL", SEVERITY_ERROR, s->id, .remedy = reason_find_remedy("ARRAY_FULL"),
+                            .reason = "the array has no space" };
+
+        if (pauses_show_full_array(list->core, s->id) && !strstr(storage_get_status(list->core, s)->reason, p.code))
+                problem_add(list, &p, "%s", p.reason);
 }
 
 static void add_check(Problems *list, const StorageConfig *s, json_object *check, Problem p)
@@ -247,10 +259,12 @@ void problems_of_storage(Problems *list, const StorageConfig *s)
                 check_failure(list, s, cause);
         } else if (w) {
                 check_space(list, s, w);
+                check_array(list, s);
                 check_health(list, s, w);
         }
         if (w) {
                 check_holders(list, s);
+                problems_of_initiator(list, s);
                 problems_of_group(list, s);
         }
 }

@@ -19,6 +19,8 @@ typedef struct WatchedStorage {
         json_object *lookalikes;
         json_object *open_twice; /* [{volume, node}]: volumes that are open both here and on that node; or NULL */
         bool are_openers_known;
+        char namesake[64];       /* another node with this node's initiator name, or "" */
+        uint64_t initiator_usec; /* when the names were last compared */
 
         SeriesPoint minute; /* samples that are not in the history yet */
         Forecast forecast;

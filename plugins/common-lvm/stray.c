@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Each node examines its own devices. Its daemon publishes the result in the cluster directory
+ * (modules/san/vg-stray.c), where the workers of the other nodes read it.
+ */
+#include "common-lvm/stray.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/alloc.h"
+#include "base/try.h"
+#include "common-lvm/extents.h"
+#include "wire/json-rows.h"
+
+#define TRIES 5
+#define SEQNO_KEY "\nseqno = "
+
+DEFINE_CLEANUP(DIR *, closedir)
+
+/* --- this node's devices */
+
+typedef struct Survey {
+        const Lvm *lvm;
+        const ExtentMap *map;
+        StrList names;
+        bool has_doubts; /* a device may become stray without a change of the metadata */
+} Survey;
+
+typedef struct DeviceSurvey {
+        Survey *survey;
+        const char *name, *uuid;
+} DeviceSurvey;
+
+static const char *find_pv_uuid(const Vg *vg, dev_t device)
+{
+        struct stat st;
+
+        for (const VgPv *pv = vg->pvs; pv < vg->pvs + vg->n_pvs; pv++)
+                if (stat(pv->device, &st) == 0 && S_ISBLK(st.st_mode) && st.st_rdev == device)
+                        return pv->uuid;
+        return NULL;
+}
+
+/* Returns 1 if the target is stray. A target on a copy of the LUN is not: it uses none of the group's space. */
+static int judge_target(void *userdata, const DmLinear *target)
+{
+        const DeviceSurvey *d = userdata;
+        const ExtentRange range = { target->start, target->length, find_pv_uuid(&d->survey->lvm->state, target->device),
+                                    target->offset };
+        enum extent_verdict verdict;
+
+        d->survey->has_doubts |= !range.pv_uuid;
+        if (!range.pv_uuid)
+                return 0;
+        verdict = extent_map_judge(d->survey->map, d->uuid, &range);
+        /* The unused end of a snapshot may be cut off while another node reads the snapshot. */
+        if (verdict == EXTENTS_BEYOND)
+                return !str_skip(d->name, "snap_");
+        return verdict == EXTENTS_ELSEWHERE || verdict == EXTENTS_NO_VOLUME;
+}
+
+/* LVM commits while a device is suspended, so only a device that is not suspended has to match the metadata. */
+static int survey_device(void *userdata, const char *name, const DmDevice *d)
+{
+        Survey *s = userdata;
+        DeviceSurvey device = { s, name };
+        int r;
+
+        if (str_skip(name, LVM_PVMOVE_PREFIX) || !dm_is_of_vg(d, s->lvm->state.uuid, &device.uuid))
+                return 0;
+        r = dm_each_linear(s->lvm->vg, name, judge_target, &device);
+        s->has_doubts |= r != 0 || d->is_suspended;
+        if (r > 0 && !d->is_suspended)
+                strlist_append(&s->names, name);
+        return 0;
+}
+
+static uint64_t read_seqno(const VgPv *pv, const MdaState *state)
+{
+        AUTO(freep) char *text = NULL;
+        const char *line = mda_read_text(pv->device, state, &text) == 0 ? strstr(text, SEQNO_KEY) : NULL;
+
+        return line ? strtoull(line + strlen(SEQNO_KEY), NULL, 10) : 0;
+}
+
+/* Finds the newest copy of the metadata, as LVM does. The copies differ after a commit was interrupted. */
+static const VgPv *find_metadata(const Vg *vg, MdaState *ret)
+{
+        const VgPv *newest = NULL;
+        MdaState state;
+
+        for (const VgPv *pv = vg->pvs; pv < vg->pvs + vg->n_pvs; pv++) {
+                if (!pv->has_mda || pv->is_missing || mda_read(pv->device, &state) < 0)
+                        continue;
+                if (newest && (state.locations[0].checksum == ret->locations[0].checksum ||
+                               read_seqno(pv, &state) <= read_seqno(newest, ret)))
+                        continue;
+                newest = pv;
+                *ret = state;
+        }
+        return newest;
+}
+
+static bool has_changed(const VgPv *pv, const MdaState *before)
+{
+        MdaState now;
+
+        return mda_read(pv->device, &now) < 0 || !mda_state_equal(before, &now);
+}
+
+/* Returns -EAGAIN if the metadata has changed meanwhile. */
+static int survey_once(Lvm *l, StrList *ret, struct storaged_error *err)
+{
+        AUTO(extent_map_freep) ExtentMap *map = NULL;
+        AUTO(freep) char *text = NULL;
+        MdaState before = { 0 };
+        const VgPv *pv = find_metadata(&l->state, &before);
+        Survey s = { l };
+        int r;
+
+        if (pv && mda_state_equal(&before, &l->surveyed))
+                return 0;
+        if (pv && mda_read_text(pv->device, &before, &text) == 0)
+                s.map = map = extent_map_parse(text);
+        if (!map)
+                return error_set(err, -EIO, "%s: cannot %s: %s", l->storage, "read its volume group", strerror(EIO));
+        r = dm_each(l->vg, l->state.uuid, survey_device, &s, err);
+        if (r == 0 && s.names.n > 0 && has_changed(pv, &before))
+                r = -EAGAIN;
+        for (size_t i = 0; r == 0 && i < s.names.n; i++)
+                strlist_append(ret, s.names.items[i]);
+        if (r == 0 && !s.has_doubts)
+                l->surveyed = before;
+        strlist_deinit(&s.names);
+        return r;
+}
+
+static int list_outdated(Lvm *l, StrList *ret, struct storaged_error *err)
+{
+        int r = dm_is_present() ? -EAGAIN : 0;
+
+        dm_be_silent();
+        for (int i = 0; r == -EAGAIN && i < TRIES; i++)
+                r = survey_once(l, ret, err);
+        if (r == -EAGAIN)
+                return error_set(err, r, "%s: cannot %s: %s", l->storage, "read its volume group", strerror(-r));
+        return r;
+}
+
+int stray_is_outdated(Lvm *l, const char *name, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList outdated = STRLIST_INIT;
+
+        TRY(list_outdated(l, &outdated, err));
+        return strlist_has(&outdated, name);
+}
+
+int stray_list(Lvm *l, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList outdated = STRLIST_INIT;
+
+        TRY(list_outdated(l, &outdated, err));
+        for (size_t i = 0; i < outdated.n; i++)
+                if (lvm_is_in_use(l, outdated.items[i]))
+                        strlist_append(ret, outdated.items[i]);
+        return 0;
+}
+
+/* --- what the other nodes have published */
+
+static bool names_volume(int dir, const char *file, const char *name)
+{
+        AUTO(closep) int fd = openat(dir, file, O_RDONLY | O_CLOEXEC);
+        AUTO_JSON *record = fd < 0 ? NULL : json_object_from_fd(fd);
+
+        return json_find_row(json_get(record, "stray"), "lv", name) != NULL;
+}
+
+/* Finds another node that has a stray device: for the LV `name`, or for any if that is NULL. */
+static bool find_other_node(const Lvm *l, const char *name, char ret[static NAME_MAX + 1])
+{
+        AUTO(freep) char *path = xasprintf("%s" VG_STRAY_CLUSTER, l->host->root);
+        AUTO(freep) char *prefix = xasprintf("%s@", l->vg);
+        AUTO(closedirp) DIR *dir = l->is_shared ? opendir(path) : NULL;
+        const struct dirent *e;
+
+        while (dir && (e = readdir(dir))) {
+                const char *node = str_skip(e->d_name, prefix);
+
+                if (!node || !str_ends_with(node, ".json"))
+                        continue;
+                (void) snprintf(ret, NAME_MAX + 1, "%.*s", (int) (strlen(node) - strlen(".json")), node);
+                if (!str_eq(ret, l->host->node) && (!name || names_volume(dirfd(dir), e->d_name, name)))
+                        return true;
+        }
+        return false;
+}
+
+int stray_refuse_allocation(Lvm *l, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        char node[NAME_MAX + 1];
+
+        TRY(stray_list(l, &names, err));
+        if (names.n > 0)
+                return vg_record_refuse_stray(l->vg, l->host->node, err);
+        return find_other_node(l, NULL, node) ? vg_record_refuse_stray(l->vg, node, err) : 0;
+}
+
+int stray_refuse_activation(Lvm *l, const char *name, struct storaged_error *err)
+{
+        char node[NAME_MAX + 1];
+
+        if (!find_other_node(l, name, node))
+                return 0;
+        return error_set(err, -EUCLEAN,
+                         "volume %s:%s lacks data that node '%s' has written outside it; run `pvesm doctor` there",
+                         l->storage, name, node);
+}
