@@ -30,7 +30,8 @@ typedef struct Wanted {
         Core *core;
         const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
-        bool is_local; /* its storage is not shared */
+        bool is_local;      /* its storage is not shared */
+        bool can_be_shared; /* its storage's type has the property `shared`, unlike a thin pool */
 } Wanted;
 
 /* --- the records that say which node uses which group */
@@ -57,18 +58,19 @@ static json_object *describe_use(const Core *c, const StorageConfig *s)
                            J_VALUE("luns", TAKE(luns)));
 }
 
-/* A cloned node has a group with the same UUID on other disks. Disks without a WWID can't be told apart. */
-static bool is_same_group(json_object *a, json_object *b)
+enum group_match local_group_compare(json_object *a, json_object *b)
 {
         const char *uuid = json_get_string(a, "uuid");
 
         if (!*uuid || !str_eq(uuid, json_get_string(b, "uuid")))
-                return false;
+                return GROUP_DIFFERENT;
+        if (json_count_rows(json_get(a, "luns")) == 0 || json_count_rows(json_get(b, "luns")) == 0)
+                return GROUP_SAME_UUID;
         JSON_EACH (ours, json_get(a, "luns"))
                 JSON_EACH (theirs, json_get(b, "luns"))
                         if (json_object_equal(ours, theirs))
-                                return true;
-        return json_count_rows(json_get(a, "luns")) == 0 || json_count_rows(json_get(b, "luns")) == 0;
+                                return GROUP_SAME_LUNS;
+        return GROUP_DIFFERENT;
 }
 
 static int publish_use(Job *j, json_object *use, struct storaged_error *err)
@@ -140,7 +142,7 @@ static int refuse_unknown(const Wanted *v, const char *storage, const struct sto
 {
         return error_set(err, -EBUSY,
                          "another node may use volume '%s' (%.400s), and storage '%s' has no cluster-wide leases: run "
-                         "`pvesm set %s --shared 1`",
+                         "`pvesm set %s --shared 1`, or limit it to one node",
                          v->volid, why->text, storage, storage);
 }
 
@@ -151,10 +153,11 @@ static int check_node(Job *j, const Wanted *v, const char *vg, const char *node,
         int r = is_held_on(j, v, vg, node, storage, &why);
 
         if (r > 0)
-                return error_set(err, -EBUSY,
-                                 "volume '%s' is active on node '%s', which uses the same volume group, and storage "
-                                 "'%s' has no cluster-wide leases: run `pvesm set %s --shared 1`",
-                                 v->volid, node, storage, storage);
+                return error_set(
+                        err, -EBUSY,
+                        "volume '%s' is active on node '%s', which uses the same volume group, and storage "
+                        "'%s' has no cluster-wide leases: run `pvesm set %s --shared 1`, or limit it to one node",
+                        v->volid, node, storage, storage);
         TRY(job_check_stop(j, err));
         return r < 0 && !is_forced ? refuse_unknown(v, storage, &why, err) : 0;
 }
@@ -240,11 +243,16 @@ static int check_users(Job *j, const Wanted *v, bool is_forced, struct storaged_
                 const StorageConfig *s = config_find(v->core->config, storage ?: "");
                 /* A lost node can't withdraw its record when the storage becomes shared. */
                 const bool is_outdated = s && s->is_shared;
+                enum group_match match;
 
                 if (!use->data || is_outdated || str_eq(node, v->core->node))
                         continue;
-                if (is_same_group(ours, use->data))
+                match = local_group_compare(ours, use->data);
+                if (match == GROUP_SAME_LUNS)
                         TRY(check_node(j, v, vg, node, storage, is_forced, err));
+                /* The node may be a clone of this one, so only its actual use of the volume counts. */
+                if (match == GROUP_SAME_UUID && v->can_be_shared)
+                        TRY(check_node(j, v, vg, node, storage, true, err));
         }
         return 0;
 }
@@ -259,6 +267,7 @@ int job_local_group_check(Job *j, const char *volid, bool is_forced, struct stor
         if (!needs_check(v.core, s))
                 return 0;
         v.is_local = !s->is_shared;
+        v.can_be_shared = s->type && s->type->sharing != STORAGED_SHARED_NO;
         return check_users(j, &v, is_forced, err);
 }
 

@@ -6,6 +6,16 @@
  */
 #include "core/job/background-task.h"
 
+enum group_match {
+        GROUP_DIFFERENT,
+        GROUP_SAME_UUID, /* the disks have no WWIDs, so one node may be a clone of the other, with a copy of the group
+                          */
+        GROUP_SAME_LUNS,
+};
+
+/* Compares the groups in the records of two nodes. Does no I/O. */
+enum group_match local_group_compare(json_object *a, json_object *b);
+
 /*
  * Returns -EBUSY if another node holds the volume without a cluster-wide lease, or, unless `is_forced`, if a node that
  * uses the group can't tell. For an activation, call this after the lease was stored: of two nodes that begin at the

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "core/storage/sharing.h"
+#include "core/volume/local-group.h"
 
 #define SAN "{'id': 'a', 'luns': '31,32', 'san': 1}"
 #define DISK "{'id': 'a', 'luns': '31,32', 'san': 0}"
@@ -92,6 +93,25 @@ static void one_uuid_without_wwids_is_only_a_warning(void **state)
         assert_string_not_equal(unknown.warning, "");
 }
 
+static enum group_match compare_with(const char *other)
+{
+        json_object *a = json_tokener_parse("{'uuid': 'a', 'luns': ['31', '32']}"), *b = json_tokener_parse(other);
+        const enum group_match match = local_group_compare(a, b);
+
+        json_object_put(a);
+        json_object_put(b);
+        return match;
+}
+
+static void users_of_a_local_group_are_matched_by_its_luns(void **state)
+{
+        (void) state;
+        assert_int_equal(compare_with("{'uuid': 'a', 'luns': ['32']}"), GROUP_SAME_LUNS);
+        assert_int_equal(compare_with("{'uuid': 'a', 'luns': []}"), GROUP_SAME_UUID);
+        assert_int_equal(compare_with("{'uuid': 'a', 'luns': ['33']}"), GROUP_DIFFERENT);
+        assert_int_equal(compare_with("{'uuid': 'b', 'luns': ['31']}"), GROUP_DIFFERENT);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -101,6 +121,7 @@ int main(void)
                 cmocka_unit_test(local_disks_and_name_conflicts_stay_local),
                 cmocka_unit_test(the_clone_of_a_node_has_a_group_of_its_own),
                 cmocka_unit_test(one_uuid_without_wwids_is_only_a_warning),
+                cmocka_unit_test(users_of_a_local_group_are_matched_by_its_luns),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
