@@ -91,11 +91,13 @@ int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
         bool may_pass =
                 !why || !disk || (MODULE_CALL(grows_thin_disks, false, c) && str_eq(disk->io_status, "nospace"));
         const char *volname;
+        bool is_hopeful;
 
         if (!p) /* it has ended meanwhile */
                 return 0;
+        is_hopeful = is_resumed && (p->why || !p->was_resumed);
         p->was_resumed |= is_resumed;
-        if (is_resumed && p->why && !p->is_array_full) { /* the cause seems to be gone, and the next look tells */
+        if (is_hopeful && !p->is_array_full) { /* the cause may be gone, and the next look tells */
                 free(TAKE(p->why));
                 p->lasts = false;
                 return 0;

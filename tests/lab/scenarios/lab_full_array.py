@@ -18,6 +18,14 @@ class FullArray(ThinCase):
     KIND = "fa"
     UP = ("--nodes", "1", "--luns", "1", "--size", "512", "--lock", "none", "--storaged")
     STEP = 64
+    relay = None
+
+    @classmethod
+    def tearDownClass(cls):
+        if cls.relay:
+            cls.relay.kill()
+            cls.relay.wait()
+        super().tearDownClass()
 
     def setUp(self):
         self.state = pathlib.Path(self.lab.share, "array-state")
@@ -29,8 +37,8 @@ class FullArray(ThinCase):
 
     def log_in_through_the_relay(self):
         target = next(row.split()[2] for row in self.command("status").stdout.splitlines() if row.split()[:1] == [san.SERVER])
-        relay = subprocess.Popen(["nsenter", "-t", target, "-n", sys.executable, f"{REPO}/tests/lab/full-array.py", self.state, *net.PORTALS])
-        self.addClassCleanup(lambda: (relay.kill(), relay.wait()))
+        program = f"{REPO}/tests/lab/full-array.py"
+        type(self).relay = subprocess.Popen(["nsenter", "-t", target, "-n", sys.executable, program, self.state, *net.PORTALS])
         each = f"for p in {' '.join(net.PORTALS)}; do node=\"iscsiadm -m node -T {san.TARGET} -p $p\";"
         self.run_on(1, f"{each} $node:3262 -o new; until $node:3262 -l; do sleep 1; done; done; udevadm settle;"
                        "until [ $(multipathd show paths | grep -c 'active *ready') = 8 ]; do sleep 1; done;"
