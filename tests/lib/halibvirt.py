@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The cluster of hacase.py with a real libvirtd on each node. n1 has the guest `web`, which counts on a shared disk."""
 import contextlib
+import html
 import os
 import shutil
 import signal
@@ -47,7 +48,8 @@ class LibvirtNode(HaNode):
 
     def pid_of(self, name):
         with contextlib.suppress(OSError, ValueError):
-            pid = int((self.statuses / f"{name}.pid").read_text())
+            [path] = (path for path in self.statuses.glob("*.pid") if html.unescape(path.stem) == html.unescape(name))  # libvirt escapes it
+            pid = int(path.read_text())
             return pid if process_state(pid) else None
         return None
 

@@ -103,13 +103,16 @@ void job_ha_fitness_check(Job *j, LocalResource *r)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) char *id = strdup(r->guest.id), *name = strdup(r->guest.name);
+        AUTO(freep) char *accepted = xstrdup(r->fitness.accepted);
         int code;
 
         r->fitness.due_usec = now_usec() + FIT_USEC;
         if (!id || !name)
                 return;
-        code = r->guest.runner->check_fit(j, id, name, &why);
+        code = r->guest.runner->check_fit(j, id, name, &accepted, &why);
         r = local_resource_find(job_get_core(j), id);
+        if (r)
+                str_assign(&r->fitness.accepted, accepted);
         if (r && code != -ENODATA && code != -ECANCELED)
                 take_answer(r, code, &why);
         if (r && code < 0) {

@@ -87,6 +87,7 @@ void local_resource_free(HaAgent *a, LocalResource *r)
         free(r->answer.error);
         free(r->job.last_warning);
         free(r->fitness.obstacle);
+        free(r->fitness.accepted);
         free(r->sync.error);
         free(r->firmware.error);
         strlist_deinit(&r->firmware.files);

@@ -86,6 +86,7 @@ typedef struct ResourceDisks {
 /* Whether the guest would start on this node; see fitness.c. */
 typedef struct ResourceFitness {
         char *obstacle;            /* why the guest would not start here, or NULL */
+        char *accepted;            /* identifies the definition that libvirt has last accepted here, or NULL */
         uint64_t unfit_until_usec; /* after a failed start, no check clears the obstacle before this time */
         /* The number of failed starts since the guest last ran here. Each doubles the time until unfit_until_usec. */
         unsigned n_unfit_starts;

@@ -2,6 +2,7 @@
 /* Runs libvirt domains. libvirt's files tell whether a domain is defined or runs, even if libvirtd is down or hangs. */
 #include "base/alloc.h"
 #include "base/try.h"
+#include "modules/guest/domain/start.h"
 #include "modules/ha/runner.h"
 
 #include "base/clock.h"
@@ -105,11 +106,12 @@ static int ping(Job *j, struct storaged_error *err)
         return r == -ESRCH ? 0 : r;
 }
 
-static int check_fit(Job *j, const char *id, const char *name, struct storaged_error *err)
+static int check_fit(Job *j, const char *id, const char *name, char **accepted, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *args = JSON_OBJECT(J_VALUE("inactive", json_array()));
+        AUTO_JSON *args = JSON_OBJECT(J_VALUE("inactive", json_array()), J_STRING("accepted", *accepted)),
+                  *answer = NULL;
         json_object *inactive = json_get(args, "inactive");
         AUTO(freep) char *xml = NULL;
         int r;
@@ -132,7 +134,9 @@ static int check_fit(Job *j, const char *id, const char *name, struct storaged_e
                 if (s->is_shared && storage_config_get(s, "path") && storage_get_status(c, s)->state != STORAGE_ACTIVE)
                         alloc_check(json_push_unique(inactive, storage_config_get(s, "path")) >= 0);
         }
-        r = job_domain_call(j, "fit", NULL, args, NULL, err);
+        r = job_domain_call(j, "fit", NULL, args, &answer, err);
+        if (r >= 0)
+                str_assign(accepted, json_get_string(answer, "accepted"));
         /* If libvirtd still answers, the timeout concerns only this guest, as with a file on a dead mount. */
         if (r == -ETIMEDOUT && ping(j, &ignored) != -ETIMEDOUT)
                 return -EIO;
@@ -236,7 +240,7 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
 
 static int start(Job *j, const HaGuest *g, struct storaged_error *err)
 {
-        return job_domain_do(j, g->name, DOMAIN_START, err);
+        return job_domain_start(j, g->name, err);
 }
 
 /* Returns the timeout that is set for libvirt-guests. That service's default applies only when the node shuts down. */

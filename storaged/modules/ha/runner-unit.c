@@ -134,11 +134,11 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         return 0;
 }
 
-static int check_fit(Job *j, const char *id, const char *name, struct storaged_error *err)
+static int check_fit(Job *j, const char *id, const char *name, char **accepted, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
 
-        (void) id;
+        (void) id, (void) accepted;
         TRY(show(j, &(HaGuest) { .name = (char *) name }, &lines, err));
         if (str_eq(get(&lines, "LoadState="), "loaded"))
                 return 0;

@@ -38,9 +38,10 @@ struct HaRunner {
         int (*adopt)(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, struct storaged_error *err);
         /*
          * Fails if the cluster's definition of the guest would not start on this node. Storages are not checked.
-         * Returns -ENODATA if the definition can't be read.
+         * Returns -ENODATA if the definition can't be read. *accepted is a note that the runner keeps from one check of
+         * the guest to the next.
          */
-        int (*check_fit)(Job *j, const char *id, const char *name, struct storaged_error *err);
+        int (*check_fit)(Job *j, const char *id, const char *name, char **accepted, struct storaged_error *err);
         /*
          * Appends the volumes that need a lease. `ret_kept`, unless it is NULL, gets the volumes that a start does not
          * need, but merging an overlay does (DISK_REF_LEASE_KEEP).

@@ -4,6 +4,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/start.h"
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/store.h"
 #include "modules/libvirt/export.h"
@@ -69,7 +70,9 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
                                  g->id);
         if (command == GUEST_SHUTDOWN)
                 return shut_down(j, g, err);
-        return job_domain_do(j, g->name, command == GUEST_START ? DOMAIN_START : DOMAIN_KILL, err);
+        if (command == GUEST_START)
+                return job_domain_start(j, g->name, err);
+        return job_domain_do(j, g->name, DOMAIN_KILL, err);
 }
 
 void guest_command_begin(Core *c, enum guest_command command, const char *guest, const char *directory,

@@ -6,6 +6,7 @@
 #include "modules/libvirt/arrival.h"
 #include "modules/libvirt/bind-rights.h"
 #include "modules/libvirt/checkpoints.h"
+#include "modules/libvirt/doctor-pools.h"
 #include "modules/libvirt/export.h"
 #include "modules/libvirt/hook/event.h"
 #include "modules/libvirt/module-state.h"
@@ -30,6 +31,11 @@ static void deinit_module(Core *c)
         json_object_put(TAKE(libvirt_module_state(c)->announced));
 }
 
+static const DoctorCheck doctor_checks[] = {
+        { "libvirt's pools", check_pool_disks, .order = 195 },
+        { 0 },
+};
+
 const Module libvirt_module = {
         .name = "libvirt",
         .needs = MODULE_NEEDS("guest", "ha", "ha-state", "migration", "move"),
@@ -37,6 +43,7 @@ const Module libvirt_module = {
         .background_tasks = MODULE_BACKGROUND_TASKS(&checkpoints_background_task, &hook_events_background_task,
                                                     &bind_rights_background_task, &export_background_task),
         .records = libvirt_record_kinds,
+        .doctor_checks = doctor_checks,
         .state = &state,
         .hooks = {
                 .bind_rights = job_bind_rights,

@@ -17,6 +17,7 @@
 #include "modules/guest/domain/newest.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/guest/domain/published-domain.h"
+#include "modules/guest/domain/start.h"
 #include "modules/guest/domain/stranded.h"
 #include "modules/guest/domain/superseded.h"
 #include "modules/guest/name-conflict.h"
@@ -301,7 +302,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 r = recover_locked(j, rec, err);
         if (r < 0 || rec->options.only_defines)
                 return r;
-        TRY(job_domain_do(j, rec->guest->name, DOMAIN_START, err));
+        TRY(job_domain_start(j, rec->guest->name, err));
         if (!json_get(rec->record, "autostart"))
                 return 0;
         /* Autostart is set after the start, because the hook refuses a guest with autostart until its turn has come. */

@@ -12,6 +12,7 @@
 #include "core/job/record.h"
 #include "core/volume/access.h"
 #include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/start.h"
 #include "modules/guest/policy.h"
 #include "modules/guest/resume.h"
 #include "modules/migration/parts.h"
@@ -234,7 +235,7 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
 
         str_assign(&a->current, g->name);
         TRY(store(c, a, err));
-        r = job_domain_do(j, g->name, DOMAIN_START, err);
+        r = job_domain_start(j, g->name, err);
         if (r == -ECONNREFUSED || r == -ECANCELED)
                 return r;
         if (r < 0 && !membership_is_quorate(c->members))

@@ -3,9 +3,11 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/config/options.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/releases.h"
 #include "core/nodes/stream.h"
+#include "modules/guest/agent.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/outdated.h"
 #include "modules/guest/inventory.h"
@@ -13,8 +15,11 @@
 #include "modules/guest/volumes.h"
 #include "modules/migration/local-disks.h"
 #include "modules/migration/parts.h"
+#include "modules/migration/relay.h"
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 #define CHECKPOINTS_SIZE_MAX (256u << 10) /* half the size limit of a migration journal on the target */
 
@@ -106,6 +111,8 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
 {
         AUTO(domain_deinit) Domain d = { 0 };
         char token[STREAM_TOKEN_SIZE];
+
+        m->xml_seen = domain_query(job_get_core(j), "etc", g->name);
         TRY(job_outdated_read_checked(j, g->name, &d, err));
         if (d.is_active != g->is_running)
                 return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
@@ -166,4 +173,25 @@ int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret,
         TRY(migration_check_target(job_get_core(j), request->target, err));
         TRY(job_migration_find(j, request->guest, &guests, &g, err));
         return job_migration_check_guest(j, g, request, ret, err);
+}
+
+int job_migration_check_far(Job *j, Migration *m, const MigrationRequest *request, json_object *args,
+                            struct storaged_error *err)
+{
+        AUTO_JSON *guest = JSON_OBJECT(J_STRING("name", m->name)), *options = NULL, *needs = NULL, *far = NULL;
+        MigrationRoute route;
+        const char *cert;
+        int r;
+
+        TRY(job_read_options(j, &options, err));
+        TRY(migration_choose_route(request, options, &route, err));
+        TRY(job_agent(j, AGENT_LIBVIRT, "migrate-describe", NULL, guest, &needs, err));
+        TRY(relay_get_certificate(job_get_core(j), &cert, err));
+        TRY(job_local_disks_fingerprint(j, m, err));
+        JSON_SET(args, J_VALUE("needs", TAKE(needs)), J_STRING("cert", cert), J_STRING("network", route.network),
+                 J_BOOL01("secure", route.is_secure));
+        r = job_migration_ask(j, m, "check", args, &far, err);
+        JSON_EACH (warning, json_get(far, "warnings"))
+                job_log(j, "warning: node %s: %s", m->target, json_object_get_string(warning));
+        return r;
 }

@@ -4,6 +4,7 @@
  * The journal in which the source and the target each record their progress in a migration. A state is stored before
  * its work begins, and that work can be repeated. docs/decisions/0065-guest-migration.md has the table of states.
  */
+#include "base/fs.h"
 #include "base/vec.h"
 #include "core/job/job.h"
 #include "core/volume/ticket.h"
@@ -63,6 +64,7 @@ typedef struct Migration {
         StrList volumes;          /* the volumes that have migration tickets */
         VEC(LocalDisk) disks;
         VEC(LocalMedium) media;
+        FsSeen xml_seen; /* libvirt's file of the definition before `xml` was read; only in the source's memory */
 } Migration;
 
 typedef VEC(Migration) Migrations;

@@ -10,6 +10,7 @@
 #include "core/volume/records.h"
 #include "core/volume/volume.h"
 #include "modules/guest/control.h"
+#include "modules/guest/domain/start.h"
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
 #include "wire/json-rows.h"
@@ -153,7 +154,7 @@ static void release_disks(Job *j, const Migration *m)
 /* Starts the guest afresh. Returns 1 if it runs now. A start that libvirt refuses is not repeated. */
 static int restart(Job *j, const Migration *m, struct storaged_error *err)
 {
-        int r = job_domain_do(j, m->name, DOMAIN_START, err);
+        int r = job_domain_start(j, m->name, err);
 
         if (r == -ECONNREFUSED || r == -ECANCELED)
                 return r;

@@ -56,6 +56,9 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
                               struct storaged_error *err);
 /* Calls job_migration_find() and job_migration_check_guest(). */
 int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err);
+/* Fills `args` with what the target node needs to know, and asks that node whether it can run the guest. */
+int job_migration_check_far(Job *j, Migration *m, const MigrationRequest *request, json_object *args,
+                            struct storaged_error *err);
 
 /*
  * --- send.c, receive.c: continuing a migration from the background task, under the journal's lock. The result is 0

@@ -75,14 +75,29 @@ static int add_obstacles(const Core *c, const Guest *g, const char *node, json_o
         return ids ? 0 : -ENOMEM;
 }
 
+/* Runs the checks of a real migration on both nodes, except that media are not compared, which can take minutes. */
+static int check_node(Job *j, const Guest *g, const MigrationRequest *request, struct storaged_error *err)
+{
+        AUTO(migration_deinit) Migration m = { 0 };
+        AUTO_JSON *args = json_empty_object();
+        size_t n_media;
+        int r;
+
+        TRY(job_migration_check_guest(j, g, request, &m, err));
+        n_media = m.media.n;
+        m.media.n = 0;
+        r = job_migration_check_far(j, &m, request, args, err);
+        m.media.n = n_media;
+        return r;
+}
+
 static int add_node(Job *j, const Question *q, const Guest *g, const char *node, json_object *answer)
 {
         const MigrationRequest request = { .target = node, .is_online = true, .with_local_disks = q->with_local_disks };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(migration_deinit) Migration m = { 0 };
         json_object *o;
 
-        if (job_migration_check_guest(j, g, &request, &m, &why) >= 0)
+        if (check_node(j, g, &request, &why) >= 0)
                 return json_push(json_get(answer, "allowed_nodes"), json_object_new_string(node));
         o = json_ensure(json_get(answer, "not_allowed_nodes"), node, json_object_new_object);
         TRY(json_add_string(o, "reason", why.text));

@@ -16,6 +16,7 @@
 #include "cluster/membership.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/state.h"
+#include "modules/guest/domain/start.h"
 #include "modules/migration/local-disks.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/relay.h"
@@ -86,6 +87,8 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
         Core *c = job_get_core(j);
         int r = migration_check_alone(c, v->source_journal.name, &why);
 
+        if (r >= 0 && json_add_string(v->args, "definition", v->source_journal.xml) < 0)
+                return error_oom(err);
         if (r >= 0)
                 r = job_domain_call(j, "migrate-fit", NULL, v->args, ret, &why);
         if (r >= 0)
@@ -135,6 +138,7 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
                 TRY(job_migration_on_volume(j, *volid, true, err));
         if (!m->is_online)
                 return 0;
+        TRY(job_domain_prepare_pools(j, m->name, json_get_string(json_get(v->args, "needs"), "xml"), err));
         TRY(job_relay_start(j, m,
                             &(RelaySpec) { .peer = json_get_string(v->args, "cert"),
                                            .address = json_get_string(*ret, "address"),

@@ -9,7 +9,6 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
-#include "core/config/options.h"
 #include "core/storage/limit.h"
 #include "modules/guest/agent.h"
 #include "modules/migration/local-disks.h"
@@ -165,29 +164,14 @@ static int prepare(Job *j, Sender *s, json_object *args, const StrList *idle, st
         return migration_enter(job_get_core(j), m, MIGRATION_HANDING, err);
 }
 
-/* Fills `args` with what the target node needs to know, and asks that node whether it can run the guest. */
-static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_object *args, struct storaged_error *err)
+static int check_not_migrating(Job *j, Sender *s, struct storaged_error *err)
 {
-        AUTO_JSON *options = NULL, *needs = NULL, *job = NULL, *far = NULL;
-        MigrationRoute route;
-        const char *cert;
-        int r;
+        AUTO_JSON *job = NULL;
 
-        TRY(job_read_options(j, &options, err));
-        TRY(migration_choose_route(request, options, &route, err));
         TRY(ask_libvirt(j, s, "migrate-look", NULL, &job, err));
         if (json_get_bool(job, "migrating", false))
                 return error_set(err, -EBUSY, "libvirt is already migrating it");
-        TRY(ask_libvirt(j, s, "migrate-describe", NULL, &needs, err));
-        TRY(relay_get_certificate(job_get_core(j), &cert, err));
-        TRY(job_local_disks_fingerprint(j, s->m, err));
-        if (json_add(args, "needs", TAKE(needs)) < 0)
-                return error_oom(err);
-        JSON_SET(args, J_STRING("cert", cert), J_STRING("network", route.network), J_BOOL01("secure", route.is_secure));
-        r = job_migration_ask(j, s->m, "check", args, &far, err);
-        JSON_EACH (warning, json_get(far, "warnings"))
-                job_log(j, "warning: node %s: %s", s->m->target, json_object_get_string(warning));
-        return r;
+        return 0;
 }
 
 /* Checks and starts the migration. An error means that nothing has changed; a later failure is noted in s->failure. */
@@ -206,7 +190,8 @@ static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock
                 m->volumes = STRLIST_INIT;
         }
         TRY(local_disks_lock(c, m, &s->op_locks, err));
-        TRY(check_far(j, s, request, args, err));
+        TRY(check_not_migrating(j, s, err));
+        TRY(job_migration_check_far(j, m, request, args, err));
         if (m->is_online)
                 TRY(begin_limit(j, s, request, err));
         TRY(job_migration_lock(j, m->id, LOCK_USEC, ret_lock, err));
@@ -302,7 +287,7 @@ static void end_stall(Job *j, Sender *s)
 
 static int enter_handing(Job *j, Sender *s, struct storaged_error *err)
 {
-        traces_read_definition(job_get_core(j), s->m);
+        job_traces_read_definition(j, s->m);
         return migration_enter(job_get_core(j), s->m, MIGRATION_HANDING, err);
 }
 

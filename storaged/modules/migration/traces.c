@@ -13,10 +13,13 @@
 
 #include "base/alloc.h"
 #include "base/fs.h"
+#include "modules/guest/agent.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/migration/relay.h"
+#include "wire/json-literal.h"
 
 #define XML_MAX (10u << 20)
+#define READ_USEC (2 * USEC_PER_SEC)
 
 static char *read_xml(const Core *c, const char *top, const Migration *m)
 {
@@ -119,13 +122,32 @@ bool traces_show_pause(const Core *c, const Migration *m)
         return status_has(c, m, "<domstatus state='paused' reason='migration'");
 }
 
-void traces_read_definition(const Core *c, Migration *m)
+/*
+ * Reads a definition that has changed during the migration. Only libvirt can give its migratable form. But the guest is
+ * paused meanwhile, so libvirt's file has to do if libvirt does not answer soon.
+ */
+static void read_changed_definition(Job *j, Migration *m)
 {
-        AUTO(freep) char *xml = read_xml(c, "etc", m), *link = NULL;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("name", m->name)), *answer = NULL;
+        AUTO(freep) char *stored = read_xml(job_get_core(j), "etc", m);
 
-        if (!xml || str_printf(&link, "%s/etc/libvirt/qemu/autostart/%s.xml", c->paths.root, m->name) < 0)
+        if (job_libvirt_within(j, READ_USEC, "domain-read", args, &answer, &ignored) >= 0)
+                str_assign(&m->xml, json_get_string(answer, "xml"));
+        else if (stored)
+                str_assign(&m->xml, stored);
+}
+
+void job_traces_read_definition(Job *j, Migration *m)
+{
+        const Core *c = job_get_core(j);
+        const FsSeen seen = domain_query(c, "etc", m->name);
+        AUTO(freep) char *link = xasprintf("%s/etc/libvirt/qemu/autostart/%s.xml", c->paths.root, m->name);
+
+        if (seen.inode == 0)
                 return;
-        free(m->xml);
-        m->xml = TAKE(xml);
         m->has_autostart = lstat(link, &(struct stat) { 0 }) == 0;
+        /* The target does not define a transient guest. */
+        if (!m->is_transient && (seen.inode != m->xml_seen.inode || seen.mtime_ns != m->xml_seen.mtime_ns))
+                read_changed_definition(j, m);
 }

@@ -4,6 +4,7 @@
  * Reads the state of a migration from libvirt's files and hook events, which works even while libvirtd hangs. The
  * traces_show_*() functions return false if they can't tell.
  */
+#include "core/job/job.h"
 #include "modules/migration/journal.h"
 
 /*
@@ -16,10 +17,9 @@ bool traces_show_departure(const Core *c, const Migration *m);
 /* Whether libvirt has paused the guest for the last part of the copy. */
 bool traces_show_pause(const Core *c, const Migration *m);
 /*
- * Updates the guest's definition and autostart flag in `m` from libvirt's files, because both may have been edited
- * during the migration.
+ * Updates the guest's definition and autostart flag in `m`, because both may have been edited during the migration.
  */
-void traces_read_definition(const Core *c, Migration *m);
+void job_traces_read_definition(Job *j, Migration *m);
 
 /*
  * Records the departure that the hook has seen, so that the target can resume even if libvirt then hangs, or forgets

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Logical volumes that libvirt's guests share as a base, or unplug, on two nodes under DLM's locks."""
+"""Logical volumes that libvirt's guests share as a base, or unplug, on two nodes under DLM's locks; and volumes of libvirt's pools."""
 import os
 import sys
 
@@ -12,12 +12,11 @@ from labthin import PATIENCE
 RECORDS = "/etc/pve/priv/storaged"
 FILE = "<disk type='file' device='{}'><driver type='raw'/><source file='{}'/><target dev='hda'/></disk>"
 DEVICE = "<disk type='block'><driver type='raw' cache='none'/><source dev='{}'/><target dev='vda'/></disk>"
+# labdomain.py explains this capability.
+QUICK_START = "<q:capabilities xmlns:q='http://libvirt.org/schemas/domain/qemu/1.0'><q:del capability='cpu-unavailable-features'/></q:capabilities>"
 
 
-class Devices(SnapshotCase):
-    UP = ("--nodes", "2", "--luns", "2", "--size", "1024", "--lock", "dlm", "--storaged")
-    LOCKING = "dlm"
-
+class Domains(SnapshotCase):
     def define(self, n, name, disk="", more=""):
         if self.on(n, "test -S /run/libvirt/libvirt-sock")[0] != 0:
             self.assertEqual(self.command("libvirt").returncode, 0)
@@ -28,6 +27,34 @@ class Devices(SnapshotCase):
 
     def wait_for(self, n, command):
         wait_until(lambda: self.on(n, command)[0] == 0, command, PATIENCE, 0.5)
+
+
+class Pools(Domains):
+    UP = ("--nodes", "2", "--luns", "2", "--size", "1024", "--lock", "none", "--cluster", "--storaged")
+    LOCKING = "none"
+
+    def test_a_volume_of_libvirts_pool_starts_and_migrates(self):
+        disk = "<disk type='volume'><driver type='raw' cache='none'/><source pool='vms' volume='vm-920-disk-0'/><target dev='vda'/></disk>"
+        self.run_on(1, "pvesm alloc ibm 920 vm-920-disk-0 16M --format raw")
+        self.define(1, "pooled", disk, QUICK_START)
+        self.addCleanup(self.on, 2, "virsh destroy pooled")
+        for n in 1, 2:
+            self.run_on(n, "virsh pool-define-as vms logical --source-name ibm --target /dev/ibm && virsh pool-autostart vms")
+            self.addCleanup(self.on, n, "virsh pool-undefine vms")
+        self.run_on(1, "virsh pool-start vms")  # on n2 it is stopped, as after a restart of libvirtd without an active volume
+        self.refused(1, "virsh start pooled", "no storage vol")
+        self.assertIn("<source dev='/dev/ibm/vm-920-disk-0'/>", self.on(1, "pvesm doctor")[1])
+        self.run_on(1, "pvesm guest start pooled && pvesm guest migrate pooled n2 --online")
+        self.run_on(2, "virsh destroy pooled && virsh pool-refresh vms && pvesm guest migrate pooled n1")
+        self.run_on(2, "pvesm activate ibm:vm-920-disk-0")
+        self.refused(1, "pvesm guest start pooled", "n2")
+        self.run_on(2, "pvesm deactivate ibm:vm-920-disk-0")
+        self.run_on(1, "virsh pool-refresh vms && pvesm guest start pooled")
+
+
+class Devices(Domains):
+    UP = ("--nodes", "2", "--luns", "2", "--size", "1024", "--lock", "dlm", "--storaged")
+    LOCKING = "dlm"
 
     def test_clones_of_one_volume_run_on_two_nodes(self):
         self.run_on(1, "pvesm alloc ibm 900 vm-900-disk-0 16M --format raw")

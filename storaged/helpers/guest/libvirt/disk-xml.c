@@ -89,7 +89,8 @@ char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source)
 
 /*
  * Returns the path of a volume that libvirt does not list, because the pool is inactive or the file is new. Returns
- * NULL if the file is missing; the volume is then known only by its name.
+ * NULL if the file is missing; the volume is then known only by its name. A logical volume has its path even while it
+ * is inactive.
  */
 static char *find_unlisted(virStoragePool *pool, const xmlNode *source)
 {
@@ -98,6 +99,8 @@ static char *find_unlisted(virStoragePool *pool, const xmlNode *source)
         AUTO(freep) char *path = disk_xml_path_in_pool(xmlDocGetRootElement(doc), source);
         AUTO(lookup_deinit) Lookup found = { 0 };
 
+        if (str_eq(xml_get(xmlDocGetRootElement(doc), "type"), "logical"))
+                return TAKE(path);
         return path && lookup_path(path, &found) >= 0 ? TAKE(path) : NULL;
 }
 

@@ -17,6 +17,8 @@
 #include "base/procfs.h"
 #include "base/try.h"
 #include "base/vec.h"
+#include "helpers/guest/libvirt/definition.h"
+#include "helpers/guest/libvirt/pools.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/lookup.h"
 #include "wire/json-literal.h"
@@ -26,7 +28,6 @@
 
 DEFINE_CLEANUP(virNetwork *, virNetworkFree)
 DEFINE_CLEANUP(virNWFilter *, virNWFilterFree)
-DEFINE_CLEANUP(virStoragePool *, virStoragePoolFree)
 DEFINE_CLEANUP(xmlBuffer *, xmlBufferFree)
 
 static char *get_text(const xmlNode *parent, const char *name)
@@ -215,29 +216,6 @@ static int check_networks(virConnect *connection, const xmlNode *root, struct st
 }
 
 /*
- * Checks that the disks' pools are active, and refreshes a pool that lacks a volume. libvirt needs that refresh to
- * start a guest on a volume that another node has created.
- */
-static int check_pools(virConnect *connection, xmlDoc *doc, struct storaged_error *err)
-{
-        DISK_EACH (disk, doc) {
-                const xmlNode *source = xml_child(disk, "source");
-                const char *name = xml_get(source, "pool");
-                AUTO(virStoragePoolFreep)
-                virStoragePool *pool = name ? virStoragePoolLookupByName(connection, name) : NULL;
-                virStorageVol *volume;
-
-                if (!name || str_eq(xml_get(source, "startupPolicy"), "optional"))
-                        continue;
-                if (!pool || virStoragePoolIsActive(pool) != 1)
-                        return error_set(err, -ENODEV, "libvirt has no active pool '%s': create or start it", name);
-                volume = virStorageVolLookupByName(pool, xml_get(source, "volume") ?: "");
-                (void) (volume ? virStorageVolFree(volume) : virStoragePoolRefresh(pool, 0));
-        }
-        return 0;
-}
-
-/*
  * Returns the free bytes in huge pages of the size that the definition gives in KiB, or of all sizes if it gives none.
  */
 static uint64_t count_free_huge_pages(const xmlNode *pages)
@@ -321,7 +299,7 @@ static int check_host(virConnect *connection, xmlDoc *doc, json_object *needs, c
         TRY(check_cpu(connection, root, needs, err));
         TRY(check_networks(connection, root, err));
         TRY(check_huge_pages(root, needs, err));
-        TRY(check_pools(connection, doc, err));
+        TRY(pools_check(connection, doc, err));
         TRY(secrets_store_ours(connection, doc, keyrings, err));
         return secrets_check(connection, doc, err);
 }
@@ -335,6 +313,7 @@ int fit_check(virConnect *connection, json_object *args, json_object **ret, stru
         TRY(domain_parse(json_get_string(needs, "xml") ?: "", &doc, err));
         TRY(check_names(connection, xmlDocGetRootElement(doc), err));
         TRY(check_host(connection, doc, needs, json_get_string(args, "keyrings"), err));
+        TRY(definition_check(connection, json_get_string(args, "definition") ?: "", err));
         *ret = json_object_new_object();
         if (warn_of_memory(xmlDocGetRootElement(doc), needs, *ret) < 0)
                 return -ENOMEM;
@@ -504,7 +483,8 @@ static bool is_active(virConnect *connection, const xmlNode *domain)
         return here && virDomainIsActive(here) != 0;
 }
 
-int fit_check_definition(virConnect *connection, const char *root, json_object *args, struct storaged_error *err)
+int fit_check_definition(virConnect *connection, const char *root, json_object *args, json_object **ret,
+                         struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
@@ -524,5 +504,7 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
         TRY(check_host(connection, doc, args, json_get_string(args, "keyrings"), err));
         TRY(check_pins(domain, err));
         TRY(check_numa(&h, domain, err));
-        return check_files(&h, doc, err);
+        TRY(check_files(&h, doc, err));
+        *ret = json_empty_object();
+        return definition_check_once(connection, args, *ret, err);
 }

@@ -5,6 +5,7 @@
 
 #include "base/macro.h"
 #include "base/try.h"
+#include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/firmware.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -238,18 +239,29 @@ static int forget_snapshots(virDomain *domain, struct storaged_error *err)
         return r;
 }
 
+static int redefine_snapshot(virDomain *domain, const char *xml, bool is_current, struct storaged_error *err)
+{
+        const unsigned flags =
+                VIR_DOMAIN_SNAPSHOT_CREATE_REDEFINE | (is_current ? VIR_DOMAIN_SNAPSHOT_CREATE_CURRENT : 0);
+        AUTO(virDomainSnapshotFreep) virDomainSnapshot *snapshot = virDomainSnapshotCreateXML(domain, xml, flags);
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(freep) char *reduced = NULL;
+
+        if (snapshot)
+                return 0;
+        /* The snapshot may come from a newer libvirt. */
+        if (domain_parse(xml, &doc, err) >= 0) {
+                definition_reduce_snapshot(doc);
+                reduced = xml_to_text(doc);
+                snapshot = virDomainSnapshotCreateXML(domain, reduced, flags);
+        }
+        return snapshot ? 0 : domain_fail("store the snapshots", err);
+}
+
 static int redefine_snapshots(virDomain *domain, json_object *all, int64_t current, struct storaged_error *err)
 {
-        JSON_EACH (xml, all) {
-                const bool is_current = current == (int64_t) xml_i;
-                AUTO(virDomainSnapshotFreep)
-                virDomainSnapshot *snapshot = virDomainSnapshotCreateXML(
-                        domain, json_object_get_string(xml),
-                        VIR_DOMAIN_SNAPSHOT_CREATE_REDEFINE | (is_current ? VIR_DOMAIN_SNAPSHOT_CREATE_CURRENT : 0));
-
-                if (!snapshot)
-                        return domain_fail("store the snapshots", err);
-        }
+        JSON_EACH (xml, all)
+                TRY(redefine_snapshot(domain, json_object_get_string(xml), current == (int64_t) xml_i, err));
         return 0;
 }
 

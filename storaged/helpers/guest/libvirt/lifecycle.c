@@ -10,6 +10,7 @@
 
 #include "base/macro.h"
 #include "base/try.h"
+#include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/history.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "wire/json-build.h"
@@ -46,17 +47,19 @@ static int describe(virDomain *domain, bool with_xml, json_object **ret, struct 
         const unsigned flags = VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE;
         int state, reason, autostart, is_persistent = virDomainIsPersistent(domain);
         char uuid[VIR_UUID_STRING_BUFLEN];
-        AUTO(freep) char *xml = NULL;
+        AUTO(freep) char *native = NULL, *xml = NULL;
         AUTO_JSON *o = json_empty_object();
         const bool has_state = is_persistent >= 0 && virDomainGetState(domain, &state, &reason, 0) >= 0;
 
         if (!has_state || virDomainGetUUIDString(domain, uuid) < 0 || virDomainGetAutostart(domain, &autostart) < 0)
                 return domain_fail("read the state", err);
-        if (with_xml && !(xml = virDomainGetXMLDesc(domain, flags)))
+        if (with_xml && !(native = virDomainGetXMLDesc(domain, flags)))
                 return domain_fail("read the definition", err);
-        JSON_SET(o, J_STRING("uuid", uuid), J_STRING("xml", xml), J_BOOL01("active", state != VIR_DOMAIN_SHUTOFF),
-                 J_BOOL01("running", state == VIR_DOMAIN_RUNNING), J_BOOL01("persistent", is_persistent),
-                 J_BOOL01("autostart", autostart),
+        if (with_xml && !(xml = definition_make_migratable(domain, native)))
+                return domain_fail("read the definition", err);
+        JSON_SET(o, J_STRING("uuid", uuid), J_STRING("xml", xml), J_STRING("native-xml", native),
+                 J_BOOL01("active", state != VIR_DOMAIN_SHUTOFF), J_BOOL01("running", state == VIR_DOMAIN_RUNNING),
+                 J_BOOL01("persistent", is_persistent), J_BOOL01("autostart", autostart),
                  J_STRING("end", state == VIR_DOMAIN_SHUTOFF ? end_to_string(reason) : NULL),
                  J_UINT("memory", (uint64_t) virDomainGetMaxMemory(domain) * 1024));
         *ret = TAKE(o);

@@ -21,6 +21,7 @@
 #include "helpers/guest/libvirt/grant.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/migrate.h"
+#include "helpers/guest/libvirt/pools.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
@@ -164,7 +165,9 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         if (str_eq(op, "ceph-forget"))
                 return secret_remove_ours(connection, json_get_string(args, "storage") ?: "", ret, err);
         if (str_eq(op, "fit"))
-                return fit_check_definition(connection, json_get_string(call, "root") ?: "", args, err);
+                return fit_check_definition(connection, json_get_string(call, "root") ?: "", args, ret, err);
+        if (str_eq(op, "pool-disks"))
+                return pools_list_disks(connection, args, ret, err);
         if (str_skip(op, "migrate-"))
                 return migrate_run(connection, str_skip(op, "migrate-"), args, ret, err);
         if (str_skip(op, "domain-"))

@@ -19,6 +19,7 @@ static const char *const ends[] = {
 static const JsonField domain_fields[] = {
         JSON_STRING(Domain, uuid, "uuid", JSON_REQUIRED),
         JSON_STRING(Domain, xml, "xml"),
+        JSON_STRING(Domain, native_xml, "native-xml"),
         JSON_BOOL(Domain, is_active, "active", JSON_REQUIRED),
         JSON_BOOL(Domain, is_running, "running"),
         JSON_BOOL(Domain, is_persistent, "persistent"),
@@ -133,6 +134,32 @@ bool domain_has_hook(const Core *c)
         return has_hook_file(c, "qemu") || has_hook_file(c, "qemu.d/storaged");
 }
 
+static char *escape(const char *name)
+{
+        static const char special[] = "&<>'\"", *const entities[] = { "&amp;", "&lt;", "&gt;", "&apos;", "&quot;" };
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        for (const char *c = name; *c; c++) {
+                if (strchr(special, *c))
+                        strbuf_adds(&b, entities[strchr(special, *c) - special]);
+                else
+                        strbuf_addc(&b, *c);
+        }
+        alloc_check(strbuf_error(&b) >= 0);
+        return xstrdup(b.data ?: "");
+}
+
+/* Returns the path of a domain's pid file. Some releases of libvirt escape the name in it as they do in XML. */
+static char *find_pid_file(const Core *c, const char *name)
+{
+        AUTO(freep) char *escaped = escape(name);
+        AUTO(freep) char *path = xasprintf("%s/run/libvirt/qemu/%s.pid", c->paths.root, escaped);
+
+        if (str_eq(escaped, name) || fs_exists(path) != 0)
+                return TAKE(path);
+        return xasprintf("%s/run/libvirt/qemu/%s.pid", c->paths.root, name);
+}
+
 /*
  * Reads the process id of the domain's QEMU from its pid file. QEMU inherits a lock on that file, so a stale file is
  * recognized and can't name the wrong process.
@@ -140,11 +167,9 @@ bool domain_has_hook(const Core *c)
 int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err)
 {
         struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
-        AUTO(freep) char *path = NULL;
-        AUTO(closep) int fd = -EBADF;
+        AUTO(freep) char *path = find_pid_file(c, name);
+        AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-        path = xasprintf("%s/run/libvirt/qemu/%s.pid", c->paths.root, name);
-        fd = open(path, O_RDONLY | O_CLOEXEC);
         if (fd < 0 ? errno != ENOENT : fcntl(fd, F_GETLK, &lock) < 0)
                 return error_set(err, -errno, "can't tell whether guest %s runs: %s: %m", name, path);
         *ret = fd >= 0 && lock.l_type != F_UNLCK ? lock.l_pid : 0;
@@ -195,12 +220,9 @@ int job_domain_read(Job *j, const char *name, Domain *ret, struct storaged_error
 int job_domain_do(Job *j, const char *name, enum domain_action action, struct storaged_error *err)
 {
         static const char *const ops[] = {
-                [DOMAIN_START] = "domain-start",
-                [DOMAIN_SHUTDOWN] = "domain-shutdown",
-                [DOMAIN_KILL] = "domain-kill",
+                [DOMAIN_SHUTDOWN] = "domain-shutdown",           [DOMAIN_KILL] = "domain-kill",
 
-                [DOMAIN_UNDEFINE] = "domain-undefine",
-                [DOMAIN_AUTOSTART_ON] = "domain-autostart-on",
+                [DOMAIN_UNDEFINE] = "domain-undefine",           [DOMAIN_AUTOSTART_ON] = "domain-autostart-on",
                 [DOMAIN_AUTOSTART_OFF] = "domain-autostart-off",
         };
 

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Defines, starts and stops the libvirt domains of this node, by name. -ESRCH: there is no such domain; -ECONNREFUSED:
- * libvirt does not answer.
+ * Defines and stops the libvirt domains of this node, by name; start.h starts them. -ESRCH: there is no such domain;
+ * -ECONNREFUSED: libvirt does not answer.
  */
 #include <string.h>
 
 #include "core/job/job.h"
 
 enum domain_action {
-        DOMAIN_START,    /* succeeds if the domain is active already */
         DOMAIN_SHUTDOWN, /* asks the guest without waiting; succeeds if the domain is not active */
         DOMAIN_KILL,     /* succeeds if the domain is not active, or does not exist */
         DOMAIN_UNDEFINE, /* keeps the NVRAM and TPM state; succeeds if the domain does not exist */
@@ -29,7 +28,11 @@ enum domain_end {
 
 typedef struct Domain {
         char *uuid;
-        char *xml;                  /* the inactive definition, with its passwords; only from job_domain_read() */
+        /*
+         * The inactive definition with its passwords, only from job_domain_read(). `xml` is libvirt's migratable form,
+         * which older releases of libvirt accept, too. `native_xml` is the form that this node's libvirt stores.
+         */
+        char *xml, *native_xml;
         bool is_active, is_running; /* a paused domain is active, but not running */
         bool is_persistent, has_autostart;
         enum domain_end end;
@@ -37,6 +40,11 @@ typedef struct Domain {
 } Domain;
 
 void domain_deinit(Domain *d);
+/* Whether `xml` is the domain's definition. Releases before 0.6.0 have recorded the native form. */
+static inline bool domain_has_definition(const Domain *d, const char *xml)
+{
+        return xml && (str_eq(d->xml, xml) || str_eq(d->native_xml, xml));
+}
 /* Returns the file status of a domain's definition (`top` is "etc") or status file ("run"); zeros if it is missing. */
 FsSeen domain_query(const Core *c, const char *top, const char *name);
 /* Returns the file status of a domain's `folder`, which is "snapshot" or "checkpoint". */

@@ -600,7 +600,7 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
         TRY(job_ha_profile_read(j, id, &stored, err));
         if (portable_make_profile(&p, &profile) < 0)
                 return error_oom(err);
-        is_changed = agreed && !str_eq(agreed, p.domain.xml);
+        is_changed = agreed && !domain_has_definition(&p.domain, agreed);
         if (p.domain.is_active)
                 TRY(note_work(j, &p, read_s, &stored.last, &profile.last, err));
         else
@@ -636,7 +636,7 @@ static int is_leftover(Job *j, const char *id, const char *name, struct storaged
         if (!agreed)
                 return 0;
         TRY(job_domain_read(j, name, &d, err));
-        return !d.is_active && str_eq(d.xml, agreed);
+        return !d.is_active && domain_has_definition(&d, agreed);
 }
 
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)

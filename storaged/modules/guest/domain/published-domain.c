@@ -363,7 +363,7 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
                 return 0;
         if (json_get(record, "firmware") && !d.is_active)
                 r = write_firmware(j, d.xml, record, false, err);
-        if (r >= 0 && json_get(record, "snapshots") && str_eq(json_get_string(record, "xml"), d.xml))
+        if (r >= 0 && json_get(record, "snapshots") && domain_has_definition(&d, json_get_string(record, "xml")))
                 r = job_domain_call(j, "domain-add-snapshots", name, record, NULL, err);
         return r == -EIO ? 0 : r;
 }

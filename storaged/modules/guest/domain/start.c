@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt's hook activates a guest's volumes, but must not call libvirt. So it can't refresh a pool that has dropped
+ * an inactive volume from its list. Such a volume is therefore activated here, before libvirt is asked to start.
+ */
+#include "modules/guest/domain/start.h"
+
+#include "base/alloc.h"
+#include "base/try.h"
+#include "core/config/config.h"
+#include "modules/guest/claim/claim.h"
+#include "modules/guest/domain/portable.h"
+#include "modules/guest/places.h"
+#include "modules/guest/volumes.h"
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
+
+enum pool_step {
+        POOLS_READ,
+        POOLS_REFRESH,
+        POOLS_START, /* also starts a stopped pool of logical volumes */
+};
+
+static int ask_pools(Job *j, const char *name, const char *xml, enum pool_step step, json_object **ret,
+                     struct storaged_error *err)
+{
+        AUTO_JSON *args = NULL;
+
+        if (!xml || !strstr(xml, " pool="))
+                return 0;
+        args = json_checked(places_make_args(job_get_core(j)));
+        JSON_SET(args, J_STRING("xml", xml), J_BOOL01("refresh", step >= POOLS_REFRESH),
+                 J_BOOL01("start", step == POOLS_START));
+        return job_domain_call(j, "pool-disks", name, args, ret, err);
+}
+
+int job_domain_list_pool_disks(Job *j, const char *name, const char *xml, json_object **ret, struct storaged_error *err)
+{
+        return ask_pools(j, name, xml, POOLS_READ, ret, err);
+}
+
+static int claim(Job *j, enum volume_op op, const char *volid, const char *mode, struct storaged_error *err)
+{
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("mode", mode));
+        char storage[STORAGE_ID_MAX];
+        VolumeCall what = { op, storage, .args = args };
+        JobCall *call;
+
+        TRY(volid_split(volid, storage, &what.volname, err));
+        call = job_call_new(j, err, "%s volume '%s'", op == VOLUME_ACTIVATE ? "activating" : "deactivating", volid);
+        if (!call)
+                return err->code;
+        claim_call(job_get_core(j), &what, &(ClaimOptions) { 0 }, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+/* Activates a volume as the hook would. Appends it to `taken` if this node did not hold its lease before. */
+static int activate(Job *j, const GuestVolume *v, StrList *taken, struct storaged_error *err)
+{
+        GuestVolumeState state = { 0 };
+
+        if (v->lease == DISK_REF_LEASE_READ)
+                return claim(j, VOLUME_ACTIVATE, v->volid, "read-only", err);
+        TRY(job_guest_volume_state(j, v->volid, &state, err));
+        TRY(claim(j, VOLUME_ACTIVATE, v->volid, NULL, err));
+        if (!state.is_held)
+                strlist_append(taken, v->volid);
+        return 0;
+}
+
+static void list_inactive(json_object *disks, StrList *ret_paths)
+{
+        JSON_EACH (disk, disks)
+                if (json_get_bool(disk, "logical", false) && !json_get_bool(disk, "listed", false) &&
+                    json_get(disk, "volume"))
+                        strlist_append(ret_paths, json_get_string(disk, "path"));
+}
+
+static int prepare_pools(Job *j, const char *name, const char *xml, StrList *taken, struct storaged_error *err)
+{
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
+        AUTO(strlist_deinit) StrList inactive = STRLIST_INIT;
+        AUTO(portable_deinit) Portable p = { 0 };
+        AUTO_JSON *disks = NULL;
+
+        TRY(ask_pools(j, name, xml, POOLS_REFRESH, &disks, err));
+        list_inactive(disks, &inactive);
+        if (inactive.n == 0)
+                return 0;
+        TRY(job_portable_parse(j, name, xml, &p, err));
+        TRY(job_guest_volumes(j, &p.guest, &volumes, err));
+        VEC_EACH (v, &volumes) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+                if (!strlist_has(&inactive, v->path ?: ""))
+                        continue;
+                if (v->is_optional) /* the hook decides whether the guest may start without it */
+                        (void) activate(j, v, taken, &ignored);
+                else
+                        TRY(activate(j, v, taken, err));
+        }
+        return ask_pools(j, name, xml, POOLS_START, NULL, err);
+}
+
+/* Releases the volumes after a failure. One that a QEMU has opened meanwhile refuses, and stays. */
+static void release(Job *j, const StrList *taken)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (taken->n > 0)
+                job_undo(j);
+        VEC_EACH (volid, taken)
+                (void) claim(j, VOLUME_DEACTIVATE, *volid, NULL, &ignored);
+}
+
+int job_domain_prepare_pools(Job *j, const char *name, const char *xml, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList taken = STRLIST_INIT;
+        int r = prepare_pools(j, name, xml, &taken, err);
+
+        if (r < 0)
+                release(j, &taken);
+        return r;
+}
+
+int job_domain_start(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = domain_read_file(job_get_core(j), "etc", name);
+        AUTO(strlist_deinit) StrList taken = STRLIST_INIT;
+        int r = prepare_pools(j, name, xml, &taken, err);
+
+        if (r >= 0)
+                r = job_domain_call(j, "domain-start", name, NULL, NULL, err);
+        if (r < 0)
+                release(j, &taken);
+        return r;
+}
