@@ -281,7 +281,7 @@ static int take_secret(Cli *c, Arg *a)
         return 0;
 }
 
-static void print_warnings(json_object *data)
+void run_print_warnings(json_object *data)
 {
         json_object *list = json_object_is_type(data, json_type_object) ? json_get(data, "warnings") : NULL;
         size_t n = json_object_is_type(list, json_type_array) ? json_object_array_length(list) : 0;
@@ -299,7 +299,7 @@ int run_warned(Cli *c)
         int r = cli_call_verb(c, &a);
 
         if (r == 0)
-                print_warnings(a.data);
+                run_print_warnings(a.data);
         return r != 0 ? r : cli_show(c, a.data);
 }
 

@@ -27,5 +27,7 @@ int run_quiet_task(Cli *c); /* like run_task(), but of the log it shows only the
 int run_task(Cli *c);       /* makes the API call, follows its task, shows the result */
 int run_upload(Cli *c);
 int run_warned(Cli *c); /* makes the API call, prints warnings in its answer to stderr */
+/* Prints the member `warnings` of an answer to stderr. */
+void run_print_warnings(json_object *data);
 /* Sets --node, unless it was given, to that of the guest. */
 int run_find_guest(Cli *c);

@@ -15,8 +15,9 @@ static void print_member(const char *label, json_object *o, const char *key)
 
 static const char *cell_loses(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
-        (void) snprintf(buf, OUTPUT_CELL_SIZE, "%s%s%s", json_get(row, "loses_snapshots") ? ", snapshots" : "",
+        (void) snprintf(buf, OUTPUT_CELL_SIZE, "%s%s%s%s", json_get(row, "loses_snapshots") ? ", snapshots" : "",
                         json_get(row, "loses_nodes") ? ", nodes" : "",
+                        json_get(row, "loses_failover") ? ", failover" : "",
                         json_get(row, "loses_backups") ? ", backups" : "");
         return buf[0] ? buf + strlen(", ") : "-";
 }

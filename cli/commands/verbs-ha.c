@@ -155,9 +155,12 @@ static int run_maintenance(Cli *c)
         client_add_param(&params, "maintenance", str_ends_with(c->verb->name, "enable") ? "1" : "0");
         if (r != 0)
                 return r;
-        return cli_call(c, c->verb->method, path.data, &params, &a);
+        r = cli_call(c, c->verb->method, path.data, &params, &a);
+        run_print_warnings(a.data);
+        return r;
 }
 
+#define P_DRY_RUN { "dry-run", PARAM_BOOLEAN, .text = "Only check it, and warn if a failover would end." }
 #define P_SID { .name = "sid", .flags = POS, .text = "Resource: vm:ID or unit:NAME; the default type is vm." }
 #define P_GROUP { .name = "group", .flags = POS, .text = "Name of the group." }
 #define P_RULE { .name = "rule", .flags = POS, .text = "Name of the rule." }
@@ -192,12 +195,10 @@ static const Param status_params[] = {
 };
 static const Param config_params[] = { { "type", .complete = "vm unit", .text = "Only this type." }, P_END };
 static const Param add_params[] = {
-        P_SID,
-        P_RESOURCE_KEYS,
-        { "domain", .text = "Name of the libvirt domain, if it is not the id." },
-        P_END,
+        P_SID,     P_RESOURCE_KEYS, { "domain", .text = "Name of the libvirt domain, if it is not the id." },
+        P_DRY_RUN, P_END,
 };
-static const Param set_params[] = { P_SID, P_RESOURCE_KEYS, P_CHANGE, P_END };
+static const Param set_params[] = { P_SID, P_RESOURCE_KEYS, P_CHANGE, P_DRY_RUN, P_END };
 static const Param remove_params[] = {
         P_SID,
         { "purge", PARAM_BOOLEAN, .text = "Also remove it from the rules. Default: 1." },
@@ -210,6 +211,7 @@ static const Param stop_params[] = {
         P_END,
 };
 static const Param member_params[] = { P_MEMBER, P_END };
+static const Param maintenance_params[] = { P_MEMBER, P_DRY_RUN, P_END };
 static const Param disarm_params[] = {
         { "resource-mode", .flags = POS, .complete = "freeze ignore",
           .text = "freeze: resources stay as they are; ignore: they may be managed by hand." },
@@ -220,27 +222,27 @@ static const Param plan_params[] = {
         P_END,
 };
 static const Param group_params[] = { P_GROUP, P_END };
-static const Param group_add_params[] = { P_GROUP, P_GROUP_KEYS, P_END };
-static const Param group_set_params[] = { P_GROUP, P_GROUP_KEYS, P_CHANGE, P_END };
+static const Param group_add_params[] = { P_GROUP, P_GROUP_KEYS, P_DRY_RUN, P_END };
+static const Param group_set_params[] = { P_GROUP, P_GROUP_KEYS, P_CHANGE, P_DRY_RUN, P_END };
 static const Param rule_params[] = { P_RULE, P_END };
 static const Param rule_list_params[] = { P_RULE_TYPE(0), { "resource", .text = "Only its rules." }, P_END };
-static const Param rule_add_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, P_END };
-static const Param rule_set_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, P_CHANGE, P_END };
+static const Param rule_add_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, P_DRY_RUN, P_END };
+static const Param rule_set_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, P_CHANGE, P_DRY_RUN, P_END };
 
 #define COMMANDS(ROW)                                                                                                  \
         ROW("status", "Show the manager, the nodes and the resources.", status_params, "GET", "/status/current",       \
             .show = show_ha_status, .run = run_status)                                                                 \
         ROW("plan", "Show what would happen if a node failed now.", plan_params, "GET", "/plan", .show = show_plan)    \
         ROW("config", "List the resources.", config_params, "GET", "/resources", .show = show_sections)                \
-        ROW("add", "Put a guest under HA.", add_params, "POST", "/resources")                                          \
-        ROW("set", "Change a resource, or request a state.", set_params, "PUT", "/resources/{sid}")                    \
+        ROW("add", "Put a guest under HA.", add_params, "POST", "/resources", .run = run_warned)                       \
+        ROW("set", "Change a resource, or request a state.", set_params, "PUT", "/resources/{sid}", .run = run_warned) \
         ROW("remove", "Remove a resource. The guest stays as it is.", remove_params, "DELETE", "/resources/{sid}")     \
         ROW("crm-command migrate", "Migrate it live.", move_params, "POST", "/resources/{sid}/migrate",                \
             .show = show_move)                                                                                         \
         ROW("crm-command relocate", "Restart it on another node.", move_params, "POST", "/resources/{sid}/relocate",   \
             .show = show_move)                                                                                         \
         ROW("crm-command stop", "Stop it, with a timeout.", stop_params, "POST", "/resources/{sid}/stop")              \
-        ROW("crm-command node-maintenance enable", "Move its resources away.", member_params, "PUT",                   \
+        ROW("crm-command node-maintenance enable", "Move its resources away.", maintenance_params, "PUT",              \
             "/nodes/{member}", .run = run_maintenance)                                                                 \
         ROW("crm-command node-maintenance disable", "Let them return.", member_params, "PUT", "/nodes/{member}",       \
             .run = run_maintenance)                                                                                    \
@@ -251,12 +253,12 @@ static const Param rule_set_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, 
             "corrupted.",                                                                                              \
             member_params, "POST", "/nodes/{member}/confirm-off")                                                      \
         ROW("groupconfig", "List the groups.", no_params, "GET", "/groups", .show = show_sections)                     \
-        ROW("groupadd", "Add a group of nodes.", group_add_params, "POST", "/groups")                                  \
-        ROW("groupset", "Change a group.", group_set_params, "PUT", "/groups/{group}")                                 \
+        ROW("groupadd", "Add a group of nodes.", group_add_params, "POST", "/groups", .run = run_warned)               \
+        ROW("groupset", "Change a group.", group_set_params, "PUT", "/groups/{group}", .run = run_warned)              \
         ROW("groupremove", "Remove a group.", group_params, "DELETE", "/groups/{group}")                               \
         ROW("rules list", "List the rules.", rule_list_params, "GET", "/rules", .show = show_rules)                    \
-        ROW("rules add", "Add a rule.", rule_add_params, "POST", "/rules")                                             \
-        ROW("rules set", "Change a rule.", rule_set_params, "PUT", "/rules/{rule}")                                    \
+        ROW("rules add", "Add a rule.", rule_add_params, "POST", "/rules", .run = run_warned)                          \
+        ROW("rules set", "Change a rule.", rule_set_params, "PUT", "/rules/{rule}", .run = run_warned)                 \
         ROW("rules remove", "Remove a rule.", rule_params, "DELETE", "/rules/{rule}")
 
 #define IN_PVESM(name, text, params, method, path, ...) \

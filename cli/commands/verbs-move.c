@@ -37,6 +37,12 @@ static void print_plan(json_object *row)
         print_line("link to its template", json_get_string(row, "linked"));
         if (n > 0)
                 (void) printf("  snapshots: %zu, %s\n", n, json_get_string(snapshots, "fate"));
+        if (str_eq(json_get_string(row, "loses_failover"), "wholly"))
+                print_line("warning", "its guest is under HA, and can then no longer fail over");
+        else if (json_get(row, "loses_failover"))
+                print_line("warning", "its guest is under HA, and can then fail over to fewer nodes");
+        else if (json_get(row, "loses_nodes"))
+                print_line("warning", "fewer nodes can use it there");
         if (json_get(row, "ends_bitmaps"))
                 print_line("warning", "its next backup has to be a full one");
         if (json_get(row, "loses_backups"))

@@ -51,7 +51,7 @@ static bool is_above(const char *point, const char *path)
 
 /* A line of the table. The texts point into Table.text. */
 typedef struct Entry {
-        const char *device, *root, *point, *type, *source;
+        const char *device, *root, *point, *type, *source, *options;
 } Entry;
 
 typedef struct Table {
@@ -81,15 +81,16 @@ static int table_parse(const char *text, Table *t)
         if (!t->text)
                 return -ENOMEM;
         for (char *line = strtok_r(t->text, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
-                char *dash = strstr(line, " - "), *left[5] = { 0 }, *right[2] = { 0 };
+                char *dash = strstr(line, " - "), *left[5] = { 0 }, *right[3] = { 0 };
+                Entry e;
 
                 if (!dash)
                         continue;
                 *dash = '\0';
                 split(line, left, 5);
-                split(dash + strlen(" - "), right, 2);
-                if (left[4] &&
-                    VEC_PUSH(&t->entries, ((Entry) { left[2], left[3], left[4], right[0] ?: "", right[1] ?: "" })) < 0)
+                split(dash + strlen(" - "), right, 3);
+                e = (Entry) { left[2], left[3], left[4], right[0] ?: "", right[1] ?: "", right[2] ?: "" };
+                if (left[4] && VEC_PUSH(&t->entries, e) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -115,6 +116,7 @@ int mounts_text_find(const char *table, const char *path, Mount *ret)
                 return r;
         (void) snprintf(ret->type, sizeof(ret->type), "%.63s", e->type);
         (void) snprintf(ret->source, sizeof(ret->source), "%.191s", e->source);
+        (void) snprintf(ret->options, sizeof(ret->options), "%.383s", e->options);
         return 1;
 }
 

@@ -6,7 +6,7 @@
 #include "base/str.h"
 
 typedef struct Mount {
-        char type[64], source[192]; /* truncated if longer */
+        char type[64], source[192], options[384]; /* truncated if longer */
 } Mount;
 
 /*

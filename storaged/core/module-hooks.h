@@ -96,6 +96,8 @@ typedef struct ModuleHooks {
          * fences nothing, if one of them is known not to be able to.
          */
         int (*fence_for_recovery)(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
+        /* Logs what the cluster loses with the removal of a node or, if `node` is NULL, of its quorum device. */
+        void (*warn_of_fewer_votes)(Job *j, const char *node);
         /* May refuse a new fencing mode. */
         int (*check_fencing_mode)(Job *j, const char *mode, struct storaged_error *err);
         /*

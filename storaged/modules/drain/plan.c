@@ -62,6 +62,7 @@ static const JsonField offer_fields[] = {
         JSON_UINT(DrainOffer, needed, "needed", JSON_LENIENT),
         JSON_UINT(DrainOffer, avail, "avail", JSON_LENIENT, JSON_IF(DrainOffer, has_avail)),
         JSON_STRUCT(DrainOffer, snapshots, "snapshots", snapshot_fields),
+        JSON_STRING(DrainOffer, loses_failover, "loses_failover"),
         JSON_BOOL(DrainOffer, loses_backups, "loses_backups"),
         JSON_ENUM(DrainOffer, link, "linked", links, JSON_LENIENT),
         { 0 },
@@ -76,6 +77,7 @@ static const JsonField move_fields[] = {
         JSON_STRING(DrainMove, method, "method"),
         JSON_BOOL(DrainMove, loses_snapshots, "loses_snapshots"),
         JSON_BOOL(DrainMove, loses_nodes, "loses_nodes"),
+        JSON_BOOL(DrainMove, loses_failover, "loses_failover"),
         JSON_BOOL(DrainMove, loses_backups, "loses_backups"),
         { 0 },
 };

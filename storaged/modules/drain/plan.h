@@ -57,7 +57,8 @@ typedef struct DrainOffer {
         char *mover;    /* the node that has answered */
         bool is_shared; /* the target is shared, so all nodes use the same free space */
         bool loses_backups;
-        bool loses_nodes; /* fewer nodes can use the volume on the target */
+        char *loses_failover; /* as in a MovePlan; NULL if no HA guest loses a node */
+        bool loses_nodes;     /* fewer nodes can use the volume on the target */
 } DrainOffer;
 
 typedef VEC(DrainOffer) DrainOffers;
@@ -65,7 +66,7 @@ typedef VEC(DrainOffer) DrainOffers;
 typedef struct DrainMove {
         DrainVolume volume;
         char *target, *format, *method;
-        bool loses_snapshots, loses_nodes, loses_backups;
+        bool loses_snapshots, loses_nodes, loses_failover, loses_backups;
         /* The following members are not in the API's answer. */
         uint64_t needed; /* bytes needed on the target */
         enum { DRAIN_MOVE_WAITING, DRAIN_MOVE_RUNNING, DRAIN_MOVE_DONE, DRAIN_MOVE_FAILED } state;

@@ -9,6 +9,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "modules/drain/parts.h"
+#include "modules/move/reach.h"
 
 typedef struct Planner {
         const Drain *drain;
@@ -95,22 +96,6 @@ static int list_node(Job *j, Planner *p, const char *node)
 
 /* --- finding out whether and how each target storage can take a volume */
 
-/* Returns true if guests on `target` can migrate to every node that they could reach on `source`. */
-static bool keeps_nodes(const Core *c, const char *source, const char *target)
-{
-        const StorageConfig *from = config_find(c->config, source), *to = config_find(c->config, target);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        if (!from || !to || !from->is_shared)
-                return true;
-        for (size_t i = 0; i < n; i++)
-                if (storage_config_is_enabled_on(from, members[i].name) &&
-                    !storage_config_is_enabled_on(to, members[i].name))
-                        return false;
-        return to->is_shared;
-}
-
 static bool is_enabled_on(const Core *c, const char *storage, const char *node)
 {
         const StorageConfig *s = config_find(c->config, storage);
@@ -134,7 +119,7 @@ static int ask_node(Job *j, Planner *p, const DrainVolume *v, const char *target
         }
         s = config_find(c->config, target);
         ret->is_shared = s && s->is_shared;
-        ret->loses_nodes = !keeps_nodes(c, p->drain->storage, target);
+        ret->loses_nodes = !move_keeps_nodes(c, config_find(c->config, p->drain->storage), s);
         str_assign(&ret->target, target);
         str_assign(&ret->mover, v->node);
         return 0;

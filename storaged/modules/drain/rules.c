@@ -96,6 +96,7 @@ static void add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
                            .method = TAKE(o->method),
                            .loses_snapshots = o->snapshots.fate == SNAPSHOTS_LOST,
                            .loses_nodes = o->loses_nodes,
+                           .loses_failover = o->loses_failover != NULL,
                            .loses_backups = o->loses_backups,
                            .needed = o->needed };
 

@@ -4,6 +4,7 @@
 #include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
+#include "core/config/cluster-file.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/report.h"
 #include "modules/ha-state/store.h"
@@ -82,6 +83,23 @@ int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)
                         r = error_oom(err);
         }
         return r;
+}
+
+int job_guest_is_under_ha(Job *j, const Guest *g, struct storaged_error *err)
+{
+        const char *name = g->owner == GUEST_LIBVIRT ? g->name : g->id;
+        AUTO(ha_config_deinit) HaConfig config = { 0 };
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+
+        TRY(job_read_file(j, &(ClusterFileType) { ha_file_names[HA_FILE_RESOURCES] }, &text, &len, err));
+        ha_config_rename_containers(text);
+        if (ha_config_parse(&config, HA_FILE_RESOURCES, text, len) < 0)
+                return error_oom(err);
+        VEC_EACH (s, &config.files[HA_FILE_RESOURCES])
+                if (s->type == HA_TYPE_VM && s->request != HA_REQUEST_IGNORED && str_eq(ha_resource_get_name(s), name))
+                        return 1;
+        return 0;
 }
 
 /*

@@ -10,10 +10,12 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
+#include "core/nodes/releases.h"
 #include "modules/fencing/ability.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/ha-state/rules/command.h"
 #include "modules/ha/adopt.h"
+#include "modules/ha/losses.h"
 #include "modules/ha/setup.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
@@ -68,15 +70,16 @@ static const char *get_pair(const HaEdit *edit, const char *key)
 
 /*
  * Prepares the guest for HA if its resource is new or has new volumes. That turns the guest's autostart off, so all
- * checks are made first.
+ * checks are made first. If `ret_xml` is NULL, only the checks are made.
  */
-static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_error *err)
+static int adopt(Job *j, const HaEdit *edit, StrList *warnings, char **ret_xml, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(ha_config_deinit) HaConfig after = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
         const StrBuf *text = &t.of[HA_FILE_RESOURCES];
         const HaSection *resource;
+        const char *older;
         char what[160];
 
         TRY(job_ha_store_load(j, &s, err));
@@ -85,11 +88,14 @@ static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_err
                 return error_oom(err);
         resource = ha_config_find(&after, HA_FILE_RESOURCES, edit->id);
         if (edit->kind == HA_EDIT_SET)
-                return job_ha_adopt(j, resource, ret_xml, err);
+                return job_ha_adopt(j, resource, warnings, ret_xml, err);
+        older = releases_find_older(job_get_core(j));
+        if (older && ha_domain_needs_quotes(resource->domain ?: ""))
+                return error_set(err, -EOPNOTSUPP, "node '%s' runs an older release: upgrade storaged on it", older);
         (void) snprintf(what, sizeof(what), "add %s", edit->id);
         TRY(job_ha_check_setup(j, what, err));
         TRY(job_fencing_check_undo(j, what, err));
-        return job_ha_adopt(j, resource, ret_xml, err);
+        return job_ha_adopt(j, resource, warnings, ret_xml, err);
 }
 
 static bool may_be_running(enum ha_state state)
@@ -183,7 +189,35 @@ static int forget(Job *j, const HaStore *s, const char *id, struct storaged_erro
         return job_ha_store_forget(j, s, id, err);
 }
 
-int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
+/* Whether the edit can take nodes away from a resource that exists. */
+static bool may_restrict(const HaEdit *edit)
+{
+        if (edit->kind == HA_EDIT_REMOVE)
+                return false;
+        return edit->file != HA_FILE_RESOURCES || (edit->kind == HA_EDIT_SET && get_pair(edit, "group"));
+}
+
+/* Makes the checks that need no lock, and collects the warnings. With `ret_xml`, it also adopts the guest. */
+static int prepare_edit(Job *j, const HaEdit *edit, StrList *warnings, char **ret_xml, struct storaged_error *err)
+{
+        if ((edit->file == HA_FILE_RESOURCES && edit->kind == HA_EDIT_ADD) || get_pair(edit, "volumes"))
+                TRY(adopt(j, edit, warnings, ret_xml, err));
+        return warnings && may_restrict(edit) ? job_ha_predict_losses(j, &(HaChange) { .edit = edit }, warnings, err)
+                                              : 0;
+}
+
+int job_ha_try_edit(Job *j, const HaEdit *edit, StrList *warnings, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(texts_deinit) Texts t = { 0 };
+
+        TRY(prepare_edit(j, edit, warnings, NULL, err));
+        TRY(job_ha_store_load(j, &s, err));
+        TRY(apply(&s, edit, &t, err));
+        return edit->file == HA_FILE_RESOURCES && edit->kind == HA_EDIT_SET ? check_set(&s, edit, err) : 0;
+}
+
+int job_ha_configure(Job *j, const HaEdit *edit, StrList *warnings, struct storaged_error *err)
 {
         bool is_resource = edit->file == HA_FILE_RESOURCES, is_new = is_resource && edit->kind == HA_EDIT_ADD;
         bool is_removal = is_resource && edit->kind == HA_EDIT_REMOVE;
@@ -193,8 +227,7 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         bool lacks_section;
         int r;
 
-        if (is_new || get_pair(edit, "volumes"))
-                TRY(adopt(j, edit, &xml, err));
+        TRY(prepare_edit(j, edit, warnings, &xml, err));
         r = is_removal ? lock_for_removal(j, &s, err) : job_ha_store_lock(j, &s, err);
         /*
          * Ignore a damaged record, which must not prevent the resource's removal. The configuration files are loaded

@@ -4,7 +4,10 @@
 #include "modules/ha-state/rules/edit.h"
 #include "modules/ha/view.h"
 
-int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err);
+/* Edits a file. `warnings` gets the guests that can then not fail over. It may be NULL if only a state is set. */
+int job_ha_configure(Job *j, const HaEdit *edit, StrList *warnings, struct storaged_error *err);
+/* Makes the checks of job_ha_configure(), and changes nothing. */
+int job_ha_try_edit(Job *j, const HaEdit *edit, StrList *warnings, struct storaged_error *err);
 /* Requests a migration or relocation. *ret gets {"sid", "requested-node", "comigrated-resources"?}. */
 int job_ha_move(Job *j, const char *id, const char *node, bool is_live, json_object **ret, struct storaged_error *err);
 int job_ha_stop(Job *j, const char *id, unsigned timeout_s, struct storaged_error *err);

@@ -13,6 +13,7 @@
 #include "core/nodes/everywhere.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha-state/record-kinds.h"
+#include "modules/ha/lasting-locks.h"
 #include "modules/ha/runner.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -35,8 +36,10 @@ static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_erro
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         AUTO_JSON *storages = json_array();
         AUTO(domain_deinit) Domain domain = { 0 };
+        AUTO(strlist_deinit) StrList lasting = STRLIST_INIT;
         HaSighting seen = { 0 };
         Adoption *a = data;
+        const char *locked;
 
         TRY(a->guest.runner->find(j, &a->guest, false, &seen, err));
         TRY(a->guest.runner->adopt(j, &a->guest, a->is_dry_run, &profile, err));
@@ -44,9 +47,12 @@ static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_erro
                 TRY(job_domain_read(j, a->guest.name, &domain, err));
         VEC_EACH (storage, &profile.storages)
                 alloc_check(json_push_unique(storages, *storage) >= 0);
-        *ret = JSON_OBJECT(J_VALUE("storages", TAKE(storages)), J_STRING("xml", domain.xml),
-                           J_BOOL01("found", profile.is_known), J_BOOL01("running", seen.pid > 0),
-                           J_UINT("memory", profile.memory));
+        ha_list_lasting_locks(job_get_core(j), &lasting);
+        locked = ha_find_lasting_lock(job_get_core(j), &lasting,
+                                      a->guest.runner == &ha_domain_runner ? &profile.volumes : &a->guest.volumes);
+        *ret = JSON_OBJECT(J_VALUE("storages", TAKE(storages)), J_STRING("lasting-lock", locked),
+                           J_STRING("xml", domain.xml), J_BOOL01("found", profile.is_known),
+                           J_BOOL01("running", seen.pid > 0), J_UINT("memory", profile.memory));
         return 0;
 }
 
@@ -162,7 +168,21 @@ static int choose(const HaSection *s, const Answers *answers, const NodeAnswer *
         return 0;
 }
 
-int job_ha_adopt(Job *j, const HaSection *resource, char **ret_xml, struct storaged_error *err)
+static void warn_of_lock(const HaSection *resource, const Answers *answers, StrList *warnings)
+{
+        VEC_EACH (a, answers) {
+                const char *storage = json_get_string(a->data, "lasting-lock");
+                AUTO(freep) char *text = NULL;
+
+                if (!storage)
+                        continue;
+                text = xasprintf("%s can't fail over: " LASTING_LOCK_TEXT, resource->id, storage);
+                if (!strlist_has(warnings, text))
+                        strlist_append(warnings, text);
+        }
+}
+
+int job_ha_adopt(Job *j, const HaSection *resource, StrList *warnings, char **ret_xml, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList online = STRLIST_INIT, home = STRLIST_INIT;
         AUTO(answers_deinit) Answers checked = { 0 }, changed = { 0 };
@@ -175,8 +195,9 @@ int job_ha_adopt(Job *j, const HaSection *resource, char **ret_xml, struct stora
                         strlist_append(&online, m->name);
         TRY(ask(j, resource, &online, true, &checked, err));
         TRY(choose(resource, &checked, &chosen, err));
+        warn_of_lock(resource, &checked, warnings);
         strlist_append(&home, chosen->node);
-        if (resource->type == HA_TYPE_VM)
+        if (resource->type == HA_TYPE_VM && ret_xml)
                 TRY(ask(j, resource, &home, false, &changed, err));
         if (changed.n > 0)
                 str_assign(ret_xml, json_get_string(changed.items[0].data, "xml"));

@@ -7,9 +7,9 @@
  * Checks the guest on all online nodes, and turns its autostart off. Only the type, id, domain and volumes of
  * `resource` are used. *ret_xml gets a domain's definition, unless its node runs 0.4.0; the caller frees it. Returns
  * -ENOENT if no node has the guest, and -EINVAL if the guest can't fail over. Don't hold HA_LOCK, because this waits
- * for libvirt.
+ * for libvirt. If `ret_xml` is NULL, the guest is only checked.
  */
-int job_ha_adopt(Job *j, const HaSection *resource, char **ret_xml, struct storaged_error *err);
+int job_ha_adopt(Job *j, const HaSection *resource, StrList *warnings, char **ret_xml, struct storaged_error *err);
 
 /* A request to adopt a guest on one node. The texts are copied; `domain` and `volumes` may be NULL. */
 typedef struct HaAdoption {

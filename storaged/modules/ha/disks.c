@@ -17,6 +17,7 @@
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "modules/fencing/fencing-state.h"
+#include "modules/ha/lasting-locks.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -120,6 +121,19 @@ static bool is_locked(Job *j, const char *storage, const char *volname)
         return false;
 }
 
+static int refuse_locked(const Core *c, const char *storage, const char *volid, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList lasting = STRLIST_INIT;
+
+        ha_list_lasting_locks(c, &lasting);
+        if (strlist_has(&lasting, storage))
+                return error_set(err, -ENOLCK,
+                                 "volume '%s' still has the image lock of another QEMU, and an NFS 3 server never "
+                                 "drops it: boot the lost node, or clear that node's locks on the server",
+                                 volid);
+        return error_set(err, -ENOLCK, "volume '%s' still has the image lock of another QEMU", volid);
+}
+
 int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_error *err)
 {
         for (size_t i = 0; i < volumes->n; i++) {
@@ -127,8 +141,7 @@ int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_
                 const char *volname;
 
                 if (volid_split(volumes->items[i], storage, &volname, NULL) >= 0 && is_locked(j, storage, volname))
-                        return error_set(err, -ENOLCK, "volume '%s' still has the image lock of another QEMU",
-                                         volumes->items[i]);
+                        return refuse_locked(job_get_core(j), storage, volumes->items[i], err);
         }
         return job_check_stop(j, err);
 }

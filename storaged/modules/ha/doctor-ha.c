@@ -9,6 +9,7 @@
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/store.h"
 #include "modules/ha/failure-plan.h"
+#include "modules/ha/losses.h"
 #include "wire/json-rows.h"
 
 static const char *find_offline_node(const Core *c)

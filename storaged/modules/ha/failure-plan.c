@@ -2,13 +2,15 @@
 /* Predicts the effects of a node's failure. Both `ha-manager plan` and the doctor show this prediction. */
 #include "modules/ha/failure-plan.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
-#include "modules/ha-state/rules/plan.h"
 #include "modules/ha/admin.h"
 #include "modules/ha/can-fence.h"
+#include "modules/ha/lasting-locks.h"
+#include "modules/ha/losses.h"
 #include "modules/ha/setup.h"
 #include "wire/json-rows.h"
 
@@ -17,34 +19,43 @@
 typedef struct FailurePlan {
         const HaView *view;
         const Core *core;
+        StrList lasting_locks[HA_NODES_MAX]; /* for each node, the storages on which its locks would outlive it */
         StrBuf json;
         unsigned detect_s, restart_s;
         char obstacle[640]; /* the first reason why the cluster is not ready */
 } FailurePlan;
 
-static bool is_local(const FailurePlan *o, size_t storage)
+static void failure_plan_deinit(FailurePlan *o)
 {
-        const StorageConfig *s = config_find(o->core->config, o->view->storages[storage].id);
-
-        return s && !s->is_shared;
+        strbuf_deinit(&o->json);
+        for (size_t i = 0; i < HA_NODES_MAX; i++)
+                strlist_deinit(&o->lasting_locks[i]);
 }
 
-static void write_fate(FailurePlan *o, const HaFate *fate, const char *nodes, bool has_quorum)
+/* Returns the storage on which the failed node's lock would block the resource's start, or NULL. */
+static const char *find_lasting_lock(const FailurePlan *o, const HaFate *fate)
+{
+        const HaSection *s = o->view->store.policy.resources[fate->resource].section;
+        const StrList *volumes = s->type == HA_TYPE_UNIT ? &s->volumes : &o->view->profiles[fate->resource].volumes;
+
+        if (fate->to == HA_NONE || s->request != HA_REQUEST_STARTED)
+                return NULL;
+        return ha_find_lasting_lock(o->core, &o->lasting_locks[fate->from], volumes);
+}
+
+/* Writes one resource's fate, and marks it as lost if a lock would block its start. */
+static void write_fate(FailurePlan *o, HaFate *fate, const char *nodes)
 {
         const HaPolicy *p = &o->view->store.policy;
-        const char *id = p->resources[fate->resource].section->id;
-        const char *detail = fate->status.reason == HA_REASON_UNFIT
-                                     ? ha_view_get_error(o->view, fate->resource, fate->status)
-                                     : NULL;
-        char why[384] = HA_FAILURE_PLAN_NO_QUORUM;
+        const char *id = p->resources[fate->resource].section->id, *locked = find_lasting_lock(o, fate);
+        AUTO(freep)
+        char *why = locked ? xasprintf(LASTING_LOCK_TEXT, locked)
+                           : ha_fate_explain(o->core, o->view, &o->view->cluster, fate);
 
-        if (fate->status.reason == HA_REASON_STORAGE && is_local(o, (size_t) fate->status.subject))
-                (void) snprintf(why, sizeof(why), "its storage '%s' is not shared",
-                                o->view->storages[fate->status.subject].id);
-        else if (has_quorum)
-                (void) ha_status_describe(&o->view->cluster, fate->resource, fate->status, why, sizeof(why));
-        if (detail)
-                (void) snprintf(why + strlen(why), sizeof(why) - strlen(why), ": %s", detail);
+        if (locked) {
+                fate->to = HA_NONE;
+                fate->is_lost = true;
+        }
         jsonw_object_begin(&o->json);
         jsonw_add_string(&o->json, "sid", id);
         jsonw_add_string(&o->json, "from", p->nodes[fate->from]);
@@ -60,6 +71,7 @@ static void write_fate(FailurePlan *o, const HaFate *fate, const char *nodes, bo
 static int write_failure(FailurePlan *o, HaNodeSet failing, const char *nodes)
 {
         AUTO(ha_plan_deinit) HaPlan plan = { 0 };
+        bool is_absorbed = true;
         unsigned restart_s;
 
         if (ha_plan_failure(&o->view->cluster, failing, &plan) < 0)
@@ -69,13 +81,15 @@ static int write_failure(FailurePlan *o, HaNodeSet failing, const char *nodes)
         jsonw_object_begin(&o->json);
         jsonw_add_string(&o->json, "nodes", nodes);
         jsonw_add_uint(&o->json, "quorate", plan.has_quorum);
-        jsonw_add_uint(&o->json, "absorbed", plan.n_lost == 0);
         jsonw_add_uint(&o->json, "seconds", restart_s);
         jsonw_key(&o->json, "resources");
         jsonw_array_begin(&o->json);
-        VEC_EACH (fate, &plan.fates)
-                write_fate(o, fate, nodes, plan.has_quorum);
+        VEC_EACH (fate, &plan.fates) {
+                write_fate(o, fate, nodes);
+                is_absorbed &= !fate->is_lost;
+        }
         jsonw_array_end(&o->json);
+        jsonw_add_uint(&o->json, "absorbed", is_absorbed);
         jsonw_object_end(&o->json);
         return 0;
 }
@@ -137,12 +151,12 @@ int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct s
         const Core *c = job_get_core(j);
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
-        FailurePlan o = { .view = &v, .core = c };
+        AUTO(failure_plan_deinit) FailurePlan o = { .view = &v, .core = c };
         int r;
 
         ha_can_fence_refresh(job_get_core(j));
         TRY(job_ha_view_load(j, &v, err));
-        TRY(job_ha_find_hazards(j, &v, &hazards, err));
+        TRY(job_ha_find_hazards(j, &v, &hazards, o.lasting_locks, err));
         o.detect_s = (unsigned) ((membership_get_stall_usec(c->members) + USEC_PER_SEC - 1) / USEC_PER_SEC);
         (void) snprintf(o.obstacle, sizeof(o.obstacle), "%s", find_standstill(c, &v.store));
         jsonw_object_begin(&o.json);
@@ -157,6 +171,5 @@ int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct s
         jsonw_object_end(&o.json);
         if (r >= 0 && (strbuf_error(&o.json) < 0 || json_parse(o.json.data, o.json.len, ret) < 0))
                 r = error_oom(err);
-        strbuf_deinit(&o.json);
         return r;
 }

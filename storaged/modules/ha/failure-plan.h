@@ -9,4 +9,3 @@
  */
 int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct storaged_error *err);
 
-#define HA_FAILURE_PLAN_NO_QUORUM "the other nodes would have no quorum" /* a resource's "reason" in the plan */

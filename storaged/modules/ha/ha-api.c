@@ -10,9 +10,11 @@
 #include "core/nodes/nodes.h"
 #include "modules/ha/admin.h"
 #include "modules/ha/failure-plan.h"
+#include "modules/ha/losses.h"
 #include "modules/ha/sections.h"
 #include "modules/ha/setup.h"
 #include "modules/ha/status.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 /*
@@ -22,13 +24,12 @@
 static int check_resources(const Request *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        const char *named = request_get(r, "sid");
 
-        if (!named)
-                named = request_get(r, "resources");
-        if (strlist_split(&ids, named ?: "", ",; ") < 0 ||
-            (request_get(r, "domain") && strlist_adds(&ids, request_get(r, "domain")) < 0))
-                return error_oom(err);
+        alloc_check(strlist_split(&ids, request_get(r, "resources") ?: "", ",; ") >= 0);
+        if (request_get(r, "sid"))
+                strlist_append(&ids, request_get(r, "sid"));
+        if (request_get(r, "domain"))
+                strlist_append(&ids, request_get(r, "domain"));
         VEC_EACH (id, &ids)
                 if (!str_skip(*id, "unit:") && hidden_is_resource(r, str_skip(*id, "vm:") ?: *id))
                         return error_set(err, -EACCES, "Permission check failed: " HIDDEN_TEXT);
@@ -54,7 +55,7 @@ static void begin(Request *r, int (*run)(Job *j, void *data, json_object **ret, 
 }
 
 /* Reads the section's id from the request. The caller frees *ret, which stays NULL if the request has no id. */
-static int get_id(const Request *r, enum ha_file file, char **ret, struct storaged_error *err)
+static int get_id(const Request *r, enum ha_file file, char **ret, const char **ret_domain, struct storaged_error *err)
 {
         static const char *const params[HA_FILE_MAX] = {
                 [HA_FILE_RESOURCES] = "sid",
@@ -62,13 +63,9 @@ static int get_id(const Request *r, enum ha_file file, char **ret, struct storag
                 [HA_FILE_RULES] = "rule",
         };
         const char *id = request_get(r, params[file]);
-        AUTO(freep) char *typed = NULL;
 
-        /* The type defaults to vm, because Ansible sends the id without a type. */
-        if (id && file == HA_FILE_RESOURCES) {
-                typed = xasprintf("%s%s", strchr(id, ':') ? "" : "vm:", id);
-                return ha_resource_id_parse(typed, ret, err);
-        }
+        if (id && file == HA_FILE_RESOURCES)
+                return ha_resource_id_resolve(id, ret, ret_domain, err);
         if (id)
                 str_assign(ret, id);
         return 0;
@@ -86,9 +83,9 @@ static int run_read(Job *j, void *data, json_object **ret, struct storaged_error
         AUTO(freep) char *sid = NULL;
 
         (void) ret;
-        TRY(get_id(r, file, &id, err));
+        TRY(get_id(r, file, &id, NULL, err));
         if (resource)
-                TRY(ha_resource_id_parse(resource, &sid, err));
+                TRY(ha_resource_id_resolve(resource, &sid, NULL, err));
         TRY(job_ha_store_load(j, &s, err));
         return ha_sections_write(&s, file, &(HaSectionFilter) { id, request_get(r, "type"), sid }, job_get_text(j),
                                  err);
@@ -111,11 +108,41 @@ static int check_delete(const Request *r, struct storaged_error *err)
         return 0;
 }
 
+/* Returns a rule's list of resources, with ids in place of the guests' names that are not valid as ids. */
+static int resolve_resources(const Request *r, char **ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+
+        if (!request_get(r, "resources"))
+                return 0;
+        alloc_check(strlist_split(&words, request_get(r, "resources"), ",; ") >= 0);
+        VEC_EACH (word, &words) {
+                AUTO(freep) char *id = NULL;
+
+                if (str_skip(*word, "vm:") && ha_resource_id_resolve(*word, &id, NULL, NULL) >= 0)
+                        str_assign(word, id);
+        }
+        *ret = strlist_join(&words, ",");
+        return *ret ? 0 : error_oom(err);
+}
+
+/* Answers with the warnings. Without any, the answer of a real change is null, as in Proxmox VE. */
+static void set_warnings(const Request *r, const StrList *warnings, json_object **ret)
+{
+        if (warnings->n == 0 && !params_get_bool(&r->params, "dry-run", false))
+                return;
+        *ret = JSON_OBJECT(J_VALUE("warnings", json_array()));
+        VEC_EACH (text, warnings)
+                json_array_append(json_get(*ret, "warnings"), json_string(*text));
+}
+
 static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Request *r = data;
+        AUTO(strlist_deinit) StrList warnings = STRLIST_INIT;
         struct storaged_pair pairs[16];
-        AUTO(freep) char *id = NULL;
+        AUTO(freep) char *id = NULL, *resources = NULL;
+        const char *domain = NULL;
         HaEdit edit = { .file = (enum ha_file) r->route->op,
                         .type = request_get(r, "type"),
                         .digest = request_get(r, "digest"),
@@ -123,25 +150,34 @@ static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error
                         .unset = request_get(r, "delete"),
                         .purges = params_get_bool(&r->params, "purge", true) };
 
-        (void) ret;
         if (str_eq(r->route->method, "POST"))
                 edit.kind = HA_EDIT_ADD;
         else if (str_eq(r->route->method, "PUT"))
                 edit.kind = HA_EDIT_SET;
         else
                 edit.kind = HA_EDIT_REMOVE;
-        TRY(get_id(r, edit.file, &id, err));
+        TRY(get_id(r, edit.file, &id, &domain, err));
+        TRY(resolve_resources(r, &resources, err));
         edit.id = id;
+        if (edit.kind == HA_EDIT_ADD && domain && !request_get(r, "domain"))
+                pairs[edit.n_pairs++] = (struct storaged_pair) { "domain", domain };
         for (const ParamSpec *p = r->route->params; p && p->name && edit.n_pairs < ELEMENTSOF(pairs); p++) {
                 const char *value = p->arg ? request_get(r, p->name) : NULL;
 
+                if (str_eq(p->name, "resources"))
+                        value = resources;
                 if (value && p->type == PARAM_BOOLEAN)
                         value = params_get_bool(&r->params, p->name, false) ? "1" : "0";
                 if (value)
                         pairs[edit.n_pairs++] = (struct storaged_pair) { p->arg, value };
         }
         TRY(check_delete(r, err));
-        return job_ha_configure(j, &edit, err);
+        if (params_get_bool(&r->params, "dry-run", false))
+                TRY(job_ha_try_edit(j, &edit, &warnings, err));
+        else
+                TRY(job_ha_configure(j, &edit, &warnings, err));
+        set_warnings(r, &warnings, ret);
+        return 0;
 }
 
 static void on_sections(Request *r)
@@ -165,12 +201,26 @@ static int write_status(Job *j, enum op op, struct storaged_error *err)
         return 0;
 }
 
+static int set_maintenance(Job *j, const Request *r, json_object **ret, struct storaged_error *err)
+{
+        const bool is_on = params_get_bool(&r->params, "maintenance", false);
+        AUTO(strlist_deinit) StrList warnings = STRLIST_INIT;
+        const char *node = request_get(r, "member");
+
+        if (is_on)
+                TRY(job_ha_predict_losses(j, &(HaChange) { .maintained_node = node }, &warnings, err));
+        if (!params_get_bool(&r->params, "dry-run", false))
+                TRY(job_ha_set_maintenance(j, node, is_on, err));
+        set_warnings(r, &warnings, ret);
+        return 0;
+}
+
 static int run_op(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Request *r = data;
         enum op op = (enum op) r->route->op;
         AUTO(freep) char *id = NULL;
-        int n = get_id(r, HA_FILE_RESOURCES, &id, err);
+        int n = get_id(r, HA_FILE_RESOURCES, &id, NULL, err);
 
         if (n < 0)
                 return n;
@@ -183,8 +233,7 @@ static int run_op(Job *j, void *data, json_object **ret, struct storaged_error *
         case STOP:
                 return job_ha_stop(j, id, (unsigned) params_get_int(&r->params, "timeout", 0), err);
         case MAINTENANCE:
-                return job_ha_set_maintenance(j, request_get(r, "member"),
-                                              params_get_bool(&r->params, "maintenance", false), err);
+                return set_maintenance(j, r, ret, err);
         case CONFIRM_OFF:
                 return job_ha_confirm_off(j, request_get(r, "member"), err);
         case DISARM:
@@ -226,8 +275,9 @@ static void list_index(Request *r)
 #define LIST(name_, text) KEY(name_, text, .flags = PARAM_LIST, .max_length = 65536)
 #define COMMENT KEY("comment", "Description.", .flags = PARAM_EMPTY | PARAM_MULTILINE)
 #define NODES LIST("nodes", "Nodes, each with an optional priority: n1:2,n2. The highest wins.")
-#define ID(name_, text) { .name = name_, .flags = PARAM_REQUIRED, .max_length = 140, .description = text }
+#define ID(name_, text) { .name = name_, .flags = PARAM_REQUIRED, .max_length = 260, .description = text }
 #define TYPE(flags_, ...) { "type", PARAM_ENUM, flags_, .values = WORDS(__VA_ARGS__), .description = "Type." }
+#define DRY_RUN { "dry-run", PARAM_BOOLEAN, .description = "Only check it, and warn if a failover would end." }
 #define CHANGE                                                                                     \
         { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Keys to delete." }, \
                 { .name = "digest", .max_length = 64, .description = "Refuse if the file has another digest." }
@@ -253,23 +303,28 @@ static void list_index(Request *r)
 #define RULE_TYPE(flags_) TYPE(flags_, "node-affinity", "resource-affinity")
 
 static const ParamSpec resource_list[] = { TYPE(0, "vm", "ct", "unit"), { 0 } };
-static const ParamSpec resource_add[] = { ID("sid", "vm:ID or unit:NAME; the default type is vm."),
-                                          RESOURCE_KEYS,
-                                          { 0 } };
-static const ParamSpec resource_set[] = { RESOURCE_KEYS, CHANGE, { 0 } };
+static const ParamSpec resource_add[] = {
+        ID("sid", "vm:ID or unit:NAME; the default type is vm. The ID may be any name of libvirt."),
+        RESOURCE_KEYS,
+        DRY_RUN,
+        { 0 }
+};
+static const ParamSpec resource_set[] = { RESOURCE_KEYS, CHANGE, DRY_RUN, { 0 } };
 static const ParamSpec resource_remove[] = {
         { "purge", PARAM_BOOLEAN, .description = "Also remove it from the rules; default: 1." },
         { 0 },
 };
-static const ParamSpec group_add[] = { ID("group", "Name of the group."), GROUP_KEYS, { 0 } };
-static const ParamSpec group_set[] = { GROUP_KEYS, CHANGE, { 0 } };
+static const ParamSpec group_add[] = { ID("group", "Name of the group."), GROUP_KEYS, DRY_RUN, { 0 } };
+static const ParamSpec group_set[] = { GROUP_KEYS, CHANGE, DRY_RUN, { 0 } };
 static const ParamSpec rule_list[] = {
         RULE_TYPE(0),
         { .name = "resource", .description = "Only the rules of this resource." },
         { 0 },
 };
-static const ParamSpec rule_add[] = { ID("rule", "Name of the rule."), RULE_TYPE(PARAM_REQUIRED), RULE_KEYS, { 0 } };
-static const ParamSpec rule_set[] = { RULE_TYPE(0), RULE_KEYS, CHANGE, { 0 } };
+static const ParamSpec rule_add[] = {
+        ID("rule", "Name of the rule."), RULE_TYPE(PARAM_REQUIRED), RULE_KEYS, DRY_RUN, { 0 }
+};
+static const ParamSpec rule_set[] = { RULE_TYPE(0), RULE_KEYS, CHANGE, DRY_RUN, { 0 } };
 static const ParamSpec move_params[] = { ID("node", "Target node."), { 0 } };
 static const ParamSpec stop_params[] = {
         { "timeout", PARAM_INTEGER, PARAM_REQUIRED, 0, INT32_MAX, .description = "Seconds until it is killed." },
@@ -277,6 +332,7 @@ static const ParamSpec stop_params[] = {
 };
 static const ParamSpec node_params[] = {
         { "maintenance", PARAM_BOOLEAN, PARAM_REQUIRED, .description = "Move its resources away, and keep them away." },
+        DRY_RUN,
         { 0 },
 };
 static const ParamSpec disarm_params[] = {

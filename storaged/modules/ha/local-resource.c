@@ -815,7 +815,8 @@ static int request_stopped(Job *j, const char *id, struct storaged_error *err)
 
         if (n < 0 || i == HA_NONE || s.policy.resources[i].section->request != HA_REQUEST_STARTED)
                 return n;
-        return job_ha_configure(j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, err);
+        return job_ha_configure(j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, NULL,
+                                err);
 }
 
 static int take_end(Job *j, LocalResource *r, const HaSighting *seen, uint64_t started_usec, struct storaged_error *err)

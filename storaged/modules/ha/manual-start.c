@@ -58,7 +58,7 @@ static int request_state(Job *j, const LocalResource *r, const char *state, stru
 
         log_info("%s was started outside HA: requesting the state %s", r->guest.id, state);
         return job_ha_configure(
-                j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, r->guest.id, .pairs = &pair, .n_pairs = 1 }, err);
+                j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, r->guest.id, .pairs = &pair, .n_pairs = 1 }, NULL, err);
 }
 
 static int follow(Job *j, LocalResource *r, struct storaged_error *err)

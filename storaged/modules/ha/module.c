@@ -8,6 +8,7 @@
 #include "modules/ha/disks.h"
 #include "modules/ha/doctor-ha.h"
 #include "modules/ha/fitness.h"
+#include "modules/ha/losses.h"
 #include "modules/ha/manager.h"
 #include "modules/ha/module-state.h"
 #include "modules/ha/presence.h"
@@ -71,6 +72,7 @@ const Module ha_module = {
                 .check_definition = job_ha_check_storage,
                 .find_guest_alias = local_resource_find_other_id,
                 .check_fencing_mode = job_ha_check_fencing_mode,
+                .warn_of_fewer_votes = job_ha_warn_of_fewer_votes,
                 .has_ha_agent = has_ha_agent,
         },
         .start = start_module,

@@ -37,6 +37,8 @@ static void write_pair(const HaSection *s, const SectionPair *pair, StrBuf *b)
 
         if (is_among(pair->key, flags) && (!*pair->value || parse_bool(pair->value, &is_on) >= 0))
                 jsonw_add_uint(b, pair->key, is_on);
+        else if (str_eq(pair->key, "domain") && s->domain) /* without the slashes that may quote it */
+                jsonw_add_string(b, pair->key, s->domain);
         else if (is_among(pair->key, texts))
                 jsonw_add_string(b, pair->key, pair->value);
         else if (str_eq(pair->key, "state"))

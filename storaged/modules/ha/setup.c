@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -14,7 +15,10 @@
 #include "core/storage/definition.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/guest/ha-volumes.h"
+#include "modules/ha/lasting-locks.h"
+#include "modules/ha/losses.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 static bool exists(const Core *c, const char *name)
 {
@@ -35,13 +39,17 @@ int job_ha_probe_setup(Job *j, json_object **ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        AUTO_JSON *o = json_object_new_object();
+        AUTO(strlist_deinit) StrList lasting = STRLIST_INIT;
+        AUTO_JSON *o = JSON_OBJECT(J_VALUE("lasting-locks", json_array()));
 
         TRY(job_fencing_state_load(j, &fencing_state, err));
         JSON_SET(o, J_BOOL01("pve", pve_is_host(c)), J_BOOL01("pacemaker", has_pacemaker(c)),
                  J_BOOL01("watchdog-busy", fencing_is_watchdog_busy(job_get_core(j))),
                  J_BOOL01("watchdog",
                           fencing_state.options.watchdog[0] == '/' && exists(c, fencing_state.options.watchdog)));
+        ha_list_lasting_locks(c, &lasting);
+        VEC_EACH (storage, &lasting)
+                json_array_append(json_get(o, "lasting-locks"), json_string(*storage));
         *ret = TAKE(o);
         return 0;
 }
@@ -81,7 +89,18 @@ static bool is_too_old(Job *j, const char *node, const Answers *answers)
         return false;
 }
 
-int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged_error *err)
+static void read_lasting_locks(const HaView *v, const Answers *answers, StrList *ret)
+{
+        VEC_EACH (a, answers) {
+                const int node = ha_policy_find_node(&v->store.policy, a->node);
+
+                JSON_EACH (storage, json_get(a->data, "lasting-locks"))
+                        if (node != HA_NONE)
+                                strlist_append(&ret[node], json_object_get_string(storage));
+        }
+}
+
+int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, StrList *ret_lasting_locks, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO(answers_deinit) Answers answers = { 0 };
@@ -94,6 +113,8 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
         (void) job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/ha/setup" }, &answers, err);
         *err = (struct storaged_error) STORAGED_ERROR_INIT; /* each answer has its own error */
         TRY(job_check_stop(j, err));
+        if (ret_lasting_locks)
+                read_lasting_locks(v, &answers, ret_lasting_locks);
         for (int i = 0; i < v->store.policy.n_nodes; i++) {
                 nodes[i] = read_answer(v, i, &answers);
                 if (is_too_old(j, nodes[i].name, &answers))
@@ -130,7 +151,7 @@ int job_ha_check_setup(Job *j, const char *what, struct storaged_error *err)
         AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
 
         TRY(job_ha_view_load(j, &v, err));
-        TRY(job_ha_find_hazards(j, &v, &hazards, err));
+        TRY(job_ha_find_hazards(j, &v, &hazards, NULL, err));
         if (hazards.n == 0)
                 return check_returned_nodes(job_get_core(j), &v, what, err);
         return error_set(err, -EBUSY, "can't %s: %s; %s", what, hazards.items[0].text, hazards.items[0].action);
@@ -145,6 +166,16 @@ static bool is_withdrawn(const StorageConfig *now, const StorageConfig *next)
 static bool excludes_node(const StorageConfig *s, const char *node)
 {
         return *node && s->nodes.n > 0 && !strlist_has(&s->nodes, node);
+}
+
+static int check_failover(Job *j, const StorageConfig *next, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList losses = STRLIST_INIT;
+
+        TRY(job_ha_predict_losses(j, &(HaChange) { .storage = next }, &losses, err));
+        if (losses.n > 0)
+                return error_set(err, -EBUSY, "%s. --force skips this check", losses.items[0]);
+        return 0;
 }
 
 int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
@@ -167,7 +198,9 @@ int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
                                          "`ha-manager set %s --state ignored`%s",
                                          ha->resource, ha->volid, is_lost ? "volume" : "guest", ha->resource,
                                          next ? ". --force skips this check" : "");
-        return r;
+        if (r < 0 || v.ha_volumes.n == 0)
+                return r;
+        return check_failover(j, next, err);
 }
 
 int job_ha_check_fencing_mode(Job *j, const char *mode, struct storaged_error *err)

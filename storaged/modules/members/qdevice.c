@@ -10,6 +10,7 @@
 
 #include "base/try.h"
 #include "core/job/thread.h"
+#include "core/module.h"
 #include "modules/members/command.h"
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
@@ -128,6 +129,7 @@ static int remove_device(Job *j, json_object *args, json_object **ret, struct st
         TRY(job_conf_read(j, &conf, err));
         if (!coroconf_get_device(conf))
                 return error_set(err, -ENOENT, "the cluster has no quorum device");
+        MODULES_NOTIFY(warn_of_fewer_votes, j, NULL);
         job_undo(j);
         TRY(job_qdevice_disable(j, err));
         return job_qdevice_control(j, "removed", err);

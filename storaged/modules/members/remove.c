@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/thread.h"
+#include "core/module.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/removed.h"
@@ -199,6 +200,7 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         if (!membership_is_settled(c->members))
                 return error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
         TRY(check_no_ha_guests(j, name, err));
+        MODULES_NOTIFY(warn_of_fewer_votes, j, name);
         TRY(take_out(j, node, is_online, is_forced, &is_clean, err));
         TRY(job_renewal_announce(j, name, (uint32_t) coroconf_get_number(node, "nodeid", 0), is_clean, err));
         if (is_lost)

@@ -18,6 +18,7 @@
 static const char *const states[] = { "copying", "switching", "settled" };
 static const char *const sides[] = { NULL, "from", "to" };
 static const char *const fates[] = { "none", "moved", "lost" };
+static const char *const failovers[] = { [FAILOVER_RESTRICTED] = "partly", [FAILOVER_LOST] = "wholly" };
 static const char *const clones[] = { NULL, "kept", "flattened" };
 const char *const move_methods[] = { "copy", "mirror" };
 
@@ -60,6 +61,9 @@ const JsonField plan_fields[] = {
         JSON_STRUCT(MovePlan, snapshots, "snapshots", snapshot_fields),
         JSON_BOOL(MovePlan, loses_backups, "loses_backups"),
         JSON_BOOL(MovePlan, ends_bitmaps, "ends_bitmaps"),
+        JSON_BOOL(MovePlan, is_local, "local"),
+        JSON_BOOL(MovePlan, loses_nodes, "loses_nodes"),
+        JSON_ENUM(MovePlan, loses_failover, "loses_failover", failovers),
         { 0 },
 };
 

@@ -181,6 +181,12 @@ static void log_plan(Job *j, const Move *m, const MoveDisk *d)
         warn_of_settings(j, d->from);
         if (d->plan.snapshots.loss)
                 job_log(j, "its snapshots do not go along: %s", d->plan.snapshots.loss);
+        if (d->plan.loses_failover == FAILOVER_LOST)
+                job_log(j, "warning: HA guest %s can then no longer fail over: no other node has storage '%s'",
+                        d->source.use.guest.id, m->storage);
+        else if (d->plan.loses_failover == FAILOVER_RESTRICTED)
+                job_log(j, "warning: HA guest %s can then fail over only to the nodes that have storage '%s'",
+                        d->source.use.guest.id, m->storage);
         if (d->plan.ends_bitmaps)
                 job_log(j, "warning: its dirty bitmaps do not go along: take a full backup");
         if (d->plan.loses_backups)

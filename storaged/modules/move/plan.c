@@ -18,11 +18,13 @@
 #include "core/storage/storage.h"
 #include "host/args.h"
 #include "modules/guest/domain/ceph-login.h"
+#include "modules/guest/ha-volumes.h"
 #include "modules/guest/places.h"
 #include "modules/guest/split-cluster.h"
 #include "modules/move/driver.h"
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
+#include "modules/move/reach.h"
 #include "wire/image/image.h"
 #include "wire/json-literal.h"
 #include "wire/volname-types.h"
@@ -812,6 +814,37 @@ static void check_name(Job *j, const Source *source, MovePlan *p)
         set_obstacle(p, OBSTACLE_EXISTS, "delete one of the two", reason);
 }
 
+/* Returns 1 if the guest, or another one that follows the volume, is under HA and needs the volume to start. */
+static int has_ha_guest(Job *j, const GuestUse *use, struct storaged_error *err)
+{
+        /* Proxmox VE creates a cloud-init drive again on the new node. */
+        const bool is_needed = use->has_disk && !use->disk.is_optional && use->disk.role != DISK_REF_CLOUDINIT;
+
+        if (is_needed && TRY(job_guest_is_under_ha(j, &use->guest, err)) > 0)
+                return 1;
+        VEC_EACH (follower, &use->followers)
+                if (TRY(has_ha_guest(j, follower, err)) > 0)
+                        return 1;
+        return 0;
+}
+
+static int check_reach(Job *j, const Source *source, MovePlan *plan, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const StorageConfig *from = config_find(c->config, source->name.storage ?: "");
+        const StorageConfig *to = config_find(c->config, plan->storage);
+        bool is_stranded;
+
+        plan->is_local = to && !to->is_shared;
+        plan->loses_nodes = !move_keeps_nodes(c, from, to);
+        if (!plan->loses_nodes || !plan->is_possible)
+                return 0;
+        is_stranded = !move_is_on_several_nodes(c, to);
+        if (TRY(has_ha_guest(j, &source->use, err)) > 0)
+                plan->loses_failover = is_stranded ? FAILOVER_LOST : FAILOVER_RESTRICTED;
+        return 0;
+}
+
 static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_object *status, MovePlan *ret,
                        struct storaged_error *err)
 {
@@ -830,7 +863,7 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
         f.to = read_target(c, &f, status, &why);
         TRY(plan_decide(&f, ret));
         if (!ret->is_possible)
-                return 0;
+                return check_reach(j, source, ret, err);
         /*
          * The following checks let other jobs run, which may invalidate the pointers in `f`. So `f` must not be used
          * after the first check.
@@ -841,7 +874,7 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
                 check_login(j, &source->use, ret);
         if (ret->is_possible && !source_is_image(source))
                 check_name(j, source, ret);
-        return 0;
+        return check_reach(j, source, ret, err);
 }
 
 /* Reads the status of one storage, or of all storages if `storage` is NULL. */

@@ -35,6 +35,7 @@ enum move_method {
 };
 
 enum snapshot_fate { SNAPSHOTS_NONE, SNAPSHOTS_MOVED, SNAPSHOTS_LOST };
+enum failover_fate { FAILOVER_KEPT, FAILOVER_RESTRICTED, FAILOVER_LOST };
 enum clone_fate { CLONE_NONE, CLONE_KEPT, CLONE_FLATTENED };
 
 typedef struct SnapshotPlan {
@@ -58,6 +59,9 @@ typedef struct MovePlan {
         SnapshotPlan snapshots;
         bool loses_backups; /* backup tools may skip the disk on the target */
         bool ends_bitmaps;
+        bool is_local;                     /* the target is not shared */
+        bool loses_nodes;                  /* fewer nodes can use the volume on the target */
+        enum failover_fate loses_failover; /* what that means for an HA guest */
         uint64_t size, needed, avail;
 
         /* The following members exist only in memory. */

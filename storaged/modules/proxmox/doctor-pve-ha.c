@@ -33,19 +33,13 @@ static void pve_ha_deinit(PveHa *h)
         strlist_deinit(&h->nodes);
 }
 
-/*
- * Reads a configuration file of Proxmox VE's HA. The prefix "ct:" is replaced by "vm:", because our parser does not
- * know containers. No ids collide, because containers and virtual machines share one range of ids.
- */
 static int read_ha_file(Job *j, enum ha_file file, HaConfig *config, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
         size_t len = 0;
 
         TRY(job_read_file(j, &(ClusterFileType) { ha_file_names[file] }, &text, &len, err));
-        for (char *s = text; (s = strstr(s, "ct:")); s++)
-                if (s == text || strchr("\n\t ,;", s[-1]))
-                        s[0] = 'v', s[1] = 'm';
+        ha_config_rename_containers(text);
         return ha_config_parse(config, file, text, len) < 0 ? error_oom(err) : 0;
 }
 

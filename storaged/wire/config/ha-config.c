@@ -8,6 +8,8 @@
 
 #include <stdarg.h>
 
+#include "base/alloc.h"
+#include "base/digest.h"
 #include "base/macro.h"
 #include "base/parse.h"
 #include "base/try.h"
@@ -17,6 +19,7 @@
 #define SEPARATORS ",; \t"
 #define ID_MAX 128u
 #define SHOWN_SIZE 64
+#define STEM_MAX 48u /* how much of a guest's name a derived id keeps */
 
 #define BIT(type) (1u << (type))
 #define RESOURCES (BIT(HA_TYPE_VM) | BIT(HA_TYPE_UNIT))
@@ -80,6 +83,46 @@ int ha_resource_id_parse(const char *text, char **ret, struct storaged_error *er
                 return error_set_param(err, -EINVAL, "sid", "invalid resource '%s': " USE_RESOURCE,
                                        str_show(text, strlen(text), shown, sizeof(shown)));
         return str_printf(ret, "%s", text) < 0 ? error_oom(err) : 0;
+}
+
+static bool is_domain_name(const char *s)
+{
+        return *s && !strchr(s, '/') && !str_has_control(s);
+}
+
+/*
+ * Derives an id from a guest's name. Each run of characters that an id can't have becomes one '_'. The digest tells
+ * names apart that differ only in such characters.
+ */
+static char *derive_id(const char *name)
+{
+        AUTO(strbuf_deinit) StrBuf stem = STRBUF_INIT;
+        char digest[DIGEST_SHA1_HEX];
+
+        for (const char *c = name; *c && stem.len < STEM_MAX; c++) {
+                if (strchr(stem.len > 0 ? LETTERS_AND_DIGITS "-." : LETTERS_AND_DIGITS, *c))
+                        strbuf_addc(&stem, *c);
+                else if (stem.len == 0 || stem.data[stem.len - 1] != '_')
+                        strbuf_addc(&stem, '_');
+        }
+        alloc_check(strbuf_error(&stem) >= 0);
+        digest_sha1_hex(name, strlen(name), digest);
+        return xasprintf("vm:%s-%.6s", stem.data, digest);
+}
+
+int ha_resource_id_resolve(const char *text, char **ret, const char **ret_domain, struct storaged_error *err)
+{
+        const bool has_type = str_skip(text, "vm:") || str_skip(text, "unit:") || str_skip(text, "ct:");
+        const char *name = has_type ? str_skip(text, "vm:") : text;
+        const bool is_derived = name && !is_resource_name(name) && is_domain_name(name);
+        AUTO(freep) char *typed = xasprintf("%s%s", has_type ? "" : "vm:", text);
+
+        if (ret_domain)
+                *ret_domain = is_derived ? name : NULL;
+        if (!is_derived)
+                return ha_resource_id_parse(typed, ret, err);
+        *ret = derive_id(name);
+        return 0;
 }
 
 int ha_shutdown_policy_parse(const char *text, enum ha_shutdown_policy *ret)
@@ -181,7 +224,11 @@ static int read_group(HaSection *s, const char *value)
 
 static int read_domain(HaSection *s, const char *value)
 {
-        return *value && !strchr(value, '/') && !str_has_control(value) ? str_set(&s->domain, value) : -EINVAL;
+        const size_t len = strlen(value);
+        const bool is_quoted = len > 2 && value[0] == '/' && value[len - 1] == '/';
+        AUTO(freep) char *name = is_quoted ? xstrndup(value + 1, len - 2) : xstrdup(value);
+
+        return is_domain_name(name) ? str_set(&s->domain, name) : -EINVAL;
 }
 
 static int read_affinity(HaSection *s, const char *value)
@@ -514,6 +561,13 @@ static bool has_stray_line(const TextFile *text, const Section *s)
                         return begins_with_key(word) || (!has_ended && !strchr(word, ':'));
         }
         return false;
+}
+
+void ha_config_rename_containers(char *text)
+{
+        for (char *s = text; (s = strstr(s, "ct:")); s++)
+                if (s == text || strchr("\n\t ,;", s[-1]))
+                        s[0] = 'v', s[1] = 'm';
 }
 
 int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len)

@@ -91,6 +91,11 @@ void ha_config_deinit(HaConfig *c);
  * that have no effect are listed in c->ignored. Returns 0 or -ENOMEM.
  */
 int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len);
+/*
+ * Replaces the prefix "ct:" by "vm:" in a file of Proxmox VE's HA, because the parser does not know containers. No ids
+ * collide, because containers and virtual machines share one range of ids.
+ */
+void ha_config_rename_containers(char *text);
 /* The section with this id. Borrowed, or NULL. */
 const HaSection *ha_config_find(const HaConfig *c, enum ha_file file, const char *id);
 
@@ -98,5 +103,19 @@ const HaSection *ha_config_find(const HaConfig *c, enum ha_file file, const char
 int ha_section_check(enum ha_file file, const Section *s, struct storaged_error *err);
 /* Checks the id of a resource, and turns 100 into vm:100. The caller frees *ret. */
 int ha_resource_id_parse(const char *text, char **ret, struct storaged_error *err);
+/*
+ * Returns the id for a resource as a user names it. The type defaults to vm. A name that libvirt allows, but that is no
+ * valid id, always gives the same derived id. *ret_domain then points to that name in `text`, and is NULL otherwise.
+ * The caller frees *ret. `ret_domain` may be NULL.
+ */
+int ha_resource_id_resolve(const char *text, char **ret, const char **ret_domain, struct storaged_error *err);
+/*
+ * Whether the key `domain` needs the name between slashes, which no name contains, because the name begins or ends with
+ * a blank. Releases before 0.6.0 ignore such a resource.
+ */
+static inline bool ha_domain_needs_quotes(const char *name)
+{
+        return name[0] == ' ' || str_ends_with(name, " ");
+}
 /* Reads the value of `ha` in datacenter.cfg; NULL is the default. Other options in it are skipped. 0 or -EINVAL. */
 int ha_shutdown_policy_parse(const char *text, enum ha_shutdown_policy *ret);

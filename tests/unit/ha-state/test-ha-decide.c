@@ -434,6 +434,37 @@ static void the_plan_says_what_keeps_a_failure_from_being_absorbed(void **state)
         assert_int_equal(plan(f, 1).status.reason, HA_REASON_DISARMED);
 }
 
+/* Returns the resources of THREE that lose their failover if the cluster becomes `future`, as a string of letters. */
+static const char *losses(const Fixture *now, const Fixture *future)
+{
+        AUTO(ha_plan_deinit) HaPlan p = { 0 };
+        static char letters[4];
+
+        assert_int_equal(ha_plan_losses(&now->c, &future->c, &p), 0);
+        memset(letters, 0, sizeof(letters));
+        for (size_t i = 0; i < p.fates.n; i++)
+                letters[i] = (char) ('a' + p.fates.items[i].resource);
+        return letters;
+}
+
+static void a_change_names_the_guests_that_lose_their_failover(void **state)
+{
+        AUTO(fixture_freep) Fixture *now = fixture_new(3, THREE, "", ""), *future = fixture_new(3, THREE, "", "");
+        /* The guest `a` is on n00, and is stranded only after it has followed the rule to n01. */
+        AUTO(fixture_freep)
+        Fixture *pinned = fixture_new(3, THREE, "", "node-affinity: r\n\tresources vm:a\n\tnodes n01\n\tstrict 1\n");
+
+        (void) state;
+        assert_string_equal(losses(now, future), "");
+        assert_string_equal(losses(now, pinned), "a");
+        assert_string_equal(losses(pinned, pinned), "");
+        future->node_records[0].is_in_maintenance = true;
+        assert_string_equal(losses(now, future), "");
+        future->storages[0].active &= ~ha_node_bit(1);
+        assert_string_equal(losses(now, future), "ac"); /* `b` keeps its disks on n01, and can still go to n02 */
+        assert_string_equal(losses(pinned, future), "c");
+}
+
 /*
  * Builds a cluster with 1000 HA resources, all in one group. Of every hundred resources, rules keep 31 on different
  * nodes, and 4 on the same node.
@@ -557,6 +588,7 @@ int main(void)
                 cmocka_unit_test(records_may_name_a_node_that_was_removed),
                 cmocka_unit_test(commands_are_refused_with_the_reason),
                 cmocka_unit_test(the_plan_says_what_keeps_a_failure_from_being_absorbed),
+                cmocka_unit_test(a_change_names_the_guests_that_lose_their_failover),
                 cmocka_unit_test(a_manager_stays_in_office_unless_it_is_fenced),
                 cmocka_unit_test(a_large_cluster_takes_milliseconds),
         };

@@ -9,6 +9,7 @@
 #include "modules/guest/domain/newest.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/ha/disks.h"
+#include "modules/ha/lasting-locks.h"
 #include "modules/ha-state/identity.h"
 #include "wire/domain-xml.h"
 #include "core/volume/lease.h"
@@ -262,10 +263,32 @@ static void a_status_file_names_the_images_in_use(void **state)
         assert_string_equal(domain_disks_find(&d, "vda")->mirror, "pool/b");
 }
 
+static bool keeps_locks(const char *type, const char *options)
+{
+        char table[256];
+        Mount m;
+
+        (void) snprintf(table, sizeof(table), "40 1 0:50 / /mnt/filer rw,relatime - %s filer:/srv %s\n", type, options);
+        assert_int_equal(mounts_text_find(table, "/mnt/filer/images", &m), 1);
+        return ha_mount_keeps_locks(&m);
+}
+
+static void only_nfs_3_keeps_the_locks_of_a_dead_node(void **state)
+{
+        (void) state;
+        assert_true(keeps_locks("nfs", "rw,vers=3,hard,proto=tcp,mountvers=3,local_lock=none"));
+        assert_true(keeps_locks("nfs", "rw,vers=3,local_lock=flock"));
+        assert_false(keeps_locks("nfs", "rw,vers=3,nolock,local_lock=all"));
+        assert_false(keeps_locks("nfs", "rw,vers=3,local_lock=posix"));
+        assert_false(keeps_locks("nfs4", "rw,vers=4.2,local_lock=none"));
+        assert_false(keeps_locks("cifs", "rw,vers=3"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(disks_must_be_shared),
+                cmocka_unit_test(only_nfs_3_keeps_the_locks_of_a_dead_node),
                 cmocka_unit_test(a_start_needs_evidence_that_the_disk_is_the_newest),
                 cmocka_unit_test(a_snapshot_under_way_needs_a_complete_search),
                 cmocka_unit_test(a_status_file_names_the_images_in_use),

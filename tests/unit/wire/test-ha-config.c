@@ -141,6 +141,40 @@ static void a_command_gets_an_error_that_names_the_key(void **state)
         assert_string_equal(id, "vm:100");
 }
 
+static void assert_resolves(const char *text, const char *begin, const char *expected_domain)
+{
+        AUTO(freep) char *id = NULL, *again = NULL;
+        const char *domain = "";
+
+        assert_int_equal(ha_resource_id_resolve(text, &id, &domain, NULL), 0);
+        assert_non_null(str_skip(id, begin));
+        assert_int_equal(strlen(id), strlen(begin) + (expected_domain ? 6 : 0));
+        assert_true(expected_domain ? str_eq(domain, expected_domain) : !domain);
+        assert_int_equal(ha_resource_id_parse(id, &again, NULL), 0); /* as earlier releases read it */
+}
+
+static void any_name_of_libvirt_gives_an_id(void **state)
+{
+        AUTO(freep) char *one = NULL, *other = NULL, *none = NULL;
+        char longest[250] = "";
+
+        (void) state;
+        assert_resolves("web", "vm:web", NULL);
+        assert_resolves("a:b", "vm:a:b", NULL);
+        assert_resolves("unit:x@y", "unit:x@y", NULL);
+        assert_resolves("vm:Büro-PC", "vm:B_ro-PC-", "Büro-PC");
+        assert_resolves("Ubuntu Server 18.04", "vm:Ubuntu_Server_18.04-", "Ubuntu Server 18.04");
+        assert_resolves("vm:-x", "vm:_x-", "-x");
+        memset(longest, '#', sizeof(longest) - 1);
+        assert_resolves(longest, "vm:_-", longest);
+        assert_int_equal(ha_resource_id_resolve("数据库", &one, NULL, NULL), 0);
+        assert_int_equal(ha_resource_id_resolve("服务器", &other, NULL, NULL), 0);
+        assert_string_not_equal(one, other);
+        assert_int_equal(ha_resource_id_resolve("vm:a/b", &none, NULL, NULL), -EINVAL);
+        assert_int_equal(ha_resource_id_resolve("unit:a b", &none, NULL, NULL), -EINVAL);
+        assert_int_equal(ha_resource_id_resolve("ct:100", &none, NULL, NULL), -EINVAL);
+}
+
 static void shutdown_policy_is_checked(void **state)
 {
         enum ha_shutdown_policy policy = HA_POLICY_MAX;
@@ -162,6 +196,7 @@ int main(void)
                 cmocka_unit_test(each_mistake_is_reported_with_its_line),
                 cmocka_unit_test(a_mistake_never_starts_a_guest_or_lifts_a_restriction),
                 cmocka_unit_test(a_command_gets_an_error_that_names_the_key),
+                cmocka_unit_test(any_name_of_libvirt_gives_an_id),
                 cmocka_unit_test(shutdown_policy_is_checked),
         };
 

@@ -7,6 +7,9 @@ import { TextField } from './field';
 import { ApiForm } from './form';
 import { SameAs } from './same-as';
 
+/** A result of `run` that leaves the dialog open, because the user has to read something first. */
+export const STAY_OPEN = Symbol('stay open');
+
 interface Props {
   title: string;
   /** The button's label: the verb and the thing. */
@@ -42,7 +45,8 @@ export function Dialog({
   const isDangerous = danger || !!typeToConfirm;
 
   function submit() {
-    if (!reason && !change.isPending) change.mutate(undefined, { onSuccess: () => onClose() });
+    if (!reason && !change.isPending)
+      change.mutate(undefined, { onSuccess: (result) => result !== STAY_OPEN && onClose() });
   }
 
   return (

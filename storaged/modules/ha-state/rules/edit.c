@@ -61,6 +61,8 @@ static int add_pairs(const HaEdit *edit, StrBuf *b, struct storaged_error *err)
                 strbuf_addf(b, "\t%s ", p->key);
                 if (is_comment)
                         add_encoded(b, p->value);
+                else if (str_eq(p->key, "domain") && ha_domain_needs_quotes(p->value))
+                        strbuf_addf(b, "/%s/", p->value);
                 else
                         strbuf_adds(b, str_eq(p->key, "state") && str_eq(p->value, "enabled") ? "started" : p->value);
                 strbuf_addc(b, '\n');

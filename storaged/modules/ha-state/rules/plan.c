@@ -6,6 +6,9 @@
  */
 #include "modules/ha-state/rules/plan.h"
 
+#include "base/try.h"
+#include "modules/ha-state/rules/place.h"
+
 #define SOME_TIME (3600 * USEC_PER_SEC)
 
 void ha_plan_deinit(HaPlan *plan)
@@ -101,9 +104,68 @@ int ha_plan_failure(const HaCluster *c, HaNodeSet failing, HaPlan *ret)
                 }
                 if (request == HA_REQUEST_STARTED && c->facts[i].unfit & ha_node_bit(fate.to))
                         fate = (HaFate) { i, fate.from, HA_NONE, { HA_REASON_UNFIT, fate.to }, .is_lost = true };
+                fate.lacks_quorum = !ret->has_quorum;
                 ret->n_lost += fate.is_lost;
                 if (VEC_PUSH(&ret->fates, fate) < 0)
                         return -ENOMEM;
         }
+        return 0;
+}
+
+/* Moves each resource to the node that the manager would choose for it. */
+static void settle(const HaCluster *c, HaRecord *records)
+{
+        HaPlacer placer;
+
+        ha_placer_init(&placer, c, c->nodes, records);
+        for (int i = 0; i < c->policy->n_resources; i++) {
+                const HaRecord before = records[i];
+                const int node = before.state == HA_STATE_STARTED ? ha_place(&placer, i).node : HA_NONE;
+
+                if (node == HA_NONE)
+                        continue;
+                records[i].owner = node;
+                ha_placer_update(&placer, i, &before);
+        }
+}
+
+/* Sets fates[i] for each resource i that would not restart after the failure of its own node. */
+static int find_stranded(const HaCluster *c, HaFate *fates)
+{
+        const size_t n = (size_t) c->policy->n_resources;
+        AUTO(freep) HaRecord *records = calloc(n + 1, sizeof(*records));
+        HaCluster settled = *c;
+
+        if (!records)
+                return -ENOMEM;
+        for (size_t i = 0; i < n; i++)
+                records[i] = c->records[i];
+        settled.records = records;
+        settle(&settled, records);
+        for (int node = 0; node < c->policy->n_nodes; node++) {
+                AUTO(ha_plan_deinit) HaPlan plan = { 0 };
+
+                TRY(ha_plan_failure(&settled, ha_node_bit(node), &plan));
+                VEC_EACH (fate, &plan.fates)
+                        if (fate->is_lost && fate->from == node)
+                                fates[fate->resource] = *fate;
+        }
+        return 0;
+}
+
+int ha_plan_losses(const HaCluster *now, const HaCluster *future, HaPlan *ret)
+{
+        const size_t n = (size_t) now->policy->n_resources;
+        AUTO(freep) HaFate *before = calloc(n + 1, sizeof(*before)), *after = calloc(n + 1, sizeof(*after));
+
+        *ret = (HaPlan) { 0 };
+        if (!before || !after)
+                return -ENOMEM;
+        TRY(find_stranded(now, before));
+        TRY(find_stranded(future, after));
+        for (size_t i = 0; i < n; i++)
+                if (after[i].is_lost && !before[i].is_lost)
+                        TRY(VEC_PUSH(&ret->fates, after[i]));
+        ret->n_lost = ret->fates.n;
         return 0;
 }

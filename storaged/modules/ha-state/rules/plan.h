@@ -5,9 +5,10 @@
 
 typedef struct HaFate {
         int resource;
-        int from, to;    /* the resource's old and new node; `to` is HA_NONE if it would stay down on `from` */
-        HaStatus status; /* why the resource stays */
-        bool is_lost;    /* the resource should run, and would not */
+        int from, to;      /* the resource's old and new node; `to` is HA_NONE if it would stay down on `from` */
+        HaStatus status;   /* why the resource stays */
+        bool lacks_quorum; /* the remaining nodes have no quorum */
+        bool is_lost;      /* the resource should run, and would not */
 } HaFate;
 
 typedef struct HaPlan {
@@ -26,5 +27,10 @@ typedef struct HaPlan {
  * needs ha_plan_deinit().
  */
 int ha_plan_failure(const HaCluster *c, HaNodeSet failing, HaPlan *ret);
+/*
+ * Lists the resources that would fail over in the cluster `now`, but not in `future`, once they have moved to the nodes
+ * that `future` assigns them. Both must have the same resources. Returns 0 or -ENOMEM; `ret` needs ha_plan_deinit().
+ */
+int ha_plan_losses(const HaCluster *now, const HaCluster *future, HaPlan *ret);
 /* Frees the plan's members. A zeroed plan is allowed. */
 void ha_plan_deinit(HaPlan *plan);

@@ -1,10 +1,12 @@
 import { type ReactNode, useState } from 'react';
 import { ApiError, finished } from '../../api';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { RunningTask } from '../../views/tasks/running-task';
 import type { Action } from '../actions';
-import { Dialog } from '../dialog';
+import { Dialog, STAY_OPEN } from '../dialog';
 import { openDialog } from '../dialog-host';
+import { StateText } from '../state';
 import { Inputs } from './input';
 import {
   changedValues,
@@ -32,6 +34,8 @@ export interface FormSpec {
   deletes?: boolean;
   /** If the answer names a task, the dialog follows it. */
   run: (params: Values, values: Values) => Promise<unknown>;
+  /** The route has a dry run that answers with `warnings`. They are shown first, and the user confirms again. */
+  warns?: boolean;
   /** The first words after `pvesm`; the fields give the others. */
   command?: string[];
   /** Why these values can't be sent. */
@@ -59,6 +63,7 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
   const { title, verb, intro, fields = [], current, derive, deletes, command, check } = props;
   const [edits, setEdits] = useState<Values>({});
   const [upid, setUpid] = useState<string>();
+  const [warned, setWarned] = useState<{ about: string; warnings: string[] }>();
   const initial = initialValues(fields, current);
   const values = { ...initial, ...edits };
   const used = fieldsInUse(fields, values, !!current);
@@ -68,7 +73,18 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
   const missing = used.find(({ name, isRequired }) => isRequired && !values[name]);
   const isUnchanged = current && used.every(({ name }) => values[name] === initial[name]);
 
+  const about = JSON.stringify(values);
+  const warnings = warned?.about === about ? warned.warnings : [];
+
+  async function hasNewWarnings() {
+    if (!props.warns || warnings.length > 0) return false;
+    const trial = (await props.run({ ...params, 'dry-run': '1' }, values)) as { warnings: string[] };
+    setWarned({ about, warnings: trial.warnings });
+    return trial.warnings.length > 0;
+  }
+
   async function run() {
+    if (await hasNewWarnings()) return STAY_OPEN;
     const answer = await props.run(params, values).catch((error: unknown) => blamePassword(error, used));
     setUpid(typeof answer === 'string' && answer.startsWith('UPID:') ? answer : undefined);
     await finished(answer);
@@ -77,7 +93,7 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
   return (
     <Dialog
       {...props}
-      verb={verb ?? (current ? m('save') : title)}
+      verb={warnings.length > 0 ? m('anyway') : (verb ?? (current ? m('save') : title))}
       run={() => run().catch((error: unknown) => throwReworded(error, props.reword))}
       obstacle={
         isUnchanged ? m('unchanged') : missing ? m('missing', { name: missing.label }) : check?.(values)
@@ -92,6 +108,11 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
           onChange={(edit) => setEdits((others) => ({ ...others, ...edit }))}
         />
       )}
+      {warnings.map((text) => (
+        <p key={text} role="alert">
+          <StateText state="warning">{reasonText(text)}</StateText>
+        </p>
+      ))}
       {upid && <RunningTask upid={upid} />}
     </Dialog>
   );

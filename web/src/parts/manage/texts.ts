@@ -1,6 +1,7 @@
 import { catalogue } from '../../i18n';
 
 export const m = catalogue({
+  anyway: ['Continue anyway', 'Trotzdem fortfahren', '仍然继续', 'Усе одно продовжити'],
   save: ['Save', 'Speichern', '保存', 'Зберегти'],
   editNamed: ['Edit {name}', '{name} bearbeiten', '编辑 {name}', 'Змінити {name}'],
   test: ['Test', 'Testen', '测试', 'Перевірити'],

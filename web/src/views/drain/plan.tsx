@@ -14,7 +14,7 @@ type Move = Schema<'DrainMove'>;
 const nameOf = ({ volid = '' }: { volid?: string }) => volid.replace(/.*[:/]/, '');
 
 function Losses({ move }: { move: Move }) {
-  const kinds = ['loses_snapshots', 'loses_nodes', 'loses_backups'] as const;
+  const kinds = ['loses_snapshots', 'loses_nodes', 'loses_failover', 'loses_backups'] as const;
   const losses = kinds.filter((loss) => move[loss]);
   if (losses.length === 0) return <span className="dim">{t('nothing')}</span>;
   return losses.map((loss) => (

@@ -65,6 +65,12 @@ export const t = catalogue({
     '部分备份工具的支持',
     'підтримку деяких засобів резервного копіювання',
   ],
+  loses_failover: [
+    'HA failover to those nodes',
+    'das HA-Failover auf diese Knoten',
+    '向这些节点的 HA 故障转移',
+    'аварійне перемикання HA на ці вузли',
+  ],
   loses_nodes: [
     'access from some nodes',
     'den Zugriff mancher Knoten',

@@ -26,7 +26,9 @@ function Maintenance({ row: { node = '', maintenance } }: { row: Status }) {
     title: t(maintenance ? 'endMaintenance' : 'beginMaintenance'),
     intro: t(maintenance ? 'guestsReturn' : 'guestsLeave', { node }),
     command: ['ha', 'crm-command', 'node-maintenance', maintenance ? 'disable' : 'enable', node],
-    run: () => request('PUT', path`/cluster/ha/nodes/${node}`, { maintenance: !maintenance }),
+    warns: !maintenance,
+    run: (params) =>
+      request('PUT', path`/cluster/ha/nodes/${node}`, { ...params, maintenance: !maintenance }),
   });
   return (
     <span title={obstacle}>

@@ -76,7 +76,7 @@ export function Rules() {
     enabledField('disable'),
     { ...commentField(), isAdvanced: true },
   ];
-  const form = { fields, derive, check, deletes: true };
+  const form = { fields, derive, check, deletes: true, warns: true };
   return (
     <ItemList
       title={t('rules')}
@@ -126,7 +126,7 @@ export function Groups() {
     { name: 'nofailback', label: t('failback'), kind: 'negated' },
     commentField(),
   ];
-  const form = { fields, derive, check, deletes: true };
+  const form = { fields, derive, check, deletes: true, warns: true };
   return (
     <ItemList
       title={t('groups')}

@@ -53,6 +53,7 @@ export function useAddResource() {
           : field,
       ),
     ],
+    warns: true,
     run: (params, { guest, unit }) =>
       request('POST', '/cluster/ha/resources', { ...params, sid: guest ? `vm:${guest}` : `unit:${unit}` }),
   });

@@ -59,6 +59,7 @@ function useActions(obstacle?: string) {
         current: { ...resources?.find((one) => one.sid === sid), ...row, state: row.request_state },
         deletes: true,
         command: ['ha', 'set', sid],
+        warns: true,
         run: (params) => request('PUT', path`/cluster/ha/resources/${sid}`, params),
       }),
       formAction(obstacle, {
@@ -85,7 +86,13 @@ export function Resources() {
       query={useStatusOf('service')}
       rowKey={({ sid = '' }) => sid}
       columns={[
-        { title: m('guest'), width: 20, cell: ({ sid, comment }) => <Named name={sid} what={comment} /> },
+        {
+          title: m('guest'),
+          width: 20,
+          cell: ({ sid, comment }) => (
+            <Named name={sid} what={comment ?? resources?.find((one) => one.sid === sid)?.domain} />
+          ),
+        },
         { title: word('state'), width: 34, cell: (row) => <ResourceState row={row} /> },
         { title: t('requested'), wideOnly: true, cell: ({ request_state }) => stateName(request_state) },
         {

@@ -6,6 +6,7 @@ import { Dialog } from '../../parts/dialog';
 import { Loaded } from '../../parts/feedback';
 import { SelectField, TextField } from '../../parts/field';
 import { inKibibytes } from '../../parts/manage/model';
+import { StateText } from '../../parts/state';
 import { Checkbox } from '../../pf';
 import { filled } from '../add/values';
 import { t as storageText } from '../storage/texts';
@@ -91,6 +92,13 @@ const Outcome = ({
   </p>
 );
 
+const Reach = ({ target: { loses_nodes, loses_failover } }: { target: Target }) =>
+  !!loses_nodes && (
+    <p role="alert">
+      <StateText state="warning">{t(loses_failover ?? 'losesNodes')}</StateText>
+    </p>
+  );
+
 export function Move(props: DialogProps) {
   const { site, volume, onClose } = props;
   const [format, setFormat] = useState('');
@@ -133,6 +141,7 @@ export function Move(props: DialogProps) {
             {(rows) => <Targets node={node} rows={rows} chosen={storage} onChoose={setStorage} />}
           </Loaded>
           {target && <Outcome node={node} target={target} />}
+          {target && <Reach target={target} />}
           {fields}
           {volume.content === 'images' && (
             <SelectField

@@ -1,4 +1,5 @@
 import { useId } from 'react';
+import { useCluster } from '../../api';
 import type { Schema } from '../../api/types';
 import { compareNames, size } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
@@ -25,6 +26,7 @@ function refusalOf({ code, reason, remedy, needed }: Target) {
 /** Storages that can take the volume come first. The others are grey, with the reason. */
 export function Targets({ node, rows, chosen, onChoose }: Props) {
   const id = useId();
+  const isCluster = useCluster().nodes.length > 1;
   const targets = rows
     .filter(({ code }) => code !== 'same-storage')
     .sort((a, b) => b.possible - a.possible || compareNames(a.storage, b.storage));
@@ -45,6 +47,7 @@ export function Targets({ node, rows, chosen, onChoose }: Props) {
               <b>{target.storage}</b>{' '}
               <span className="dim">
                 {typeLabel(target.type)}
+                {!!target.local && isCluster && `, ${t('local')}`}
                 {target.code !== 'unusable' && `, ${t('free', { size: size(target.avail) })}`}
               </span>
             </span>

@@ -48,6 +48,25 @@ export const t = catalogue({
     '其快照将一并移动。',
     'Знімки переміщуються разом із ним.',
   ],
+  local: ['not shared', 'nicht gemeinsam', '非共享', 'не спільне'],
+  losesNodes: [
+    'Fewer nodes can use the volume there, so its guest can migrate only to those.',
+    'Dort können weniger Knoten das Volume nutzen. Sein Gast kann nur noch auf diese migrieren.',
+    '在那里能使用该卷的节点更少，其客户机只能迁移到这些节点。',
+    'Там том доступний меншій кількості вузлів, тож машина зможе мігрувати лише на них.',
+  ],
+  partly: [
+    'Its guest is under HA, and can then fail over only to the nodes that have this storage.',
+    'Sein Gast steht unter HA und kann dann nur noch auf Knoten mit diesem Speicher ausweichen.',
+    '其客户机由 HA 管理，此后只能故障转移到拥有此存储的节点。',
+    'Машина під керуванням HA, і зможе перемикатися лише на вузли з цим сховищем.',
+  ],
+  wholly: [
+    'Its guest is under HA, and can then no longer fail over.',
+    'Sein Gast steht unter HA und kann dann nicht mehr auf einen anderen Knoten ausweichen.',
+    '其客户机由 HA 管理，此后将无法故障转移。',
+    'Машина під керуванням HA, і більше не зможе перемкнутися на інший вузол.',
+  ],
   flattened: [
     'The linked clone becomes a full volume.',
     'Der verknüpfte Klon wird ein vollständiges Volume.',

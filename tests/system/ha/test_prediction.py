@@ -1,0 +1,174 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What HA predicts for libvirt's guests, and that they then fail over: on three nodes, each with a real libvirtd."""
+import os
+import re
+import shutil
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from halibvirt import LibvirtCase
+from harness import main, run
+from qemuguest import counts
+
+DEBIAN_13 = os.environ.get("DEBIAN13", os.environ.get("STORAGED_LAB_CACHE", "/var/cache/storaged-lab") + "/debian-13")
+
+
+class Case(LibvirtCase):
+    def ha(self, *words, check=True):
+        return self.witness().d.pvesm("ha", *words, check=check)
+
+    def edit(self, n, pattern, text, name="web"):
+        xml = Path(self.tmp, "edited.xml")
+        xml.write_text(re.sub(pattern, text, n.virsh("dumpxml", "--inactive", name).out, flags=re.S))
+        n.virsh("define", xml)
+
+    def wait_plan(self, text):
+        self.wait(lambda: text in self.ha("plan").out, "the plan says: " + text)
+
+    def add(self):
+        self.guests["web"] = self.disk
+        self.ha("add", "vm:web")
+        self.wait_runs("web", self.n1)
+        self.wait_plan("Any one node may fail")
+
+    def cut(self, n):
+        n.wait_unlocked()
+        n.lose_power()
+
+
+class Prediction(Case):
+    def test_a_definition_that_libvirt_rejects_is_named(self):
+        self.add()
+        self.n1.d.stop()  # or it would publish the real definition again
+        copy = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        copy.write_text(copy.read_text().replace("</devices>", "<watchdog model='future'/></devices>"))
+        self.wait(lambda: re.search("rejects the definition.*future", self.n2.d.pvesm("ha", "plan", "--fail", "n1").out), "the plan names it")
+        self.assertEqual([n.virsh("list", "--all", "--name").out.split() for n in (self.n2, self.n3)], [[], []])
+
+    def test_commands_say_that_they_end_a_failover(self):
+        d, lost = self.n1.d, "vm:web can then no longer fail over"
+        self.add()
+        self.assertEqual(self.ha("rules", "add", "node-affinity", "two", "--resources", "vm:web", "--nodes", "n1,n2", "--strict", "1").err, "")
+        self.assertIn(f"{lost} from node 'n2'", self.ha("rules", "set", "node-affinity", "two", "--nodes", "n2", "--dry-run").err)
+        self.assertIn(lost, self.ha("crm-command", "node-maintenance", "enable", "n2", "--dry-run").err)
+        self.assertEqual(self.ha("crm-command", "node-maintenance", "enable", "n3", "--dry-run").err, "")
+        self.assertIn(lost, d.pvesm("set", "shared", "--nodes", "n1,n3", check=False).err)
+        self.assertIn("Any one node may fail", self.ha("plan").out)
+        self.ha("rules", "remove", "two")
+        self.ha("groupadd", "home", "--nodes", "n1", "--restricted", "1")
+        self.assertIn(lost, self.ha("set", "vm:web", "--group", "home").err)
+        self.ha("set", "vm:web", "--delete", "group")
+
+        d.post("/storage", type="dir", storage="own", path=self.tmp + "/own", content="images")
+        d.post("/storage", type="dir", storage="pair", path=self.tmp + "/pair", content="images", shared=1, nodes="n1,n2")
+        d.post("/storage", type="dir", storage="all", path=self.tmp + "/all", content="images", shared=1)
+        plans = {row["storage"]: (row.get("local"), row.get("loses_failover"))
+                 for row in d.get(d.at("shared", f"/content/{self.volid}/move"))}
+        self.assertEqual([plans[name] for name in ("own", "pair", "all")], [(1, "wholly"), (None, "partly"), (None, None)])
+        self.assertIn("no longer fail over", d.pvesm("guest", "move", "web", "own", "--dry-run", check=False).out)
+        self.assertIn("nodes, failover", d.pvesm("drain", "shared", "--to", "own", "--dry-run", check=False).out)
+        self.assertRegex(d.pvesm("move", self.volid, "own").out, r"(?s)warning: HA guest web can then no longer fail over.*moved ")
+
+    def test_the_removal_of_a_node_says_that_it_ends_a_failover(self):
+        self.add()
+        conf = Path(self.n1.pve, "corosync.conf")
+        nodes = "".join(f"  node {{\n    name: {n.name}\n    nodeid: {n.id}\n    ring0_addr: {n.ip}\n  }}\n" for n in self.nodes)
+        conf.write_text(f"{conf.read_text()}nodelist {{\n{nodes}}}\n")
+        r = self.n1.d.pvesm("cluster", "node", "remove", "n3", check=False)
+        self.assertIn("vm:web can then no longer fail over", r.out + r.err)
+
+    def test_any_name_of_libvirt_fails_over(self):
+        name = " Büro & 'PC', #18.04: 100%"
+        self.n1.virsh("domrename", "web", name)
+        self.ha("add", "vm:" + name)
+        [resource] = self.n1.d.get("/cluster/ha/resources")
+        self.assertRegex(resource["sid"], r"^vm:_B_ro_PC_18\.04_100_-\w{6}$")
+        self.assertEqual(resource["domain"], name)
+        self.wait(lambda: self.n1.runs(name), "it runs")
+        self.wait_plan(resource["sid"] + " goes to")
+        self.cut(self.n1)
+        self.wait(lambda: self.running(name), "it runs on another node")
+        counts(self.disk)
+        self.ha("remove", name)
+        self.assertEqual(self.witness().d.get("/cluster/ha/resources"), [])
+
+    def test_a_volume_of_libvirts_pool_starts_migrates_and_fails_over(self):
+        def named(n):
+            return [row["action"] for row in n.d.get(f"/nodes/{n.name}/doctor") if row["code"] == "GUEST_POOL_VOLUME"]
+
+        for n in self.nodes:
+            n.virsh("pool-define-as", "vms", "dir", "--target", str(self.images))
+            n.virsh("pool-start", "vms")
+        old, self.disk = self.disk, str(self.images / "web.raw")
+        shutil.copy(old, self.disk)  # no pool has seen it
+        self.edit(self.n1, f"type='file'( device='disk'.*?)file='{old}'", r"type='volume'\1pool='vms' volume='web.raw'")
+        self.assertIn("no storage vol", self.n1.virsh("start", "web", check=False).err)
+        self.assertIn(f"type='file' and <source file='{self.disk}'/>", named(self.n1)[0])
+        self.n1.d.pvesm("guest", "start", "web")
+        self.assertEqual(named(self.n1), [])
+        self.n1.d.pvesm("guest", "migrate", "web", "n2", "--online")
+        self.guests["web"] = self.disk
+        self.ha("add", "vm:web")
+        self.wait_runs("web", self.n2)
+        self.wait_plan("vm:web goes to")
+        self.cut(self.n2)
+        self.wait_runs("web", self.n1, self.n3)
+
+
+@unittest.skipUnless(os.path.exists(DEBIAN_13 + "/usr/sbin/libvirtd"), "needs the root that `tools/in-debian 13 true` makes")
+class MixedReleases(Case):
+    """n1 has the libvirt and QEMU of Debian 13, and the other nodes those of this machine's Debian 12."""
+
+    def setUp(self):
+        if not run("virsh", "--version").out.startswith("9.0."):
+            self.skipTest("needs Debian 12")
+        cache = self.enterContext(tempfile.TemporaryDirectory())
+        super().setUp()
+        self.n1.virsh("undefine", "web")
+        libvirtd = self.n1.libvirtd
+        libvirtd.stop()
+        script = libvirtd.argv.index("-c") + 1
+        # Its /usr is mounted before the node's /var/cache, which would hide it.
+        text = re.sub(r"mount --bind \S+ /var/cache\n", "", libvirtd.argv[script])
+        libvirtd.argv[script] = text.replace('exec "$@"', f'mount --bind {DEBIAN_13}/usr /usr\nmount --bind {cache} /var/cache\nexec "$@"')
+        libvirtd.start()
+
+    def define_q35(self, n):
+        """libvirt 11.3 adds a watchdog to this guest, which 9.0 does not know."""
+        xml = Path(self.tmp, "web.xml")
+        text = re.sub(r"<disk type='file' device='floppy'>.*", "", xml.read_text()).replace("'pc'", "'pc-q35-7.2'")
+        self.disk = self.n1.d.path(self.n1.d.alloc("shared", 101, size="1M", format="qcow2"))
+        xml.write_text(re.sub(r"type='raw' (cache='none'/><source file=)'[^']*'", rf"type='qcow2' \1'{self.disk}'", text))
+        n.virsh("define", xml)
+
+    def test_a_guest_migrates_in_both_directions_with_its_snapshots(self):
+        self.define_q35(self.n1)
+        self.assertIn("itco", self.n1.virsh("dumpxml", "web").out)
+        self.n1.virsh("snapshot-create-as", "web", "first")
+        self.n1.d.pvesm("guest", "migrate", "web", "n2")
+        self.assertEqual(self.n2.virsh("snapshot-list", "web", "--name").out.split(), ["first"])
+        self.n2.virsh("start", "web")
+        self.n2.d.pvesm("guest", "migrate", "web", "n1", "--online")
+        self.n1.d.pvesm("guest", "migrate", "web", "n3", "--online")
+        self.assertEqual([n.name for n in self.nodes if n.has("web")], ["n3"])
+        self.assertEqual(self.n1.d.get("/nodes/n1/guests/migrations"), [])
+
+    def test_a_guest_fails_over_unless_the_plan_says_otherwise(self):
+        self.define_q35(self.n1)
+        self.ha("add", "vm:web")
+        self.wait(lambda: self.n1.runs("web"), "it runs")
+        self.edit(self.n1, "model='itco' action='reset'", "model='itco' action='none'")
+        self.wait_plan("its libvirt rejects the definition")
+        self.assertIn("rejects the definition", self.n1.d.get("/nodes/n1/qemu/web/migrate")["not_allowed_nodes"]["n2"]["reason"])
+        self.edit(self.n1, "model='itco' action='none'", "model='itco' action='reset'")
+        self.wait_plan("Any one node may fail")
+        self.cut(self.n1)
+        self.wait(lambda: self.running("web"), "it runs on Debian 12")
+
+
+if __name__ == "__main__":
+    main(namespace=True)
