@@ -41,6 +41,7 @@ def read_known_failures():
 
 class SiteCase(DomainWords, LabCase):
     KIND = "si"
+    VALUES = SITE_VALUES
     UP = ("--systemd", "site", "--nodes", "3", "--luns", "1", "--size", "20480", "--memory", "1536M")
 
     @classmethod
@@ -70,15 +71,15 @@ class SiteCase(DomainWords, LabCase):
             self.assertNotIn(name, known, f"this step passes now: remove it from {KNOWN_FAILURES.name}")
             self.tell("ok", f"{name} ({time.monotonic() - begun:.0f} s)")
 
-    def attempt(self, n, command, answers=""):
+    def attempt(self, n, command, answers="", timeout=PATIENCE):
         """Returns the exit status and output of a command, with this site's values. `answers` are for its questions."""
-        for example, value in SITE_VALUES.items():
+        for example, value in self.VALUES.items():
             command = re.sub(example, value, command)
         script = f"cd {self.packages} && DEBIAN_FRONTEND=noninteractive setsid -w bash -ec {shlex.quote(command)} 2>&1"
-        return self.on(n, script, stdin=answers.encode(), timeout=PATIENCE)
+        return self.on(n, script, stdin=answers.encode(), timeout=timeout)
 
-    def sh(self, n, command, answers=""):
-        status, output = self.attempt(n, command, answers)
+    def sh(self, n, command, answers="", timeout=PATIENCE):
+        status, output = self.attempt(n, command, answers, timeout)
         if status != 0:
             self.fail(f"n{n}: {command}: exit {status}: {output[-3000:]}")
         return output

@@ -6,13 +6,13 @@ import shutil
 from . import node
 from .state import HERE, run, wait_for
 
-DISKS = ("fresh", "full", "site")
+DISKS = ("fresh", "full", "site", "site-12")
 APT = "DEBIAN_FRONTEND=noninteractive apt-get -y -q -o Dpkg::Use-Pty=0"
 
 
 def disks(disk="full"):
     """The directory that has the image of this disk; the first call makes it."""
-    return run([os.path.join(HERE, "systemd", "disks"), "site" if disk == "site" else "systemd"]).stdout.strip()
+    return run([os.path.join(HERE, "systemd", "disks"), disk if disk.startswith("site") else "systemd"]).stdout.strip()
 
 
 def wait_booted(lab, n):

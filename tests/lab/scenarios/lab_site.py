@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Two stories on Debian 13 as it is shipped: a new site, and an upgrade from the previous release (docs/internals/lab.md)."""
+"""Stories on Debian as it is shipped: a new site, and upgrades from the previous release and from Debian 12 (docs/internals/lab.md)."""
 import json
 import os
 import subprocess
@@ -18,12 +18,15 @@ VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
 
 
 class Steps(SiteCase):
-    """What both stories do."""
+    """What several stories do."""
     STARTS_GUEST = "virsh start"  # the last of the manual's commands that create a guest
 
     def install_packages(self):
         for words in "./storaged-clusterfs_", "./storaged-libvirt_", "./storaged-iscsi_":
             self.everywhere(self.manual.command("install.md", words))
+
+    def list_package_files(self, n):
+        return self.sh(n, "apt list --installed 'storaged*' 2> /dev/null | sed -n 's,\\(.*\\)/.*,./\\1_*.deb,p' | xargs").strip()
 
     def create_cluster(self):
         self.sh(1, "chpasswd", f"root:{ROOT_PASSWORD}\n")
@@ -73,6 +76,14 @@ class Steps(SiteCase):
         self.follow(1, "install.md", "guest migrate")
         self.domain_writes(2)
 
+    def turn_on_ha(self):
+        self.everywhere("echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf")  # User-Mode Linux has another default
+        self.everywhere("echo softdog >> /etc/modules; modprobe softdog; sync")
+        self.sh(1, "echo 'watchdog: /dev/watchdog1' >> /etc/pve/cluster.cfg")  # User-Mode Linux has a /dev/watchdog that does not work
+        self.follow(1, "ha.md", "pvesm fencing set")
+        self.follow(1, "ha.md", "ha-manager add vm:web")
+        self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
+
     def configuration_is_still_debians(self):
         self.sh(1, "test ! -e /etc/multipath.conf")
         changed = self.attempt(1, "dpkg --verify lvm2 multipath-tools apparmor libvirt-daemon-driver-qemu libvirt-daemon-common")
@@ -86,14 +97,6 @@ class NewSite(Steps):
                   self.turn_on_ha, self.fail_over, self.failed_node_returns, self.empty_two_nodes, self.remove_third_node,
                   self.purge_of_a_member_is_refused, self.remove_second_node, self.purge_removed_nodes, self.last_node_works_alone,
                   self.configuration_is_still_debians)
-
-    def turn_on_ha(self):
-        self.everywhere("echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf")  # User-Mode Linux has another default
-        self.everywhere("echo softdog >> /etc/modules; modprobe softdog; sync")
-        self.sh(1, "echo 'watchdog: /dev/watchdog1' >> /etc/pve/cluster.cfg")  # User-Mode Linux has a /dev/watchdog that does not work
-        self.follow(1, "ha.md", "pvesm fencing set")
-        self.follow(1, "ha.md", "ha-manager add vm:web")
-        self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
 
     def find_guest(self):
         """Waits until HA has started the guest on n1 or n3, and returns that node."""
@@ -166,7 +169,7 @@ class Upgrade(Steps):
         for n in ALL:
             self.assertEqual(self.version(n), PREVIOUS_VERSION)
             self.eventually(n, self.manual.command("upgrade.md", "upgrade-check"))
-            files = self.sh(n, "apt list --installed 'storaged*' 2> /dev/null | sed -n 's,\\(.*\\)/.*,./\\1_*.deb,p' | xargs")
+            files = self.list_package_files(n)
             for command in self.manual.passage("upgrade.md", "apt install", "systemctl restart"):
                 self.sh(n, command.replace("./PACKAGE.deb…", f"-y {files}"))
             self.assertEqual(self.version(n), debs.version())
@@ -174,9 +177,79 @@ class Upgrade(Steps):
         self.assertEqual(len(self.witness.of("web")), 1, "the guest was restarted")
 
 
+class FromDebian12(Steps):
+    UP = ("--systemd", "site-12", *SiteCase.UP[2:])
+    # Debian 13's libvirt gives a q35 guest a watchdog that Debian 12's does not know.
+    VALUES = {example: value.replace("--machine pc", "--machine q35") for example, value in SiteCase.VALUES.items()}
+
+    def test_node_by_node_with_a_failover_half_way(self):
+        self.packages = systemd.share(self.lab, f"{REPO}/build-debian12/build/deb-test", "debian-12")
+        self.play(self.install_packages, self.create_cluster, self.join_two_nodes, self.add_san_storage, self.create_guest,
+                  self.migrate_guest, self.turn_on_ha)
+        self.packages = "/share/current"
+        self.play(self.upgrade_first_node, self.migrate_to_debian_13_and_back, self.fail_over_to_debian_12, self.upgrade_other_nodes,
+                  self.take_snapshot)
+
+    def release(self, n):
+        return self.sh(n, ". /etc/os-release; echo $VERSION_ID").strip()
+
+    def await_guest(self, nodes):
+        """Waits until HA has started the guest on one of these nodes, such as "23", and returns that node."""
+        self.eventually(3, f"ha-manager status | grep 'vm:web (n[{nodes}], started)'", 600)
+        n = int(self.sh(3, "ha-manager status").partition("vm:web (n")[2][0])
+        self.domain_writes(n)
+        return n
+
+    def await_ready(self):
+        self.eventually(3, self.manual.command("upgrade.md", "ha-manager plan") + " | grep 'Any one node may fail'", 600)
+
+    def upgrade(self, n):
+        def command(words):
+            return self.manual.command("upgrade.md", words).replace(" n1", f" n{n}")
+
+        self.assertEqual(self.release(n), "12")
+        self.sh(n, command("node-maintenance enable"))
+        self.await_guest("123".replace(str(n), ""))
+        files = self.list_package_files(n)
+        self.sh(n, "echo 'deb [trusted=yes] file:/mirror/next ./' > /etc/apt/sources.list; apt-get -q update")
+        options = "-y --no-install-recommends -o Dpkg::Options::=--force-confold"
+        self.sh(n, command("apt full-upgrade").replace("./PACKAGE.deb…", f"{options} {files}"), timeout=3600)
+        systemd.power_off(self.lab, n, "reboot")
+        self.fault("boot", n)
+        self.assertEqual(self.release(n), "13")
+        self.eventually(n, "pvesm cluster upgrade-check", 600)
+        self.sh(n, command("node-maintenance disable"))
+        self.await_ready()
+
+    def upgrade_first_node(self):
+        self.upgrade(1)
+
+    def migrate_to_debian_13_and_back(self):
+        for n in 1, 2, 1:
+            self.sh(3, f"ha-manager migrate vm:web n{n}")
+            self.await_guest(str(n))
+        self.assertIn("itco", self.sh(1, "virsh dumpxml --inactive web"))
+
+    def fail_over_to_debian_12(self):
+        self.await_ready()
+        self.fault("power-cut", 1)
+        self.assertEqual(self.release(self.await_guest("23")), "12")
+        self.fault("boot", 1)
+        self.eventually(1, "pvesm cluster upgrade-check", 600)
+        self.await_ready()
+
+    def upgrade_other_nodes(self):
+        for n in 2, 3:
+            self.upgrade(n)
+        if self.await_guest("123") != 1:
+            self.sh(3, "ha-manager migrate vm:web n1")
+            self.await_guest("1")
+
+
 def run_in_debian_13():
     """Runs this file again in the root of Debian 13, which has that release's kernel and our packages for it."""
-    status = subprocess.run([f"{REPO}/tests/lab/site-prepare"], check=False).returncode
+    needs_debian_12 = "-FromDebian12" not in sys.argv and not {"NewSite", "Upgrade"} & set(sys.argv)
+    status = subprocess.run([f"{REPO}/tests/lab/site-prepare", *["12"] * needs_debian_12], check=False).returncode
     if status == 77:
         print("skip  lab_site: no root of Debian 13\n0 passed, 0 failed, 1 skipped")
         return 0
