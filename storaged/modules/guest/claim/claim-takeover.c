@@ -18,9 +18,11 @@
 #include "core/volume/access.h"
 #include "core/volume/held.h"
 #include "core/volume/managed.h"
+#include "core/volume/settle.h"
 #include "core/volume/state.h"
 #include "modules/guest/claim/pve-ha.h"
 #include "modules/guest/domain/definitions.h"
+#include "modules/guest/ha-volumes.h"
 #include "wire/command-name.h"
 #include "wire/json-literal.h"
 
@@ -197,23 +199,60 @@ int claim_prove_holders_gone(Job *j, const Claim *c, const VolumeRecords *v, enu
 
 /* --- reporting the guests of this node that can't start, by a dry run of the code above */
 
-/* Returns 1 if it has reported the guest. */
-static int report_if_unsettled(Problems *list, const Guest *g, const char *volid, const char *lost,
+static void report_missing_proof(Problems *list, const char *guest, const char *volid, const char *lost)
+{
+        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .object = guest,
+                      .alarm = { START_BLOCKED_ALARM } };
+
+        p.remedy =
+                problem_text(list, "run `pvesm fence %s`, or power that node off and run `pvesm activate %s --force`",
+                             lost, command_name_argument(volid, "VOLUME"));
+        problem_add(list, &p, "guest %s can't start, because the lost node '%s' may still write to its disk '%s': %s",
+                    guest, lost, volid, p.remedy);
+}
+
+/* For a volume with a move state of the lost node. Returns 1 if it has reported the guest. */
+static int report_if_unsettled(Problems *list, const char *guest, const Settling *s, const char *lost,
                                struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) VolumeRecords *v = NULL;
-        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .object = g->id,
+        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .object = guest,
                       .alarm = { START_BLOCKED_ALARM } };
 
-        TRY(job_read_records(list->job, volid, &v, err));
-        if (!volume_awaits_administrator(v) ||
-            volume_access_next(v, &(VolumeAccess) { TO_TAKE_OVER, list->core->node }, &why) >= 0)
+        TRY(job_read_records(list->job, s->volid, &v, err));
+        if (volume_access_next(v, &(VolumeAccess) { TO_TAKE_OVER, list->core->node }, &why) >= 0)
                 return 0;
-        p.remedy = problem_text(list, "find out which copy has the data, and run `pvesm unmark %s`",
-                                command_name_argument(volid, "VOLUME"));
-        problem_add(list, &p, "guest %s can't start: %s", g->id, why.text);
+        if (volume_awaits_administrator(v)) {
+                p.remedy = problem_text(list, "find out which copy has the data, and run `pvesm unmark %s`",
+                                        command_name_argument(s->volid, "VOLUME"));
+                problem_add(list, &p, "guest %s can't start: %s", guest, why.text);
+                return 1;
+        }
+        if (TRY(job_settle_find_proof(list->job, s, s->volid, lost, err)) != PROOF_NONE)
+                return 0;
+        report_missing_proof(list, guest, s->volid, lost);
         return 1;
+}
+
+/* HA gives a stopped guest to another node without a proof, but the work that was left on its disks needs one. */
+static int report_ha_guests(Problems *list, const StrList *marked, const char *lost, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList reported = STRLIST_INIT;
+
+        VEC_EACH (volid, marked) {
+                AUTO(inventory_deinit) Inventory found = { 0 };
+                const Settling s = { *volid, .is_for_ha_guest = true };
+
+                TRY(job_add_ha_volumes(list->job, &(InventoryQuery) { INVENTORY_ALL, .volid = *volid }, &found, err));
+                VEC_EACH (ha, &found.ha_volumes) {
+                        if (!str_eq(ha->owner, list->core->node) || strlist_has(&reported, ha->name))
+                                continue;
+                        if (TRY(report_if_unsettled(list, ha->name, &s, lost, err)))
+                                strlist_append(&reported, ha->name);
+                }
+        }
+        return 0;
 }
 
 /* Returns 1 if it has reported the guest. */
@@ -222,8 +261,6 @@ static int report_if_blocked(Problems *list, const Inventory *guests, const Gues
 {
         AUTO(freep) VolumeRecords *v = NULL;
         Obstacle o = { volid, holder, g };
-        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = holder, .object = g->id,
-                      .alarm = { START_BLOCKED_ALARM } };
 
         TRY(job_recall_lease(list->job, volid, &v, err));
         if (volume_is_held_by(v, list->core->node))
@@ -231,11 +268,7 @@ static int report_if_blocked(Problems *list, const Inventory *guests, const Gues
         TRY(examine(list->job, &o, v, guests, err));
         if (o.mover == MOVER_ADMINISTRATOR || TRY(job_proof_find(list->job, &o.question, err)) != PROOF_NONE)
                 return 0;
-        p.remedy =
-                problem_text(list, "run `pvesm fence %s`, or power that node off and run `pvesm activate %s --force`",
-                             holder, command_name_argument(volid, "VOLUME"));
-        problem_add(list, &p, "guest %s can't start, because the lost node '%s' may still write to its disk '%s': %s",
-                    g->id, holder, volid, p.remedy);
+        report_missing_proof(list, g->id, volid, holder);
         return 1;
 }
 
@@ -267,14 +300,15 @@ static int report_guests_behind(Problems *list, const char *holder, struct stora
                 GUEST_EACH_DISK_REF (n, g) {
                         if (!n->volid || !disk_ref_is_current(n))
                                 continue;
-                        if (strlist_has(&marked, n->volid) && TRY(report_if_unsettled(list, g, n->volid, holder, err)))
+                        if (strlist_has(&marked, n->volid) &&
+                            TRY(report_if_unsettled(list, g->id, &(Settling) { n->volid }, holder, err)))
                                 break;
                         if (strlist_has(&held, n->volid) &&
                             TRY(report_if_blocked(list, &guests, g, n->volid, holder, err)))
                                 break;
                 }
         }
-        return 0;
+        return report_ha_guests(list, &marked, holder, err);
 }
 
 void problems_of_blocked_starts(Problems *list)
