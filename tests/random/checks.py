@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The promises. No check asks storaged: they read images and files, and listen to the guests."""
 import contextlib
+import json
 import os
 import re
 import tempfile
@@ -17,7 +18,7 @@ CLUSTER = 128 << 10  # of a thin disk
 UNFINISHED = "/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots"
 
 
-def insist(seconds, check, *args):
+def insist(seconds, check, *args, longest_pause=20):
     """For what storaged repairs by itself: the check must pass within that time."""
     end, pause = time.monotonic() + seconds, 0.05
     while True:
@@ -28,7 +29,7 @@ def insist(seconds, check, *args):
             if is_last:
                 raise
         time.sleep(pause)
-        pause = min(2 * pause, 20)
+        pause = min(2 * pause, longest_pause)
 
 
 # --- safe
@@ -82,6 +83,18 @@ def no_write_is_lost(w):
         image_holds(w, "no-write-lost", f"disk {letter}", path, states, is_stopped)
         if w.site.is_lab:
             layers_are_thin(w, path)
+
+
+def disks_are_of_one_time(w):
+    """After a rollback that was interrupted, either all disks have the writes of a boot of the guest, or none has."""
+    if not w.n_rollbacks:
+        return
+    boots = {}
+    for letter, disk in w.disks.items():
+        stamps = read_stamps(w, "no-write-lost", f"disk {letter}", w.site.host_path(w.guest.home, w.guest.path(letter)), ())
+        boots[letter] = len({incarnation for incarnation, _ in stamps if incarnation in disk.confirmed})
+    if len(set(boots.values())) > 1:
+        raise Violation("whole-rollback", f"only some disks were rolled back; the number of boots that each has seen: {boots}")
 
 
 def a_lost_overlay_holds_the_guest_back(w):
@@ -215,6 +228,39 @@ def guest_fails_over(w, is_idle):
         guest_writes(w, guest, "fails-over")
         if is_idle:
             insist(2, no_write_is_lost, w)
+
+
+def alarm_leads_to_a_start(w):
+    """Where nothing proves that the lost node has stopped, the guest waits. One alarm names it, and a command that ends the wait."""
+    def find_alarm():
+        rows = json.loads(w.peek(w.healthy(), "pvesm alarm list --output-format json") or "[]")
+        return [row for row in rows if row["id"].startswith("start-blocked")]
+
+    try:
+        alarms = wait_until(find_alarm, "the alarm start-blocked", w.patience, 2)
+    except AssertionError as e:
+        raise Violation("fails-over", str(e)) from None
+    advice = re.search(rf"guest {w.guest.name} can't start.* power that node off and run `([^`]+)`", alarms[0]["summary"])
+    if len(alarms) > 1 or not advice or w.guest.nodes:
+        raise Violation("fails-over", f"the guest is on {w.guest.nodes}, and the alarms are {alarms}")
+    if w.site.is_on(w.sick):
+        w.site.reset(w.sick)
+    w.sh(int(alarms[0]["nodes"][0][1:]), advice[1])
+
+
+def guest_survives(w):
+    """A migration can still reach a node that has only lost the cluster's network, so the guest is watched until storaged has given that up."""
+    def writes_elsewhere():
+        w.guest.look()
+        guest_writes(w, w.guest, "fails-over")
+        if w.witness.last_node[w.guest.name] == w.sick:
+            raise Violation("fails-over", f"{w.guest.name} still runs on the lost n{w.sick}")
+
+    if w.sick != w.held_on:
+        time.sleep(2 * w.site.gone_after)
+    insist(w.patience, writes_elsewhere, longest_pause=1)
+    insist(20, no_write_is_lost, w)
+    disks_are_of_one_time(w)
 
 
 def guest_starts(w):

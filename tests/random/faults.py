@@ -90,9 +90,18 @@ def freeze(w, step, hold):
     w.sh(sicken(w, step, step.service, lambda n: w.sh(n, f"kill -CONT {pid}")), f"kill -STOP {pid}")
 
 
-@fault(is_on, is_new, on_files)
+def can_split(w, step):
+    return on_files(w, step) or bool({"ha", "pve-ha"} & set(w.history.options))
+
+
+@fault(is_on, is_new, can_split)
 def split(w, step, hold):
-    n = sicken(w, step, "split", lambda n: w.site.connect(n, True))
+    def connect(n):
+        w.site.connect(n, True)
+        if w.site.is_lab:
+            w.witness.forget_node(n)
+
+    n = sicken(w, step, "split", connect)
     w.tell(f"# n{n} loses the cluster's network")
     w.site.connect(n, False)
     w.wait_quorum(w.healthy())

@@ -138,7 +138,8 @@ def worlds_for(rng, steps, needs, is_lab):
         owners &= {"libvirt"}
     if is_lab or steps[0] == Step("start", hold=True):  # libvirt's start is one step
         owners -= {"libvirt"}
-    if not owners or (is_lab and (ops.on_files in needs or services != {"storaged"})):
+    needs_files = ops.on_files in needs or faults.can_split in needs
+    if not owners or (is_lab and (needs_files or services != {"storaged"})):
         return []
     world = world_of(rng, sorted(owners), is_lab)
     has_snapshots = any("name" in VERBS[step.verb].words for step in steps)

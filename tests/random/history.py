@@ -13,7 +13,9 @@ LAYOUTS = {  # the storage and kind of the disks a and b. Storage `two` keeps sn
     "clone": (("one", "clone"), ("two", "backed")),
 }
 OPTIONS = ("ha", "old1", "old2", "old3")
+STAND_INS = ("pve-ha",)  # options that only written histories have
 SHAPES = ("two-node", "qdevice", "voter", "growing", "namesake")  # a world has at most one of these options
+SURVIVALS = ("survive", "heed-alarm")  # the last step of a cell in deaths.py
 DISKS = ("a", "b", "c")
 FLAGS = ("there", "alias")
 SETTINGS = ("to", "name", "service", "crash", "at")
@@ -73,11 +75,14 @@ class History:
         world, _, steps = text.partition(":")
         words = world.split()
         is_model = len(words) == 2 and words[0] == "model"
-        if not is_model and (len(words) < 2 or words[0] not in OWNERS or words[1] not in LAYOUTS or set(words[2:]) - {*OPTIONS, *SHAPES}):
+        has_unknown_option = set(words[2:]) - {*OPTIONS, *STAND_INS, *SHAPES}
+        if not is_model and (len(words) < 2 or words[0] not in OWNERS or words[1] not in LAYOUTS or has_unknown_option):
             raise ValueError(f"invalid world '{world}': write {'|'.join(OWNERS)} {'|'.join(LAYOUTS)} [{'] ['.join(OPTIONS)}] "
                              f"[{'|'.join(SHAPES)}], or model KIND")
         if "ha" in words and words[0] != "libvirt":
             raise ValueError(f"invalid world '{world}': only libvirt's guests can be under HA")
+        if "pve-ha" in words and words[0] != "pve":
+            raise ValueError(f"invalid world '{world}': only the guests of pve can be under pve-ha")
         shapes = [word for word in words if word in SHAPES]
         if len(shapes) > 1 or not set(shapes) <= set(shapes_for(words[0], words[2:])):
             raise ValueError(f"invalid world '{world}': it can have one of {', '.join(shapes_for(words[0], words[2:]))}")

@@ -12,6 +12,14 @@ exec /run/qemu-img "$@"
 
 class Unheld:
     options = ""  # for the command
+    phase = ""  # see phases.py
+
+    def passes(self, phase):
+        """Called by the stand-in for `qm` between its steps."""
+
+    def calls_for(self, phase):
+        """What that stand-in inserts between two calls of tests/pve/call."""
+        return []
 
     def halfway(self):
         """Called by a manager between its steps."""

@@ -16,9 +16,13 @@ def make_firmware(folder, spacing=0, ticks=1):
         "--section-start", ".reset=0xfff00", "-o", f"{folder}/firmware", f"{folder}/firmware.o")
 
 
+def make_library(folder, source):
+    run("gcc", "-O1", "-shared", "-fPIC", *["-D_GNU_SOURCE"] * source.startswith("random"), "-o", f"{folder}/{os.path.basename(source)}.so",
+        f"{REPO}/tests/{source}.c")
+
+
 def make(folder):
     make_firmware(folder, SPACING)
     for source in ("random/no-locks", "lib/watchdog", "lib/clock"):
-        run("gcc", "-O1", "-shared", "-fPIC", *["-D_GNU_SOURCE"] * source.startswith("random"), "-o", f"{folder}/{os.path.basename(source)}.so",
-            f"{REPO}/tests/{source}.c")
+        make_library(folder, source)
     os.mkdir(f"{folder}/libvirt")  # where libvirt keeps what QEMU can do, which takes seconds to find out

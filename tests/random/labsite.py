@@ -14,7 +14,7 @@ from pathlib import Path
 import kit
 from harness import libc, run
 from labcase import LAB
-from labkit import agent, cluster, node, san
+from labkit import agent, cluster, libvirt, net, node, san
 from labkit.state import Lab
 from model import SECTOR
 from namespaces import NODES
@@ -24,6 +24,7 @@ LOCKING = os.environ.get("LOCKING", "none")
 LUN_MIB = 4096
 SPARE = "vm-200-disk-0"
 METADATA_AREA = 4096
+WATCHDOG_SECONDS = 30  # a busy host stops a whole node for seconds
 BOOT_NOTE = "/var/lib/storaged/locks/.boot"
 
 
@@ -36,7 +37,8 @@ class LabSite:
     nodes = hosts = NODES
     scratch = kit = "/share"
 
-    def __init__(self, top, build):
+    def __init__(self, top, build, history):
+        self.owner, self.options = history.owner, history.options
         os.environ["STORAGED_BUILD"] = build
         self.top, self.build, self.lab = top, build, Lab(f"ra{os.getpid()}")
         self.host_scratch, self.resets, self.power = self.lab.share, [], threading.RLock()
@@ -55,15 +57,29 @@ class LabSite:
         with open(f"/run/netns/{self.lab.netns}", "rb") as network:  # for the witness and QEMU's monitors
             assert libc.setns(network.fileno(), 0) == 0
         kit.make_firmware(self.lab.share, self.spacing, ticks=3)  # a faster guest would leave its node no time
-        for folder in ("pve", "tests/pve"):
+        for folder in ("pve", "tests/pve", "tests/lib"):
             shutil.copytree(f"{self.build}/../{folder}", f"{self.lab.share}/plugin/{folder}")
+        if self.owner == "libvirt":
+            kit.make_library(self.lab.share, "random/no-locks")
+            libvirt.up(self.lab)
+        if "ha" in self.options:
+            self.enable_ha()
         for n in NODES:
             self.prepare(n)
         for name, lun in LUNS.items():
             self.must(1, f"pvesm lun create-vg {san.wwid(lun)} --vgname {name} --locking {LOCKING} && lvcreate -an -Zn -L 128M -n {SPARE} {name}")
 
+    def enable_ha(self):
+        os.mkdir(f"{self.lab.share}/units")  # a node that boots then loads its watchdog
+        for n in NODES:
+            self.must(n, "/share/node/ha-up")
+        settings = f"fencing: auto\\nwatchdog: /dev/watchdog1\\nwatchdog-timeout: {WATCHDOG_SECONDS}\\nfence-delay: {WATCHDOG_SECONDS - 2}\\n"
+        self.must(1, f"mkdir -p /etc/pve/ha && printf '{settings}' > /etc/pve/cluster.cfg")
+
     def prepare(self, n):
         self.must(n, f"mkdir -p /run/lock/qemu-server /run/qemu-server; cat /proc/sys/kernel/random/boot_id > /share/boot-n{n}")
+        if "pve-ha" in self.options:
+            self.must(n, "ln -sf /bin/false /usr/sbin/qm")
 
     def down(self):
         assert libc.setns(self.outside, 0) == 0
@@ -98,8 +114,25 @@ class LabSite:
 
     def power_cut(self, n):
         self.resets.append(n)
-        node.power_cut(self.lab, n)
+        if self.is_on(n):
+            node.power_cut(self.lab, n)
         run("ss", "--kill", "dst", f"10.77.0.{n}", check=False)  # or its clients would wait until their deadlines
+
+    def reset(self, n):
+        """A node can't boot without the cluster's network here, so it stays off until it has that again."""
+        self.power_cut(n)
+
+    def connect(self, n, is_connected):
+        """Only worlds with HA lose the network, so the node has been reset by the time that it returns."""
+        if is_connected:
+            self.power_cut(n)
+        net.link(self.lab, n, net.CLUSTER, "up" if is_connected else "down")
+        if is_connected:
+            self.boot(n)
+
+    def read_domain(self, n, name):
+        status, text = self.sh(n, f"cat /etc/libvirt/qemu/{name}.xml", 60)
+        return text if status == 0 else None
 
     def is_on(self, n):
         return node.is_up(self.lab, n)

@@ -55,7 +55,7 @@ def service_control(home, build):
 class Namespaces:
     is_lab = False
     spacing, first_rounds = SPACING, SLOTS // LANES  # a new disk is full of data
-    slowness = 1
+    slowness, gone_after = 1, WATCHDOG_SECONDS
     storages = ("one", "two", "own", "tight")
 
     def __init__(self, history, top, kit, builds):
@@ -118,8 +118,10 @@ class Namespaces:
         for name in ("disk", "log", "own"):
             (home / name).mkdir(parents=True, exist_ok=True)
         run("mount", "-t", "tmpfs", "-o", "size=64m", "none", home / "disk")
-        at_boot = [f"printf '{lines}' >> /etc/{name}" for name, lines in libvirtd.USERS] + ["ln -sf /bin/false /usr/sbin/qm"] * (owner == "pve")
-        files = {"rc.local": "\n".join(at_boot), "disk/etc/storaged/service-control": service_control(home, self.builds[n])}
+        qm = home / "qm" if "pve-ha" in self.options else "/bin/false"
+        at_boot = [f"printf '{lines}' >> /etc/{name}" for name, lines in libvirtd.USERS] + [f"ln -sf {qm} /usr/sbin/qm"] * (owner == "pve")
+        files = {"qm": f'#!/bin/sh\nSTORAGED_ROOT= STORAGED_BUILD={self.builds[n]} exec {self.sources_of(n)}/tests/lib/qm "$@"\n',
+                 "rc.local": "\n".join(at_boot), "disk/etc/storaged/service-control": service_control(home, self.builds[n])}
         if n in self.nodes:
             files |= self.corosync_files()
         if "libvirtd" in self.services_of(n):
@@ -225,6 +227,12 @@ class Namespaces:
             os.kill(self.inits.pop(n), signal.SIGKILL)
             self.holders.pop(n).communicate()
 
+    def reset(self, n):
+        with self.power:
+            self.resets.append(n)
+            self.power_cut(n)
+            self.boot(n)
+
     def is_on(self, n):
         with self.power:
             return n in self.inits
@@ -244,9 +252,13 @@ class Namespaces:
                         fed[n] = (food, time.monotonic())
                     if reboot.exists() or time.monotonic() > fed[n][1] + WATCHDOG_SECONDS:
                         reboot.unlink(missing_ok=True)
-                        self.resets.append(n)
-                        self.power_cut(n)
-                        self.boot(n)
+                        self.reset(n)
+
+    def read_domain(self, n, name):
+        """libvirt's definition of that guest, or None. The node may be off."""
+        with contextlib.suppress(FileNotFoundError):
+            return Path(self.top, f"n{n}/disk/etc/libvirt/qemu/{name}.xml").read_text()
+        return None
 
     def logs(self, service="*"):
         return "".join(path.read_text(errors="replace") for path in Path(self.top).glob(f"n?/log/{service}.log"))

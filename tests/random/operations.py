@@ -13,6 +13,7 @@ from pathlib import Path
 
 import checks
 import model
+from harness import wait_until
 from holds import ByLimit, ByManager, ByTool
 from owners import Refused, format_of
 from witness import LETTERS, OVERTAKEN
@@ -212,8 +213,8 @@ def plug(w, step, hold):
 # --- volumes
 
 def movable(w, step):
-    """Proxmox VE's own `qm` would have to mirror the disk."""
-    return w.history.owner != "pve" or not w.guest.nodes
+    """Proxmox VE's `qm` has to mirror the disk, and only a world with pve-ha has a stand-in for it."""
+    return w.history.owner != "pve" or not w.guest.nodes or "pve-ha" in w.history.options
 
 
 @verb(has_disk, movable, words=VOLUME + " to", hold=ByLimit, points=("move.",), is_atomic=True, routes=("POST /{volume}/move", "PUT /{upid}"))
@@ -307,6 +308,15 @@ def free(w, step, hold):
         w.eventually(w.guest.detach, step.disk)
 
 
+@verb(weight=0)
+def free_unused(w, step, hold):
+    """Frees a volume of the guest that it does not use, with a snapshot, on the storage of its first disk."""
+    n = w.guest.home
+    volume = w.alloc(n, storage_of(w.guest.volumes["a"]), 100, "qcow2")
+    w.sh(n, f"pvesm snapshot add {volume} s1")
+    w.eventually(w.sh, n, f"pvesm free {volume}")
+
+
 @verb(lambda w, step: not w.held and not w.has_unfinished_work, words="there")
 def tidy(w, step, hold):
     """Frees each volume that no guest's configuration names."""
@@ -321,9 +331,17 @@ def tidy(w, step, hold):
 SNAPSHOT = {"hold": ByTool, "points": ("snapshot.", "chain.", "lock."), "is_atomic": True, "weight": 2}
 
 
+def carry_out(w, step, command):
+    """`command` is a script or a function."""
+    if callable(command):
+        command()
+    else:
+        w.sh(w.node_of(step), command)
+
+
 def add_snapshots(w, step, disks, command):
     watches = [disk.watch() for disk in disks]
-    w.sh(w.node_of(step), command)
+    carry_out(w, step, command)
     w.witness.catch_up()
     for disk, states in zip(disks, watches):
         disk.snapshots[step.name] = states()
@@ -333,7 +351,7 @@ def roll_back(w, step, disks, command):
     ends, mark, is_done = [disk.begin_rollback(step.name) for disk in disks], w.faults_mark(), True
     w.n_rollbacks += 1
     try:
-        w.sh(w.node_of(step), command)
+        carry_out(w, step, command)
     except Refused:
         is_done = None if w.was_disturbed(mark) else False
         raise
@@ -345,7 +363,7 @@ def roll_back(w, step, disks, command):
 def remove_snapshots(w, step, disks, command):
     before, mark, is_gone = [disk.snapshots[step.name] for disk in disks], w.faults_mark(), True
     try:
-        w.sh(w.node_of(step), command)
+        carry_out(w, step, command)
     except Refused:
         is_gone = w.was_disturbed(mark)
         raise
@@ -416,6 +434,17 @@ def increment(w, step, hold):
     w.tool.era = era
     for letter, path in images.items():
         checks.image_holds(w, "true-backup", f"the restored disk {letter}", path, watches[letter])
+
+
+@verb(has_disk, running, lambda w, step: w.site.is_lab, words="disk", weight=0)
+def grow(w, step, hold):
+    """Waits until the guest has written so much that storaged extends its thin disk."""
+    def size():
+        volume = w.guest.volumes[step.disk]
+        return sum(size for _, _, size in w.site.volumes(storage_of(volume))[volume.partition(":")[2]])
+
+    before = size()
+    wait_until(lambda: w.sick or size() > before, "the disk has grown", w.patience, 1)
 
 
 @verb(has_disk, stopped, quiet, lambda w, step: w.site.is_lab, words="disk", weight=0, routes=("POST /reclaim",))

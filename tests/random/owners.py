@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A guest, and what its manager does with it: a script around plain QEMU, Proxmox VE's calls of our plugin, or libvirt."""
 import contextlib
+import json
 import re
 import shlex
 import shutil
@@ -22,7 +23,7 @@ DOMAIN = """<domain type="qemu" xmlns:qemu="http://libvirt.org/schemas/domain/qe
   </devices>
   <qemu:commandline><qemu:env name="LD_PRELOAD" value="{kit}/no-locks.so"/></qemu:commandline>
 </domain>"""
-DISK = """<disk type="file"><driver type="{format}" cache="none"/><source file="{path}"/><target dev="vd{letter}"/>
+DISK = """<disk type="{type}"><driver type="{format}" cache="none"/><source {attribute}="{path}"/><target dev="vd{letter}"/>
   <address type="pci" slot="{slot}"/></disk>"""
 
 
@@ -33,6 +34,11 @@ class Refused(Exception):
 def format_of(path):
     """libvirt names an overlay after its snapshot."""
     return "raw" if Path(path).suffix in ("", ".raw") else "qcow2"
+
+
+def source_of(disk):
+    source = disk.find("source")
+    return source.get("file") or source.get("dev")
 
 
 def pci_slot(letter):
@@ -103,8 +109,11 @@ class PlainGuest(Guest):
         return (f"if=none,id=drive-{name},format={format_of(path)},cache=none,discard=unmap,file={path},file.locking=off",
                 f"virtio-blk-pci,id={name},drive=drive-{name},addr={pci_slot(letter)}")
 
+    def disk_options(self, letter, volume):
+        return "-drive {} -device {}".format(*self.drive(letter, volume))
+
     def launch(self, n, volumes, more=""):
-        drives = " ".join("-drive {} -device {}".format(*self.drive(*item)) for item in volumes.items())
+        drives = " ".join(self.disk_options(*item) for item in volumes.items())
         files = f"/run/qemu-server/{self.vmid}"
         self.w.sh(n, f"{QEMU} -name {self.vmid} {drives}{more} -M pc -accel tcg,tb-size=16 -m 16 -nodefaults -display none -daemonize "
                      f"-bios {self.w.site.kit}/firmware -serial tcp:{HOST}:{self.port} -pidfile {files}.pid "
@@ -196,11 +205,32 @@ class ProxmoxGuest(PlainGuest):
     """With the calls that qemu-server makes, in the order of tests/pve/calls.txt."""
 
     def call(self, n, source, *call):
+        self.call_all(n, source, [call])
+
+    def call_all(self, n, source, calls):
+        """In one process, which ends at the first error."""
         env = f"PVE_MIGRATED_FROM=n{source} " if source else ""
-        said = self.w.sh(n, env + shlex.join(pveplugin.command(call, top=self.w.site.sources_of(n))), shown=f"{env}PVE::Storage::{call[0]} {call[1]}")
-        if error := pveplugin.outcomes(said)[0].error.strip():
+        command = pveplugin.command(*calls, top=self.w.site.sources_of(n), has_monitor="pve-ha" in self.w.history.options)
+        shown = "; ".join(f"{env}PVE::Storage::{' '.join(map(str, call[:2]))}" for call in calls)
+        said = self.w.sh(n, f"STOP_AT_ERROR=1 {env}{shlex.join(command)}", shown=shown)
+        if error := pveplugin.outcomes(said)[-1].error.strip():
             self.w.tell(f"    {error}")
             raise Refused(error)
+
+    def image_node(self, name, volume):
+        path = self.w.path_of(volume)
+        file = {"driver": "host_device" if self.w.site.is_lab else "file", "filename": path, "locking": "off"}
+        return {"driver": format_of(path), "node-name": name, "cache": {"direct": True}, "file": file}
+
+    def top_node(self, letter, image):
+        return {"driver": "throttle", "node-name": f"drive-virtio{LETTERS.index(letter)}", "throttle-group": f"limits-{letter}", "file": image}
+
+    def disk_options(self, letter, volume):
+        """For the stand-in for `qm`, a disk has the block nodes of qemu-server 9, whose filter lets the image below it be exchanged."""
+        if "pve-ha" not in self.w.history.options:
+            return super().disk_options(letter, volume)
+        top = self.top_node(letter, self.image_node(f"image-{letter}", volume))
+        return f"-object throttle-group,id=limits-{letter} -blockdev {shlex.quote(json.dumps(top))} -device {self.drive(letter, volume)[1]}"
 
     def activate(self, n, volume, source=None):
         self.call(n, source, "activate_volumes", [volume])
@@ -234,24 +264,29 @@ class LibvirtGuest(Guest):
     def uuid(self):
         return f"00000000-0000-4000-8000-{self.vmid:012}"
 
+    @property
+    def resource(self):
+        return f"vm:{self.name}"
+
     def virsh(self, verb, words=""):
         return self.w.sh(self.home, f"virsh {verb} {self.domain} {words}".strip())
 
     def look(self):
         nodes = self.nodes
         for n in sorted(self.w.site.nodes, key=lambda n: (n not in nodes, n != self.w.witness.last_node.get(self.name))):
-            with contextlib.suppress(FileNotFoundError):
-                domain = ElementTree.parse(f"{self.w.site.top}/n{n}/disk/etc/libvirt/qemu/{self.domain}.xml")
+            if text := self.w.site.read_domain(n, self.domain):
+                domain = ElementTree.fromstring(text)
                 if domain.findtext("uuid") == self.uuid:
                     self.home = n
-                    self.volumes = {disk.find("target").get("dev")[-1]: self.w.volume_at(disk.find("source").get("file"))
+                    self.volumes = {disk.find("target").get("dev")[-1]: self.w.volume_at(source_of(disk))
                                     for disk in domain.findall("devices/disk[@device='disk']")}
                     return True
         return False
 
     def disk(self, letter, volume):
         path = self.w.path_of(volume)
-        return DISK.format(format=format_of(path), path=path, letter=letter, slot=pci_slot(letter))
+        kind, attribute = ("block", "dev") if self.w.site.is_lab else ("file", "file")
+        return DISK.format(type=kind, attribute=attribute, format=format_of(path), path=path, letter=letter, slot=pci_slot(letter))
 
     def define(self, n, volumes):
         self.home, self.volumes = n, volumes
@@ -289,6 +324,9 @@ class LibvirtGuest(Guest):
 
     def migrate(self, target, halfway, options):
         self.w.sh(self.home, f"pvesm guest migrate {self.name} n{target} --online{'' if self.has_ha else options}")
+        if self.has_ha and self.w.held and self.w.held.at:
+            wait_until(lambda: self.w.sick, "the loss of a node", self.w.patience, 0.1)
+            raise Refused("a node is lost")
         try:  # under HA, that command only makes a request
             wait_until(lambda: not self.has_ha or (self.look() and {self.home, *self.nodes} == {target}), "the migration",
                        self.w.patience, 0.1)

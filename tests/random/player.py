@@ -9,9 +9,12 @@ import time
 import checks
 import faults
 import members  # noqa: F401 (it adds verbs)
+import qm
+from history import SURVIVALS
 from holds import Unheld
 from operations import VERBS
 from owners import Refused
+from phases import AtPhase
 from world import PAUSE
 
 
@@ -46,6 +49,8 @@ class Player:
     def play(self, w, limit):
         self.w = w
         self.w.populate()
+        if "pve-ha" in w.history.options:
+            qm.add_to_ha(w)
         self.check()
         for step in self.w.history.steps:
             if len(self.played) == limit:
@@ -64,16 +69,20 @@ class Player:
         w = self.w
         if step.verb == "end":
             return step if w.held or w.sick else None
+        if step.verb in SURVIVALS:
+            return step if w.held and w.sick else None
         verb, is_busy = VERBS[step.verb], w.held or w.sick
         if not verb.applies(w, step):
             return None
-        hold = step.hold and bool(verb.hold) and not is_busy
+        hold = step.hold and bool(verb.hold or step.at) and not is_busy
         return dataclasses.replace(step, hold=hold, crash=step.crash if verb.points and not is_busy and not hold else "")
 
     def take(self, step):
         w = self.w
         if step.verb == "end":
             self.end_disturbances()
+        elif step.verb in SURVIVALS:
+            self.survive(step)
         elif step.hold:
             self.hold(step)
         elif VERBS[step.verb].is_fault:
@@ -112,15 +121,31 @@ class Player:
     def hold(self, step):
         w = self.w
         w.held, w.held_on = step, w.node_of(step)
-        self.held = Client(w, step, VERBS[step.verb].hold(w, w.held_on))
+        self.held = Client(w, step, AtPhase(w, w.held_on, step) if step.at else VERBS[step.verb].hold(w, w.held_on))
+        pause = 2 * w.site.slowness if step.at else min(PAUSE, self.overlap)  # a storaged that stays stopped would be another fault
         end = time.monotonic() + max(30 * w.site.slowness, self.overlap)
         while not self.held.ends_within(0.2) and time.monotonic() < end:
             if self.held.hold.is_reached():
                 w.tell("# it is held half-way")
                 self.were_held.append(step.verb)
-                w.witness.hears(w.guest.name, step.disk, 4, min(PAUSE, self.overlap))  # so that the two halves see different data
+                w.witness.hears(w.guest.name, step.disk, 4, pause)  # so that the two halves see different data
                 return
         self.end_disturbances()
+
+    def survive(self, step):
+        """The held step continues, and the node stays lost. The guest must run without it: by itself, or else after the command of its alarm."""
+        w = self.w
+        w.tell(f"# {self.held.step.verb} continues")
+        self.held.hold.release()
+        if "pve-ha" in w.history.options:
+            qm.recover(w, self.held)
+        elif not w.guest.should_run:  # the step needed a stopped guest
+            w.sh(w.healthy(), f"ha-manager set {w.guest.resource} --state started")
+        w.guest.should_run = True
+        if step.verb == "heed-alarm":
+            checks.alarm_leads_to_a_start(w)
+        checks.guest_survives(w)
+        self.succeeded.append(step.verb)
 
     def end_disturbances(self, *clients):
         """Heals the sick node, lets the held step continue, and waits for all steps."""

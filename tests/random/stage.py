@@ -76,7 +76,7 @@ def make_site(order, history):
     if history.owner == "model":
         return volume_sites.make_site(history, order["top"], order["kit"], order["build"])
     if order["is_lab"]:
-        return LabSite(order["top"], order["build"])
+        return LabSite(order["top"], order["build"], history)
     builds = {n: order["old" if f"old{n}" in history.options else "build"] for n in (1, 2, 3, 4)}
     return Namespaces(history, order["top"], order["kit"], builds)
 

@@ -10,12 +10,14 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import deaths
 import generate
 import known
 import model
+import qm  # noqa: F401 (it adds verbs)
 import volumes
 from harness import BUILD, main
-from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, History, Step, shrink
+from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, SURVIVALS, History, Step, shrink
 from model import Run, mismatch
 from operations import VERBS
 
@@ -143,8 +145,13 @@ class Histories(unittest.TestCase):
     def test_the_written_histories_have_all_verbs(self):
         histories = [*map(History.parse, known.lines_of("tours") + known.lines_of("mended")), *(entry.history for entry in known.load())]
         histories += map(History.parse, known.lines_of("shape-tours"))
-        histories.append(generate.year(1, 52, is_lab=True))
-        self.assertEqual({step.verb for history in histories for step in history.steps}, {*VERBS, "end"})
+        histories += [generate.year(1, 52, is_lab=True), *deaths.cells(is_lab=False), *deaths.cells(is_lab=True)]
+        self.assertEqual({step.verb for history in histories for step in history.steps}, {*VERBS, "end", *SURVIVALS})
+
+    def test_the_table_of_deaths_has_each_operation_under_each_ha(self):
+        operations = "migration move drain snapshot merge rollback extension export removal".split()
+        rows = {(row.operation, row.world.split()[-1]) for row in deaths.ON_DIRECTORIES + deaths.ON_LVM}
+        self.assertEqual(rows, {(operation, ha) for operation in operations for ha in ("ha", "pve-ha")})
 
     def test_a_known_failure_matches_its_own_history(self):
         for entry in known.load():

@@ -65,13 +65,13 @@ class OnCeph(OnDirectory):
 
 
 class InLab(LabSite):
-    def __init__(self, top, build, kind):
-        super().__init__(top, build)
-        self.options = kind.lab.split()
+    def __init__(self, top, build, history):
+        super().__init__(top, build, history)
+        self.lab_options = KINDS[history.layout].lab.split()
 
     def up(self):
         self.lab.own()
-        self.command("up", "--nodes", "2", "--storaged", *self.options)
+        self.command("up", "--nodes", "2", "--storaged", *self.lab_options)
 
     stop = OnDirectory.stop
 
@@ -79,5 +79,5 @@ class InLab(LabSite):
 def make_site(history, top, kit, build):
     kind = KINDS[history.layout]
     if kind.lab:
-        return InLab(top, build, kind)
+        return InLab(top, build, history)
     return (OnCeph if history.layout == "rbd" else OnDirectory)(history, top, kit, dict.fromkeys((1, 2, 3), build))

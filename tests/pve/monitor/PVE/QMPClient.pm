@@ -17,7 +17,7 @@ sub new {
 # Like the original, this returns QEMU's refusal as the member "error", and dies if QEMU does not answer.
 sub cmd {
     my (undef, $peer, $cmd) = @_;
-    my ($path) = "$ENV{STORAGED_ROOT}/run/qemu-server/$peer->{id}.qmp" =~ /\A(.*)\z/s;
+    my ($path) = (($ENV{STORAGED_ROOT} // '') . "/run/qemu-server/$peer->{id}.qmp") =~ /\A(.*)\z/s;
     my $socket = IO::Socket::UNIX->new(Peer => $path) or die "VM $peer->{id} not running\n";
     my $json   = JSON->new;
 
