@@ -199,16 +199,25 @@ int claim_prove_holders_gone(Job *j, const Claim *c, const VolumeRecords *v, enu
 
 /* --- reporting the guests of this node that can't start, by a dry run of the code above */
 
-static void report_missing_proof(Problems *list, const char *guest, const char *volid, const char *lost)
+/* --force does not count against a node that storaged's HA has not reset, so an HA guest needs another command. */
+static const char *advise_on_proof(Problems *list, const Settling *s, const char *lost)
+{
+        if (s->is_for_ha_guest)
+                return problem_text(list,
+                                    "run `pvesm fence %s`, or power that node off and run `ha-manager confirm-off %s`",
+                                    lost, lost);
+        return problem_text(list, "run `pvesm fence %s`, or power that node off and run `pvesm activate %s --force`",
+                            lost, command_name_argument(s->volid, "VOLUME"));
+}
+
+static void report_missing_proof(Problems *list, const char *guest, const Settling *s, const char *lost)
 {
         Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .object = guest,
                       .alarm = { START_BLOCKED_ALARM } };
 
-        p.remedy =
-                problem_text(list, "run `pvesm fence %s`, or power that node off and run `pvesm activate %s --force`",
-                             lost, command_name_argument(volid, "VOLUME"));
+        p.remedy = advise_on_proof(list, s, lost);
         problem_add(list, &p, "guest %s can't start, because the lost node '%s' may still write to its disk '%s': %s",
-                    guest, lost, volid, p.remedy);
+                    guest, lost, s->volid, p.remedy);
 }
 
 /* For a volume with a move state of the lost node. Returns 1 if it has reported the guest. */
@@ -231,7 +240,7 @@ static int report_if_unsettled(Problems *list, const char *guest, const Settling
         }
         if (TRY(job_settle_find_proof(list->job, s, s->volid, lost, err)) != PROOF_NONE)
                 return 0;
-        report_missing_proof(list, guest, s->volid, lost);
+        report_missing_proof(list, guest, s, lost);
         return 1;
 }
 
@@ -268,7 +277,7 @@ static int report_if_blocked(Problems *list, const Inventory *guests, const Gues
         TRY(examine(list->job, &o, v, guests, err));
         if (o.mover == MOVER_ADMINISTRATOR || TRY(job_proof_find(list->job, &o.question, err)) != PROOF_NONE)
                 return 0;
-        report_missing_proof(list, g->id, volid, holder);
+        report_missing_proof(list, g->id, &(Settling) { volid }, holder);
         return 1;
 }
 
