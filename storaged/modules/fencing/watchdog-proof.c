@@ -26,7 +26,9 @@ void watchdog_add_evidence(Job *j, const ProofQuestion *q, Evidence *e)
                 return;
         timeout_s = json_get_bool(record, "watchdog", false) ? json_get_uint(record, "resets-after", 0) : 0;
         m = membership_find(members, q->node);
-        if (timeout_s == 0 || !m || m->gone_usec == 0 || membership_get_split_option(members))
+        if (timeout_s == 0 || membership_get_split_option(members))
+                return;
+        if (!m || m->gone_usec == 0)
                 return;
         /* The time counts only as far as a round trip through the majority has confirmed it. */
         if (membership_get_quorum_check_usec(members) >= m->gone_usec + (timeout_s + MARGIN_S) * USEC_PER_SEC)
