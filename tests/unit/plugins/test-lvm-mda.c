@@ -110,18 +110,20 @@ static void free_extents_are_counted_across_the_end_of_the_ring(void **state)
                                    "segment1 {\nextent_count = 30\n}\nsegment2 {\nextent_count = 12\n}\n";
         MdaLocation at = { .area_start = 4096, .area_size = 8192, .size = sizeof(text) };
         AUTO(closep) int fd = memfd_create("pv", MFD_CLOEXEC);
-        uint64_t n = 0;
+        char *ignored = NULL;
 
         (void) state;
         for (size_t first = 1; first <= sizeof(text); first++) {
+                AUTO(freep) char *found = NULL;
+
                 at.offset = at.area_size - first;
                 assert_int_equal(pwrite(fd, text, first, (off_t) (4096 + at.offset)), first);
                 assert_int_equal(pwrite(fd, text + first, sizeof(text) - first, 4096 + 512), sizeof(text) - first);
-                assert_int_equal(read_free(fd, &at, &n), 0);
-                assert_int_equal(n, 108);
+                assert_int_equal(read_text(fd, &at, &found), 0);
+                assert_int_equal(mda_count_free(found), 108);
         }
         at.flags = MDA_IGNORED;
-        assert_int_equal(read_free(fd, &at, &n), -EBADMSG);
+        assert_int_equal(read_text(fd, &at, &ignored), -EBADMSG);
         assert_int_equal(mda_count_free("\npe_count = 10\nextent_count = 500\n"), 0); /* a volume of a thin pool */
 }
 
