@@ -136,7 +136,8 @@ const RecordKind rename_record_kind = {
 const RecordKind node_loss_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "lost-nodes/*.json",
-        ABOUT("0.6.0", "When another node was lost, and which guests were under Proxmox VE's HA since then. "
+        ABOUT("0.6.0", "When another node was lost, which guests were on the other nodes before, and which were under "
+                       "Proxmox VE's HA since then. "
                        "Written while that node is offline."),
         .decision = "0118",
         FATE(DROPPED, DROPPED),

@@ -109,6 +109,16 @@ class WithoutFence(LostHolder):
             wait_until(lambda: self.n1.quorate() and self.n1.d.status("plain")["active"], "n1 is back", 60)
             self.assert_refused(unclear, "no watchdog is known")
 
+    def test_a_guest_that_was_here_before_the_loss_is_no_word(self):
+        volume = self.n3.d.alloc("plain", 100)
+        self.n3.d.pvesm("activate", volume)
+        write_conf(self.n1.pve, 100, f"virtio0: {volume}\n", "n1")
+        time.sleep(1)  # the file's time counts in seconds
+        self.cut_off_n3()
+        self.assert_refused(volume, "no watchdog is known to have reset that node")
+        write_conf(self.n1.pve, 100, f"virtio0: {volume}\nname: edited\n", "n1")
+        self.assert_refused(volume, "no watchdog is known to have reset that node")
+
     def test_the_verdict_of_ha_outlasts_a_restart(self):
         volume = self.add_guest(100)
         self.cut_off_n3()

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "modules/guest/claim/claim-rules.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define LENGTH(a) (sizeof(a) / sizeof((a)[0]))
@@ -157,6 +158,42 @@ static void only_an_armed_watchdog_and_a_lost_lock_prove_fencing(void **state)
         }
 }
 
+static enum ha_verdict judge_agent(const char *state, const char *mode, HaFacts f)
+{
+        AUTO_JSON *agent = JSON_OBJECT(J_STRING("state", state), J_STRING("mode", mode), J_UINT("timestamp", NOW));
+        AUTO_JSON *manager = JSON_OBJECT(J_VALUE("node_status", JSON_OBJECT(J_STRING("s", "unknown"))));
+
+        f.node = "s";
+        f.agent = agent;
+        f.manager = manager;
+        return claim_judge_ha(&f);
+}
+
+static void a_node_that_is_evacuated_is_armed_while_it_has_its_lock(void **state)
+{
+        const HaFacts held = { .loss = { .left_s = NOW + 8, .had_lock = true }, .lock_s = NOW + 125 };
+        const HaFacts released = { .loss.left_s = NOW + 8, .lock_s = NOW + 125 };
+
+        (void) state;
+        assert_int_equal(judge_agent("maintenance", "maintenance", held), HA_FENCED);
+        assert_int_equal(judge_agent("active", "shutdown", held), HA_FENCED);
+        assert_int_equal(judge_agent("maintenance", "maintenance", released), HA_UNARMED);
+        assert_int_equal(judge_agent("active", "restart", held), HA_UNARMED);
+        assert_int_equal(judge_agent("wait_for_agent_lock", "shutdown", held), HA_UNARMED);
+}
+
+static void a_node_that_was_down_at_the_loss_needs_a_status_of_the_last_boot(void **state)
+{
+        HaFacts late = { .loss = { .earliest_s = NOW + 20, .left_s = NOW + 600 }, .lock_s = NOW + 125 };
+
+        (void) state;
+        assert_int_equal(judge_agent("active", "active", late), HA_UNARMED);
+        late.is_agent_of_last_boot = true;
+        assert_int_equal(judge_agent("active", "active", late), HA_FENCED);
+        late.lock_s = NOW - 1;
+        assert_int_equal(judge_agent("active", "active", late), HA_PENDING);
+}
+
 static void a_lease_that_was_taken_by_hand_lasts_longest(void **state)
 {
         const IdleFacts by_hand = { 0 }, by_task = { .was_taken_by_task = true }, left = { .has_guest_left = true };
@@ -179,6 +216,8 @@ int main(void)
                 cmocka_unit_test(the_configuration_decides_a_migration),
                 cmocka_unit_test(each_reason_keeps_a_lease),
                 cmocka_unit_test(only_an_armed_watchdog_and_a_lost_lock_prove_fencing),
+                cmocka_unit_test(a_node_that_is_evacuated_is_armed_while_it_has_its_lock),
+                cmocka_unit_test(a_node_that_was_down_at_the_loss_needs_a_status_of_the_last_boot),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

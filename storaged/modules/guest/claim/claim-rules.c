@@ -60,6 +60,22 @@ static bool is_given_up(const HaFacts *f)
 }
 
 /*
+ * An agent that evacuates its node or stops its guests keeps the watchdog until they are gone, and then releases the
+ * lock. Its status does not change at that moment, so only the lock tells. An agent that restarts closes the watchdog
+ * under running guests.
+ */
+static bool was_armed(const HaFacts *f)
+{
+        const char *state = json_get_string(f->agent, "state"), *mode = json_get_string(f->agent, "mode");
+
+        if (str_eq(state, "active") && str_eq(mode, "active"))
+                return true;
+        if (!str_eq(state, "active") && !str_eq(state, "maintenance"))
+                return false;
+        return f->loss.had_lock && (str_eq(mode, "maintenance") || str_eq(mode, "shutdown"));
+}
+
+/*
  * Tells whether Proxmox VE's HA has fenced a node. This combines three facts, because none is enough alone: the status
  * of the node's HA agent, the agent's lock, and the HA manager's status.
  *
@@ -70,12 +86,14 @@ static bool is_given_up(const HaFacts *f)
  */
 enum ha_verdict claim_judge_ha(const HaFacts *f)
 {
-        uint64_t last_s = json_get_uint(f->agent, "timestamp", 0);
+        const uint64_t last_s = json_get_uint(f->agent, "timestamp", 0);
+        /* The status looks old to a node that was itself down at the time of the loss. */
+        const bool is_recent = last_s + HA_STATUS_AGE_S >= f->loss.left_s;
+        const uint64_t lost_s = is_recent ? f->loss.left_s : f->loss.earliest_s;
 
-        if (!str_eq(json_get_string(f->agent, "state"), "active") ||
-            !str_eq(json_get_string(f->agent, "mode"), "active") || last_s + HA_STATUS_AGE_S < f->loss.left_s)
+        if (!was_armed(f) || (!is_recent && !f->is_agent_of_last_boot))
                 return HA_UNARMED;
-        if (f->lock_s <= f->loss.left_s || f->lock_s < last_s + HA_LOCK_LIFE_S)
+        if (f->lock_s <= lost_s || f->lock_s < last_s + HA_LOCK_LIFE_S)
                 return HA_PENDING;
         return is_given_up(f) ? HA_FENCED : HA_PENDING;
 }
@@ -104,5 +122,7 @@ enum guest_mover claim_judge_mover(const MoverFacts *f)
                 return MOVER_HA;
         if (f->is_named_on_holder)
                 return MOVER_NOBODY;
-        return f->has_ha_guest || !f->are_ha_guests_known ? MOVER_UNKNOWN : MOVER_ADMINISTRATOR;
+        if (f->is_old_guest || f->has_ha_guest || !f->are_ha_guests_known)
+                return MOVER_UNKNOWN;
+        return MOVER_ADMINISTRATOR;
 }

@@ -47,6 +47,8 @@ typedef struct NodeLoss {
         uint64_t resources_ns; /* the modification time of ha/resources.cfg at the last observation */
         StrList ha_guests;     /* the VMIDs of all guests that were under HA at some time since the loss */
         bool has_gap;          /* ha/resources.cfg has changed unobserved, so `ha_guests` may be incomplete */
+        StrList old_guests;    /* the VMIDs of the guests that were on the other nodes before the loss */
+        bool had_lock;         /* the agent's lock was seen after the loss, as the agent had last renewed it */
 } NodeLoss;
 
 typedef struct HaFacts {
@@ -56,6 +58,8 @@ typedef struct HaFacts {
         json_object *agent;   /* the status of the node's HA agent, from nodes/NODE/lrm_status; or NULL */
         json_object *manager; /* the status of the HA manager, from ha/manager_status; or NULL */
         uint64_t lock_s;      /* when priv/lock/ha_agent_NODE_lock was taken or renewed; 0: there is none */
+        /* The agent's status is not older than the record in which the node's storaged names its last boot. */
+        bool is_agent_of_last_boot;
 } HaFacts;
 
 enum ha_verdict {
@@ -75,6 +79,7 @@ typedef struct MoverFacts {
         bool is_named_on_holder;  /* a guest on the lost node names the disk */
         bool has_ha_guest;        /* a guest that names the disk is under HA, or was since the loss */
         bool are_ha_guests_known; /* all guests that were under HA since the loss are known */
+        bool is_old_guest;        /* the guest did not come from the lost node; see NodeLoss.old_guests */
 } MoverFacts;
 
 enum guest_mover {

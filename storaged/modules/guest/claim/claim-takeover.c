@@ -47,7 +47,8 @@ static bool names_volume(const Guest *g, const char *volid)
 static enum guest_mover find_mover(const Obstacle *o, const Inventory *guests, const HaFacts *ha)
 {
         MoverFacts f = { .is_recovered = claim_is_recovered(ha, o->guest->id, o->guest->node),
-                         .are_ha_guests_known = ha->is_readable && !ha->loss.has_gap };
+                         .are_ha_guests_known = ha->is_readable && !ha->loss.has_gap,
+                         .is_old_guest = strlist_has(&ha->loss.old_guests, o->guest->id) };
 
         INVENTORY_EACH (g, guests) {
                 if (!names_volume(g, o->volid))

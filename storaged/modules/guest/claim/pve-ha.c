@@ -11,6 +11,7 @@
 #include "modules/guest/claim/pve-ha.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
@@ -46,6 +47,8 @@ static const JsonField loss_fields[] = {
         JSON_UINT(NodeLoss, resources_ns, "resources"),
         JSON_STRINGS(NodeLoss, ha_guests, "ha-guests"),
         JSON_BOOL(NodeLoss, has_gap, "gap"),
+        JSON_STRINGS(NodeLoss, old_guests, "old-guests"),
+        JSON_BOOL(NodeLoss, had_lock, "had-lock"),
         { 0 },
 };
 
@@ -120,10 +123,55 @@ static void add_services(json_object *manager, NodeLoss *loss)
                         add_guest(loss, strchr(sid, ':') + 1);
 }
 
-/* Continues `stored` if it is about the same loss, and otherwise begins the record of a new one. */
-static void resume_loss(const Observation *o, json_object *stored, const char *boot, uint64_t resources_ns)
+/*
+ * Adds the guests whose configurations have been in that folder since before the loss. A move renews the file's time
+ * in pmxcfs. In clusterfs it renews only the folder's, which counts in the moment after the loss.
+ */
+static void add_old_guests_in(const Observation *o, const char *folder)
 {
-        const uint64_t agent_s = json_get_uint(o->facts->agent, "timestamp", 0);
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        NodeLoss *loss = &o->facts->loss;
+        const int r = fs_list_dir(folder, &files);
+        FsSeen changed = { 0 };
+
+        loss->has_gap |= r < 0 && r != -ENOENT;
+        if (!o->is_late && fs_look(folder, &changed) >= 0 && changed.mtime_ns / NSEC_PER_SECOND >= loss->left_s)
+                return;
+        VEC_EACH (file, &files) {
+                AUTO(freep) char *path = xasprintf("%s/%s", folder, *file);
+                AUTO(freep) char *vmid = xstrndup(*file, strcspn(*file, "."));
+                FsSeen seen = { 0 };
+
+                if (!str_ends_with(*file, ".conf"))
+                        continue;
+                if (fs_look(path, &seen) < 0 || seen.mtime_ns / NSEC_PER_SECOND < loss->left_s)
+                        strlist_append(&loss->old_guests, vmid);
+        }
+}
+
+static void add_old_guests(const Core *c, const Observation *o)
+{
+        AUTO(freep) char *top = xasprintf("%s/nodes", c->paths.cluster);
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const int r = fs_list_dir(top, &nodes);
+
+        o->facts->loss.has_gap |= r < 0 && r != -ENOENT;
+        VEC_EACH (node, &nodes) {
+                AUTO(freep) char *machines = xasprintf("%s/%s/qemu-server", top, *node);
+                AUTO(freep) char *containers = xasprintf("%s/%s/lxc", top, *node);
+
+                if (str_eq(*node, o->facts->node))
+                        continue;
+                add_old_guests_in(o, machines);
+                add_old_guests_in(o, containers);
+        }
+}
+
+/* Continues `stored` if it is about the same loss, and otherwise begins the record of a new one. */
+static void resume_loss(const Core *c, const Observation *o, json_object *stored, const char *boot,
+                        uint64_t resources_ns)
+{
+        const uint64_t agent_s = json_get_uint(o->facts->agent, "timestamp", 0), lock_s = o->facts->lock_s;
         NodeLoss *loss = &o->facts->loss;
         const bool is_read = stored && !o->is_new && json_struct_read(loss_fields, stored, loss, NULL) >= 0;
 
@@ -137,8 +185,20 @@ static void resume_loss(const Observation *o, json_object *stored, const char *b
                 *loss = (NodeLoss) { .boot = xstrdup(boot), .agent_s = agent_s, .left_s = o->left_s };
                 loss->earliest_s = o->saw_it_leave ? o->left_s - 1 : agent_s + AGENT_ROUND_S;
                 loss->has_gap = o->is_late && resources_ns / NSEC_PER_SECOND > agent_s;
+                add_old_guests(c, o);
         }
+        loss->had_lock |= lock_s + AGENT_ROUND_S >= agent_s && lock_s <= MIN(agent_s + AGENT_ROUND_S, loss->left_s);
         loss->resources_ns = resources_ns;
+}
+
+static bool is_of_last_boot(const Core *c, const HaFacts *f)
+{
+        AUTO(freep) char *path = NULL;
+        FsSeen seen = { 0 };
+
+        if (record_path(&c->paths, &fence_node_record_kind, f->node, &path) < 0 || fs_look(path, &seen) < 0)
+                return false;
+        return seen.mtime_ns / NSEC_PER_SECOND <= json_get_uint(f->agent, "timestamp", 0);
 }
 
 static int observe(Core *c, void *data, struct storaged_error *err)
@@ -157,8 +217,9 @@ static int observe(Core *c, void *data, struct storaged_error *err)
                 f->lock_s = lock_seen.mtime_ns / NSEC_PER_SECOND;
         (void) fs_look(resources, &resources_seen);
         (void) record_load(&c->paths, &fence_node_record_kind, f->node, &self, NULL);
+        f->is_agent_of_last_boot = self && is_of_last_boot(c, f);
         (void) record_load(&c->paths, &node_loss_record_kind, f->node, &stored, NULL);
-        resume_loss(o, stored, json_get_string(self, "boot") ?: "", resources_seen.mtime_ns);
+        resume_loss(c, o, stored, json_get_string(self, "boot") ?: "", resources_seen.mtime_ns);
 
         f->is_readable = read_status(manager, &f->manager) >= 0 && add_resources(resources, &f->loss) >= 0;
         add_services(f->manager, &f->loss);
@@ -285,7 +346,10 @@ static int follow_node(Job *j, void *node, struct storaged_error *err)
 
         if (gone_usec == 0)
                 return 0;
-        if (!is_fenced_by_ha(j, node) || json_get_uint(get_notes(c, node), "told-dlm", 0) == gone_usec)
+        /* Without HA, one observation is enough: it notes which guests were on the other nodes. */
+        if (!is_fenced_by_ha(j, node))
+                return may_have_pve_ha(c) ? BACKGROUND_E_AGAIN : 0;
+        if (json_get_uint(get_notes(c, node), "told-dlm", 0) == gone_usec)
                 return BACKGROUND_E_AGAIN;
         JSON_SET(get_notes(c, node), J_UINT("told-dlm", gone_usec));
         TRY(tell_dlm(j, node, err));
@@ -312,7 +376,7 @@ static void on_members(Core *c, const BackgroundEvent *e)
                         JSON_SET(get_notes(c, m->name), J_BOOL01("online", true), J_BOOL01("new", true));
                 if (get_gone_usec(c, m->name) == 0 || background_task_has(c, &node_background_task, m->name))
                         continue;
-                if (!c->is_passive && may_have_pve_ha(c))
+                if (!c->is_passive)
                         (void) background_task_add(c, &node_background_task, m->name, xstrdup(m->name));
         }
 }
