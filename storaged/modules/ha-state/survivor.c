@@ -5,6 +5,9 @@
  */
 #include "modules/ha-state/survivor.h"
 
+#include <stdio.h>
+
+#include "base/boot-id.h"
 #include "modules/ha-state/store.h"
 #include "wire/json.h"
 #include "wire/volname.h"
@@ -24,7 +27,7 @@ bool ha_can_fence_all(const StrList *can_fence, const StrList *volumes)
 typedef struct Inquiry {
         const ProofQuestion *question;
         Evidence *evidence;
-        bool is_of_last_boot; /* the node has activated the volume in the last boot that it has reported */
+        char boot[BOOT_ID_SIZE]; /* the node's last published boot, or "" if the question is about an earlier one */
 } Inquiry;
 
 static int read_node_record(Core *c, void *data, struct storaged_error *err)
@@ -41,7 +44,7 @@ static int read_node_record(Core *c, void *data, struct storaged_error *err)
                 return 0;
         }
         /* The record says nothing about a boot in which the node has not joined HA. */
-        if (in->is_of_last_boot && n.boot_id[0] && !str_eq(q->boot, n.boot_id))
+        if (in->boot[0] && n.boot_id[0] && !str_eq(in->boot, n.boot_id))
                 return 0;
         known = ha_node_get_evidence(&n, q->held ? ha_can_fence_all(&can_fence, q->held)
                                                  : strlist_has(&can_fence, q->storage));
@@ -61,8 +64,11 @@ void ha_add_evidence(Job *j, const ProofQuestion *q, Evidence *e)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const char *last_boot = json_get_string(json_get(job_get_core(j)->node_records, q->node), "boot");
-        Inquiry in = { q, e, last_boot && str_eq(q->boot, last_boot) };
+        const bool is_about_earlier_boot = q->boot && *q->boot && !str_eq(q->boot, last_boot);
+        Inquiry in = { q, e };
 
+        if (last_boot && !is_about_earlier_boot)
+                (void) snprintf(in.boot, sizeof(in.boot), "%s", last_boot);
         if (job_in_io_thread(j, read_node_record, &in, &ignored) < 0)
                 e->is_spared = true;
 }
