@@ -27,6 +27,7 @@ static int add_volume(const Search *s, int resource, const char *volid)
         VEC_APPEND(&s->inventory->ha_volumes, (HaVolume) { 0 });
         added = &s->inventory->ha_volumes.items[s->inventory->ha_volumes.n - 1];
         added->is_of_unit = section->type == HA_TYPE_UNIT;
+        added->is_managed = ha_store_is_managed(s->store, resource);
         added->is_changing_nodes = record->state == HA_STATE_MIGRATE || record->state == HA_STATE_RELOCATE ||
                                    record->state == HA_STATE_FENCE || record->state == HA_STATE_RECOVERY;
         str_assign(&added->volid, volid);

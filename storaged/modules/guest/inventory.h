@@ -19,6 +19,7 @@ typedef struct HaVolume {
         char *name;  /* the name of the resource's domain or unit */
         char *owner; /* the node that owns the resource, or "" */
         bool is_of_unit, is_changing_nodes;
+        bool is_managed; /* otherwise the guest's definition is not published, and may have changed since */
 } HaVolume;
 
 /* A list of guests with their disk references. A zeroed struct is an empty inventory. */

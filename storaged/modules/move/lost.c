@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/nodes/releases.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
 #include "modules/guest/domain/definitions.h"
@@ -34,7 +35,7 @@ static int find_owner(Job *j, const char *volid, enum guest_owner *ret, struct s
         g = inventory_find_configured(&recorded, volid, NULL);
         *ret = g ? g->owner : GUEST_NONE;
         VEC_EACH (volume, &recorded.ha_volumes)
-                if (!g && !volume->is_of_unit)
+                if (!g && !volume->is_of_unit && volume->is_managed)
                         *ret = GUEST_LIBVIRT;
         return 0;
 }
@@ -119,11 +120,13 @@ static int finish_move(Job *j, LostMove *l, struct storaged_error *err)
 /*
  * Whether a move that had begun to switch may be undone now. It is undone only for a guest that needs the source,
  * because the lost node may have changed a definition of its own. After a node's removal, the configuration may have
- * been restored or may belong to another guest, so the administrator has to choose.
+ * been restored or may belong to another guest, so the administrator has to choose. So it is with an
+ * older release, which would not accept the choice when its node returns.
  */
 static bool may_undo_switch(const Core *c, const LostMove *l)
 {
-        return volid_is_same(l->settling->volid, l->disk.from) && membership_find(c->members, l->node);
+        return volid_is_same(l->settling->volid, l->disk.from) && membership_find(c->members, l->node) &&
+               release_is_current(c, l->node);
 }
 
 static int settle_source(Job *j, LostMove *l, const VolumeMoveState *source, struct storaged_error *err)
