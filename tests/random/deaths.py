@@ -63,7 +63,7 @@ ON_DIRECTORIES = (
     Row("snapshot", "pve chain pve-ha", "start", "qm-snapshot", phases(
         "dir.snapshot.created dir.snapshot.linked qm.created-a qm.switched-a qm.continued")),
     Row("merge", "pve chain pve-ha", WRITES_AFTER_A_SNAPSHOT, "qm-merge", phases(
-        "qm.ready-a qm.switched-a dir.chain.renaming qm.dropped-a qm.switched-b")),
+        "qm.ready-a qm.switched-a dir.chain.before qm.dropped-a qm.switched-b")),
     Row("rollback", "pve chain pve-ha", WRITES_AFTER_A_SNAPSHOT + "; stop", "qm-rollback", phases(
         "dir.rollback.created qm.rolled-back-a dir.rollback.created@2 qm.rolled-back-b")),
     Row("export", "pve raw pve-ha", "", "export", (COPYING,)),
