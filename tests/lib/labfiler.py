@@ -1,13 +1,23 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What the stories of SMB and GlusterFS share. Their storage is called nas."""
+import itertools
+from pathlib import Path
+
 from harness import wait_until
 from labguest import Guest
+from labkit import libvirt
 from labtarget import SLOW, TargetStory
 
 PATH = "/mnt/pve/nas"
 VOLUME, FILE = "nas:100/vm-100-disk-0.raw", f"{PATH}/images/100/vm-100-disk-0.raw"
 ONE_NODE = ("--nodes", "1", "--luns", "0", "--lock", "none", "--storaged", "--layer", "filers")
+TWO_NODES = ("--nodes", "2", "--cluster", "--memory", "1G", *ONE_NODE[2:])
 THREE_NODES = ("--nodes", "3", "--cluster", *ONE_NODE[2:])
+DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
+<name>web</name><memory unit='MiB'>16</memory><os><type arch='x86_64' machine='pc'>hvm</type></os><devices>{disk}
+<serial type='file'><source path='/run/web.counts' append='on'/></serial>
+<controller type='usb' model='none'/><memballoon model='none'/></devices>
+<qemu:capabilities><qemu:del capability='cpu-unavailable-features'/></qemu:capabilities></domain>"""
 
 
 class FilerStory(TargetStory):
@@ -94,6 +104,32 @@ class FilerStory(TargetStory):
         self.sh("pvesm alloc nas 100 '' 4M")
         self.check_migration(VOLUME, FILE)
         self.sh(f"pvesm free {VOLUME}", 2)
+
+    def libvirt_guest_migrates(self):
+        """The guest counts on its disk once a second (tests/lab/witness.S), also after a restart, which reads the last number."""
+        def counts():
+            """Each node has its own file, because two nodes can't append to one in the lab's share."""
+            return [int(word) for n in (1, 2) for word in self.sh("touch /run/web.counts; od -An -v -tu1 /run/web.counts", n).split()]
+
+        def check_writes():
+            enough = len(counts()) + 3
+            wait_until(lambda: len(counts()) > enough, "the guest writes", 300, 2)
+            self.assertLessEqual({(b - a) % 256 for a, b in itertools.pairwise(counts())}, {0, 1})
+
+        libvirt.up(self.lab)  # first, so that the share is mounted for libvirt's user
+        self.sh(self.ADD)
+        for n in 1, 2:
+            self.wait_state("active", n=n)
+        self.sh(f"pvesm alloc nas 100 '' 4M; qemu-io -f raw -c 'write -q -s /share/witness.img 0 1k' -c 'write -q -P 18 508 1' {FILE}")
+        Path(self.lab.share, "web.xml").write_text(DOMAIN.format(disk=self.sh(f"pvesm guest disk-xml {VOLUME}")), encoding="utf-8")
+        self.sh("virsh define /share/web.xml; pvesm guest start web", timeout=600)
+        check_writes()
+        self.sh("pvesm guest migrate web n2 --online", timeout=600)
+        check_writes()
+        self.refused(f"pvesm activate {VOLUME}", "n2")
+        self.sh("pvesm guest stop web; pvesm guest start web", 2, timeout=600)
+        check_writes()
+        self.sh(f"pvesm guest stop web; virsh undefine web; pvesm free {VOLUME}", 2, timeout=600)
 
     def move_and_drain(self):
         self.add_local_storage()

@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
 from labcase import LabCase
-from labfiler import FILE, ONE_NODE, PATH, THREE_NODES, FilerStory
+from labfiler import FILE, ONE_NODE, PATH, THREE_NODES, TWO_NODES, FilerStory
 from laboracle import Oracle, finds
 from labtarget import SLOW
 from labkit import cluster
@@ -194,6 +194,13 @@ class Cluster(CifsCase):
     def test_story(self):
         self.cluster_story()
         self.refused("pvesm set nas --password mistyped", "refuses access.*nothing was changed")
+
+
+class Libvirt(CifsCase):
+    UP = TWO_NODES
+
+    def test_a_guest_migrates(self):
+        self.libvirt_guest_migrates()
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
 from labcase import LabCase
-from labfiler import FILE, ONE_NODE, THREE_NODES, VOLUME, FilerStory
+from labfiler import FILE, ONE_NODE, THREE_NODES, TWO_NODES, VOLUME, FilerStory
 from labguest import GUEST
 from laboracle import Oracle, finds
 from labtarget import SLOW
@@ -156,6 +156,13 @@ class Cluster(GlusterCase):
 
     def test_story(self):
         self.cluster_story()
+
+
+class Libvirt(GlusterCase):
+    UP = TWO_NODES
+
+    def test_a_guest_migrates(self):
+        self.libvirt_guest_migrates()
 
 
 if __name__ == "__main__":
