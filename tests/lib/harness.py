@@ -46,6 +46,7 @@ UNDERSCORED = ("is_mountpoint", "target_node")  # parameters that are written so
 KiB, MiB, GiB = 1 << 10, 1 << 20, 1 << 30
 KEPT = os.path.join(BUILD, "test-failures")
 AS_UNIT = os.environ.get("STORAGED_AS_UNIT") == "1"  # every storaged under the limits of its unit file
+os.environ["STORAGED_ABORT_ON_BUG"] = "1"  # for every daemon that a test starts
 
 libc = ctypes.CDLL(None, use_errno=True)
 
@@ -506,6 +507,8 @@ class DaemonTest(OnTime, unittest.TestCase):
             with contextlib.suppress(OSError):
                 if "ERROR: AddressSanitizer" in d.log or "runtime error:" in d.log or "LeakSanitizer" in d.log:
                     problem = problem or AssertionError(f"a sanitizer speaks in {d.log_path}:\n" + d.log[-4000:])
+                if "broken invariant: " in d.log:
+                    problem = AssertionError(f"an invariant was broken, see {d.log_path}:\n" + d.log[-2000:])
         if problem:
             raise problem
 

@@ -176,7 +176,7 @@ def nothing_has_changed(w, before):
 
 
 def nothing_has_crashed(site):
-    if found := re.search(r"^.*(ERROR: \w+Sanitizer|runtime error:|Assertion .* failed).*(\n.*){0,12}", site.logs(), re.M):
+    if found := re.search(r"^.*(ERROR: \w+Sanitizer|runtime error:|Assertion .* failed|broken invariant: ).*(\n.*){0,12}", site.logs(), re.M):
         raise Violation("no-crash", found[0])
 
 

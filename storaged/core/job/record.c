@@ -12,6 +12,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/digest.h"
+#include "base/invariant.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "wire/json-literal.h"
@@ -252,26 +253,30 @@ static int write_file(const char *path, const char *text, const Fence *fence)
         return fs_write_fenced(path, text, len, 0600, fence);
 }
 
-/* Returns the text of the record's file, or NULL if memory is short. */
-static char *format(const RecordKind *kind, json_object *record)
+/* Makes the text of the record's file. Refuses a record that its readers would take for a damaged one. */
+static int format(const RecordKind *kind, const char *name, json_object *record, char **ret, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         if (!record)
-                return NULL;
+                return error_oom(err);
         if (kind->version && !json_get(record, "version"))
                 JSON_SET(record, J_INT("version", kind->version));
+        if (!is_valid(kind, name, record))
+                return invariant_refuse(name ?: kind->path, "the record could not be read again", err);
         jsonw_tree(&b, record);
         if (kind->flags & RECORD_NEWLINE)
                 strbuf_addc(&b, '\n');
-        return strbuf_take(&b);
+        *ret = strbuf_take(&b);
+        return *ret ? 0 : error_oom(err);
 }
 
 int record_store_file(const RecordKind *kind, const char *path, json_object *record, const Fence *fence)
 {
-        AUTO(freep) char *text = format(kind, record);
+        AUTO(freep) char *text = NULL;
 
-        return text ? write_file(path, text, fence) : -ENOMEM;
+        TRY(format(kind, NULL, record, &text, NULL));
+        return write_file(path, text, fence);
 }
 
 int record_store_text(const Paths *p, const RecordKind *kind, const char *name, const char *text, const Fence *fence,
@@ -288,9 +293,10 @@ int record_store_text(const Paths *p, const RecordKind *kind, const char *name, 
 int record_store(const Paths *p, const RecordKind *kind, const char *name, json_object *record, const Fence *fence,
                  struct storaged_error *err)
 {
-        AUTO(freep) char *text = format(kind, record);
+        AUTO(freep) char *text = NULL;
 
-        return text ? record_store_text(p, kind, name, text, fence, err) : error_oom(err);
+        TRY(format(kind, name, record, &text, err));
+        return record_store_text(p, kind, name, text, fence, err);
 }
 
 int record_remove(const Paths *p, const RecordKind *kind, const char *name, const Fence *fence,
@@ -518,9 +524,10 @@ static int change(Job *j, const RecordKind *kind, const char *name, const char *
 int job_record_write(Job *j, const RecordKind *kind, const char *name, json_object *record, const ClusterLock *lock,
                      struct storaged_error *err)
 {
-        AUTO(freep) char *text = format(kind, record);
+        AUTO(freep) char *text = NULL;
 
-        return text ? change(j, kind, name, text, lock, err) : error_oom(err);
+        TRY(format(kind, name, record, &text, err));
+        return change(j, kind, name, text, lock, err);
 }
 
 int job_record_write_text(Job *j, const RecordKind *kind, const char *name, const char *text, const ClusterLock *lock,

@@ -243,6 +243,7 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
         struct storaged_error why = STORAGED_ERROR_INIT;
         VolumeRecords *records = v->records;
         const Lease before = records->lease;
+        const enum records_part part = step == ACCESS_TAKE_OVER ? RECORDS_TAKEOVER : RECORDS_LEASE;
         char boot[BOOT_ID_SIZE] = "";
         bool is_inactive = true, has_changed;
         int r = 0;
@@ -264,7 +265,7 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
                 has_changed = true;
         }
         if (note_process(v) || has_changed || step != ACCESS_GRANT)
-                r = job_store_records(j, records, RECORDS_LEASE, v->lock, err);
+                r = job_store_records(j, records, part, v->lock, err);
         if (r < 0)
                 return r;
         r = check_unseen_holders(j, v, step, err);
@@ -282,7 +283,7 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
                         "volume '%s': its storage refuses to activate it here; the lease goes back to node '%s': %s",
                         v->volid, before.node, err->text);
         records->lease = before;
-        if (job_store_records(j, records, RECORDS_LEASE, v->lock, &why) < 0)
+        if (job_store_records(j, records, part, v->lock, &why) < 0)
                 log_error("%s", why.text);
         return r;
 }

@@ -11,6 +11,7 @@
 #include <assert.h>
 
 #include "base/boot-id.h"
+#include "base/invariant.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "core/nodes/fenced.h"
@@ -225,6 +226,8 @@ static int load_leases(Core *c, void *data, struct storaged_error *err)
                 if (r >= 0)
                         r = load_lease(c, v, id, err);
         v->lease.is_unsynced |= lease_holds(&v->lease, c->node) && !was_holder(&v->ids[v->home], c->node);
+        v->stored_holders = lease_get_holders(&v->lease);
+        v->stored_ticket = v->ticket;
         return r;
 }
 
@@ -314,6 +317,27 @@ typedef struct Storing {
         Fence fence;
 } Storing;
 
+static bool is_lease(enum records_part part)
+{
+        return part == RECORDS_LEASE || part == RECORDS_TAKEOVER;
+}
+
+static const char *find_broken_invariant(const VolumeRecords *v, enum records_part part, const char *here)
+{
+        const LeaseHolders next = lease_get_holders(&v->lease);
+
+        switch (part) {
+        case RECORDS_LEASE:
+                return invariant_of_lease(&v->stored_holders, &next, &v->stored_ticket, here);
+        case RECORDS_TAKEOVER:
+                return invariant_of_takeover(&v->stored_holders, &next, here);
+        case RECORDS_TICKET:
+                return invariant_of_ticket(&v->stored_ticket, &v->ticket, &v->lease, here);
+        default:
+                return NULL;
+        }
+}
+
 /*
  * Returns whether `node` should be listed as a holder in the lease file for `id`. Other nodes stay under the ids that
  * they chose, because an earlier release would never remove itself from any other file.
@@ -380,7 +404,7 @@ static int store(Core *c, void *data, struct storaged_error *err)
 
         if (r < 0)
                 return error_set(err, r, "volume '%s': %s", v->volid, why.text);
-        if (s->part == RECORDS_LEASE)
+        if (is_lease(s->part))
                 return store_lease(c, s, err);
         if (s->part == RECORDS_TICKET)
                 return store_ticket(c, s, err);
@@ -403,10 +427,13 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
                       struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *broken = find_broken_invariant(v, part, job_get_core(j)->node);
         Storing s = { v, part };
         int r;
 
         assert(lock);
+        if (broken)
+                return invariant_refuse(v->volid, broken, err);
         if (part == RECORDS_NO_MOVE_STATE)
                 return remove_move_states(j, v, lock, err);
         r = cluster_lock_prove(lock, &s.fence, &why);
@@ -414,6 +441,10 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
                 return error_set(err, r, "volume '%s': %s", v->volid, why.text);
         r = job_in_io_thread(j, store, &s, err);
         fence_deinit(&s.fence);
+        if (r >= 0 && is_lease(part))
+                v->stored_holders = lease_get_holders(&v->lease);
+        if (r >= 0 && part == RECORDS_TICKET)
+                v->stored_ticket = v->ticket;
         report_ticket(job_get_core(j), v);
         return r;
 }

@@ -4,6 +4,7 @@
  * Gives access to a volume's lease, migration ticket and move state, under all ids that its storage has or had
  * (core/storage/storage-aliases.h).
  */
+#include "core/volume/invariants.h"
 #include "core/volume/operation-lock.h"
 #include "core/volume/move-state.h"
 #include "core/volume/ticket.h"
@@ -26,6 +27,9 @@ typedef struct VolumeRecords {
         char volid[VOLID_MAX]; /* as the caller gave it */
         Lease lease;
         Ticket ticket;
+        /* What was last read or written. A write is checked against it; see invariants.h. */
+        LeaseHolders stored_holders;
+        Ticket stored_ticket;
         struct {
                 enum volume_move_phase state;
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
@@ -73,6 +77,7 @@ int job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, struct stor
 
 enum records_part {
         RECORDS_LEASE,
+        RECORDS_TAKEOVER, /* the lease, taken from other nodes with proof, or given back to them */
         RECORDS_TICKET,
         RECORDS_SHARED_DISK,
         RECORDS_NO_MOVE_STATE, /* removes the move states that were found */
@@ -80,7 +85,7 @@ enum records_part {
 
 /*
  * Stores the record that `part` selects, such as the lease, with its content in `v`. Writes nothing if the volume's
- * lock was lost.
+ * lock was lost, or if the change breaks an invariant.
  */
 int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const ClusterLock *lock,
                       struct storaged_error *err);

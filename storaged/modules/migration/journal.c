@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/fault.h"
+#include "base/invariant.h"
 #include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/record-kinds.h"
@@ -135,6 +136,22 @@ int migration_find(const Core *c, const char *name, Migration *ret, struct stora
         return 0;
 }
 
+bool migration_may_follow(enum migration_state from, enum migration_state to)
+{
+        static const unsigned successors[MIGRATION_STATE_MAX] = {
+                /* The target begins with a copy of the source's journal. */
+                [MIGRATION_SENDING] = 1u << MIGRATION_HANDING | 1u << MIGRATION_ABORTING | 1u << MIGRATION_WAITING,
+                [MIGRATION_HANDING] = 1u << MIGRATION_ABORTING,
+                [MIGRATION_ABORTING] = 1u << MIGRATION_RESTORING,
+                [MIGRATION_WAITING] = 1u << MIGRATION_RESUMING,
+                [MIGRATION_RESUMING] = 1u << MIGRATION_COMMITTING,
+                [MIGRATION_COMMITTING] = 1u << MIGRATION_SETTLING,
+                [MIGRATION_SETTLING] = 1u << MIGRATION_TAKEN,
+        };
+
+        return from == to || (successors[from] & 1u << to);
+}
+
 int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err)
 {
         Migration next = *m;
@@ -142,6 +159,8 @@ int migration_enter(const Core *c, Migration *m, enum migration_state state, str
         char point[48];
         int r;
 
+        if (!migration_may_follow(m->state, state))
+                return invariant_refuse(m->name, "a migration skips a state, or goes back", err);
         next.state = state;
         record = migration_to_json(&next);
         if (!record)

@@ -75,6 +75,8 @@ void migrations_deinit(Migrations *l);
 int migration_from_json(json_object *o, Migration *ret, struct storaged_error *err);
 /* Returns the journal as new JSON, or NULL if memory is short. */
 json_object *migration_to_json(const Migration *m);
+/* Whether a journal in the state `from` may be written in the state `to`. */
+bool migration_may_follow(enum migration_state from, enum migration_state to);
 bool migration_is_outgoing(const Migration *m);
 /*
  * Returns true if the migration controls the guest. Nothing else may then start the guest, or commit or abort the

@@ -8,6 +8,7 @@
 #include <sys/random.h>
 
 #include "base/alloc.h"
+#include "base/invariant.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "core/job/record.h"
@@ -248,6 +249,7 @@ int move_from_json(json_object *o, Move **ret)
                 if (m->state == MOVE_RECONCILED && d->live == SIDE_UNKNOWN)
                         return -EBADMSG;
         }
+        m->stored_state = m->state;
         *ret = TAKE(m);
         return 0;
 }
@@ -271,12 +273,29 @@ json_object *move_to_json(const Move *m)
 
 /* --- writing, removing and loading journal files */
 
+const char *move_find_broken_invariant(const Move *m)
+{
+        if (m->state < m->stored_state)
+                return "a move goes back to an earlier state";
+        if (m->state != MOVE_RECONCILED)
+                return NULL;
+        MOVE_EACH_DISK (d, m)
+                if (d->live == SIDE_UNKNOWN || !move_disk_get_volid(d, d->live))
+                        return "a settled move does not name the live copy of a disk";
+        return NULL;
+}
+
 int move_save(Job *j, Move *m, struct storaged_error *err)
 {
+        const char *broken = move_find_broken_invariant(m);
         AUTO_JSON *journal = move_to_json(m);
 
         assert(m->n_disks > 0);
-        return job_record_write(j, &move_record_kind, m->id, journal, NULL, err);
+        if (broken)
+                return invariant_refuse(m->disks[0]->from, broken, err);
+        TRY(job_record_write(j, &move_record_kind, m->id, journal, NULL, err));
+        m->stored_state = m->state;
+        return 0;
 }
 
 int move_remove_journal(Job *j, Move *m, struct storaged_error *err)

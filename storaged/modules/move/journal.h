@@ -111,8 +111,9 @@ typedef struct Move {
 
         /* The following members exist only in memory. */
         LIST_ENTRY(Move) entry;
-        const MoveSpec *spec; /* NULL while the move is being recovered */
-        MoveMeter *meter;     /* NULL while the move is being recovered */
+        enum move_state stored_state; /* the state in the journal's file */
+        const MoveSpec *spec;         /* NULL while the move is being recovered */
+        MoveMeter *meter;             /* NULL while the move is being recovered */
         Limit *limit;
 } Move;
 
@@ -150,6 +151,8 @@ int move_from_json(json_object *o, Move **ret);
 /* Returns the journal as a new reference, or NULL if out of memory. */
 json_object *move_to_json(const Move *m);
 
+/* Returns the rule that the journal would break if it were written now, or NULL. Does no I/O. */
+const char *move_find_broken_invariant(const Move *m);
 /* Writes the journal durably, so that it survives a crash. */
 int move_save(Job *j, Move *m, struct storaged_error *err);
 int move_remove_journal(Job *j, Move *m, struct storaged_error *err);

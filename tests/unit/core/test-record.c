@@ -66,6 +66,18 @@ static void a_record_is_stored_with_its_version_and_removed(void **state)
         assert_null(gone);
 }
 
+static void a_record_that_could_not_be_read_again_is_not_stored(void **state)
+{
+        AUTO_JSON *whole = json_tokener_parse(DRAIN "}"), *partial = json_tokener_parse("{\"storage\":\"a\"}");
+
+        (void) state;
+        assert_int_equal(unsetenv("STORAGED_ABORT_ON_BUG"), 0);
+        assert_int_equal(record_store(&paths, &drain_record_kind, "a", partial, FENCE_NONE, NULL), -ENOTRECOVERABLE);
+        assert_int_equal(record_store(&paths, &drain_record_kind, "b", whole, FENCE_NONE, NULL), -ENOTRECOVERABLE);
+        assert_int_equal(record_exists(&paths, &drain_record_kind, "a"), 0);
+        assert_int_equal(record_exists(&paths, &drain_record_kind, "b"), 0);
+}
+
 static void damage_names_the_file_and_the_remedy(void **state)
 {
         static const char *const texts[] = {
@@ -275,6 +287,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 TEST(a_record_is_stored_with_its_version_and_removed),
+                TEST(a_record_that_could_not_be_read_again_is_not_stored),
                 TEST(damage_names_the_file_and_the_remedy),
                 TEST(a_cut_character_leaves_it_readable),
                 TEST(the_limit_holds_on_both_sides),

@@ -8,6 +8,7 @@
 
 #include <sys/un.h>
 
+#include "modules/migration/journal.h"
 #include "modules/migration/relay.h"
 #include "modules/migration/rules.h"
 #include "wire/json.h"
@@ -24,6 +25,19 @@ static void the_source_gives_its_word_only_for_a_migrated_copy(void **state)
         assert_int_equal(JUDGE(.is_active = true, .end = DOMAIN_END_MIGRATED), VERDICT_ABORT);
         for (enum domain_end end = 0; end <= DOMAIN_END_SAVED; end++)
                 assert_int_equal(JUDGE(.end = end), end == DOMAIN_END_MIGRATED ? VERDICT_HAND_OVER : VERDICT_ABORT);
+}
+
+static void a_journal_never_goes_back_or_skips_the_confirmation(void **state)
+{
+        (void) state;
+        for (enum migration_state from = 0; from < MIGRATION_STATE_MAX; from++)
+                for (enum migration_state to = 0; to < from; to++)
+                        assert_false(migration_may_follow(from, to));
+        assert_true(migration_may_follow(MIGRATION_HANDING, MIGRATION_ABORTING));
+        assert_true(migration_may_follow(MIGRATION_WAITING, MIGRATION_WAITING));
+        assert_false(migration_may_follow(MIGRATION_HANDING, MIGRATION_RESTORING));
+        assert_false(migration_may_follow(MIGRATION_WAITING, MIGRATION_COMMITTING));
+        assert_false(migration_may_follow(MIGRATION_RESTORING, MIGRATION_WAITING));
 }
 
 static void a_guest_that_somebody_has_stopped_stays_stopped(void **state)
@@ -98,6 +112,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_source_gives_its_word_only_for_a_migrated_copy),
+                cmocka_unit_test(a_journal_never_goes_back_or_skips_the_confirmation),
                 cmocka_unit_test(a_guest_that_somebody_has_stopped_stays_stopped),
                 cmocka_unit_test(options_override_datacenter_cfg),
                 cmocka_unit_test(the_target_has_one_address_in_the_network),

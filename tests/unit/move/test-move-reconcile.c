@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "modules/guest/agent.h"
 #include "modules/move/parts.h"
@@ -320,6 +321,22 @@ static void stored_journals_settle_as_they_did(void **state)
         }
 }
 
+static void journal_never_goes_back_or_settles_without_a_live_copy(void **state)
+{
+        AUTO(move_freep) Move *m = crash("switching", GUEST_NAMES_FROM, "");
+
+        (void) state;
+        assert_null(move_find_broken_invariant(m));
+        m->state = MOVE_COPYING;
+        assert_string_equal(move_find_broken_invariant(m), "a move goes back to an earlier state");
+        m->state = MOVE_RECONCILED;
+        assert_non_null(move_find_broken_invariant(m));
+        m->disks[0]->live = SIDE_TO;
+        assert_null(move_find_broken_invariant(m));
+        str_assign(&m->disks[0]->to, NULL);
+        assert_non_null(move_find_broken_invariant(m));
+}
+
 static void journal_that_does_not_say_enough_is_refused(void **state)
 {
 #define DISK "{'id':'100','storage':'bb','from':'" FROM "'}"
@@ -348,6 +365,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(stored_journals_keep_their_members, play_setup, play_teardown),
                 cmocka_unit_test_setup_teardown(stored_journals_settle_as_they_did, play_setup, play_teardown),
+                cmocka_unit_test_setup_teardown(journal_never_goes_back_or_settles_without_a_live_copy, play_setup,
+                                                play_teardown),
                 cmocka_unit_test_setup_teardown(journal_that_does_not_say_enough_is_refused, play_setup, play_teardown),
                 cmocka_unit_test_setup_teardown(before_the_switch_the_source_is_released_first, play_setup,
                                                 play_teardown),
