@@ -211,10 +211,9 @@ class Dir(DaemonTest):
         vol = self.qcow2()
         self.do("POST", "snapshot", volume=vol, snapname="aa")
         r = self.d.request("POST", self.at + "/template", {"volume": vol, "sync": 1})
-        if r.status == 200:
-            self.assertEqual(self.d.volids("st"), [r.data])
-        else:
-            self.assertEqual(self.d.volids("st"), [vol])
+        self.assertIn("has snapshots; delete them before making it a template", self.refused(r, 409).message)
+        self.assertEqual(self.d.volids("st"), [vol])
+        self.assertIn("aa", self.d.pvesm("snapshots", vol).out)
 
     def test_resize_raw_and_qcow2(self):
         raw, qcow2 = self.d.alloc("st", 100, "", "1M"), self.d.alloc("st", 100, "vm-100-q.qcow2", "1M")
@@ -338,9 +337,10 @@ class Dir(DaemonTest):
     def test_notes_are_listed(self):
         name = "backup/vzdump-qemu-100-2026_01_01-10_00_00.vma"
         open(f"{self.path}/dump/{name.split('/')[1]}", "wb").close()
-        self.d.put(self.d.at("st", "/content/" + name), notes="a\nb")
+        self.d.put(self.d.at("st", "/content/" + name), notes="first line\nsecond line")
         row = self.d.content("st")[0]
-        self.assertTrue(row["notes"].startswith("a"))
+        self.assertEqual(row["notes"], "first line")
+        self.assertEqual(self.d.get(self.d.at("st", "/content/" + name))["notes"], "first line\nsecond line")
         self.assertEqual(row["vmid"], 100)
 
     def test_qcow2_with_an_evil_backing_file_reveals_nothing(self):

@@ -103,10 +103,16 @@ class Trial(DaemonTest):
                 self.assertLessEqual(set(scan["params"]), {p["name"] for p in declared["params"]})
                 self.assertLessEqual(set(scan["params"].values()), shown)
 
-    def test_a_plugin_without_a_trial_is_not_activated(self):
-        row, = self.trial(type="example", path=self.tmp + "/example")["nodes"]
-        self.assertNotEqual(row.get("tried"), "write")
-        self.assertFalse(os.path.exists(self.tmp + "/example"))
+    def test_a_trial_does_not_activate_the_storage(self):
+        """The example plugin creates its directory when it is activated, and writes nothing in a trial."""
+        path = self.tmp + "/example"
+        verdict = self.trial(type="example", path=path)
+        row, = verdict["nodes"]
+        self.assertEqual((verdict["ok"], row["ok"], row["tried"]), (1, 1, "read"))
+        self.assertFalse(os.path.exists(path))
+        self.d.post("/storage", storage="st", type="example", path=path)
+        self.d.settled("st", "active")
+        self.assertTrue(os.path.isdir(path))
 
 
 @needs_root()
