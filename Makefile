@@ -13,6 +13,11 @@ WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointe
 HARDEN := -fstack-protector-strong -D_FORTIFY_SOURCE=2 -fPIC
 comma := ,
 SAN := $(if $(filter 1,$(ASAN)),-fsanitize=address$(comma)undefined -fno-omit-frame-pointer -U_FORTIFY_SOURCE)
+# The build of `tools/test --quick` compiles in half the time. Fortified functions and the limit on stack frames need the optimizer.
+ifeq ($(SUFFIX),quick)
+OPT := -O0
+HARDEN := $(filter-out -D_FORTIFY_SOURCE=%,$(HARDEN))
+endif
 # With sanitizers, -O2 takes three times as long to compile, and removes accesses that they would have checked.
 OPT ?= $(if $(SAN),-O0,-O2)
 # The sanitizers' reports need only line numbers, which saves a quarter of the time. For a debugger, build with DEBUG_INFO=-g.
@@ -22,8 +27,14 @@ VERSION := $(shell sed -n '1s/^storaged .\([0-9.]*\).*/\1/p' debian/changelog)
 CPPFLAGS_OURS := -D_GNU_SOURCE -DSTORAGED_VERSION='"$(VERSION)"' -Istoraged/include
 CFLAGS_OURS := -std=gnu17 $(OPT) $(DEBUG_INFO) $(WARN) $(HARDEN) $(SAN) -fvisibility=hidden -ffunction-sections -fdata-sections -MMD -MP
 LDFLAGS_OURS := -Wl,-z,relro,-z,now,--gc-sections,--as-needed $(SAN)
-# That build links 200 test programs, for which gold needs less than half the time.
-LDFLAGS_OURS += $(if $(SAN),$(if $(shell command -v ld.gold),-fuse-ld=gold))
+# The gate sets AS_PACKAGED=1, and so tests the code that debian/rules compiles. Unlike there, a warning stays an error.
+ifeq ($(AS_PACKAGED)$(SAN),1)
+package_flags = $(filter-out -g -ffile-prefix-map=%,$(shell DEB_BUILD_MAINT_OPTIONS=hardening=+all dpkg-buildflags --get $(1)))
+CFLAGS_OURS += $(call package_flags,CPPFLAGS) $(call package_flags,CFLAGS)
+LDFLAGS_OURS += $(call package_flags,LDFLAGS)
+endif
+# The sanitized and the quick build link 200 test programs, for which gold needs less than half the time.
+LDFLAGS_OURS += $(if $(SAN)$(filter quick,$(SUFFIX)),$(if $(shell command -v ld.gold),-fuse-ld=gold))
 # These halve the cost of starting and ending a sanitized program, which then has less data to relocate and to scan for leaks.
 LDFLAGS_PROGRAM := $(if $(SAN),-no-pie $(if $(findstring clang,$(CC)),,-static-libubsan))
 
@@ -85,7 +96,7 @@ deps: ## install what building and testing needs (Debian 12 or 13, root)
 	$(Q)./tools/deps
 
 # Jobs run on small stacks: core/job/job.h.
-$(B)/obj/storaged/core/%.o $(B)/obj/storaged/modules/%.o $(B)/obj/storaged/access/%.o: CFLAGS_OURS += $(if $(SAN),,-Wframe-larger-than=8192)
+$(B)/obj/storaged/core/%.o $(B)/obj/storaged/modules/%.o $(B)/obj/storaged/access/%.o: CFLAGS_OURS += $(if $(SAN)$(filter -O0,$(OPT)),,-Wframe-larger-than=8192)
 # tools/gdb-fibers.py needs the types of jobs.
 $(B)/obj/storaged/core/job/%.o: CFLAGS_OURS += $(if $(SAN),,$(filter-out $(DEBUG_INFO),-g))
 $(B)/obj/storaged/%.o: storaged/%.c

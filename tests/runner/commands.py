@@ -10,7 +10,7 @@ import sys
 from .jobs import Job
 from .parts import COMMANDS, GATE, Part, selectors
 
-PLAIN, SANITIZED = "build", "build-asan"
+PLAIN, SANITIZED, QUICK = "build", "build-asan", "build-quick"
 # What a need makes. Images come first: they wait for the network while the compiler runs.
 GOALS = {"lab": "lab-node", "ceph": "lab-ceph", "systemd": "lab-systemd", "debian": "other-debian-root", "web": "web web-types",
          "filers": "lab-filers", "zfs": "lab-zfs", "nvme": "lab-nvme", "npm": "web-types", "0.2.0": "release-0.2.0",
@@ -47,6 +47,12 @@ def make(parts: list[Part], lanes: int) -> bool:
                for stage in stages)
 
 
+def make_quick(parts: list[Part], lanes: int) -> bool:
+    """Builds all these parts in one unoptimized build."""
+    goals = ["all", "contract-binaries", *(f"{QUICK}/tests/{part.name}" for part in parts if part.is_c)]
+    return subprocess.run(["make", "-s", f"-j{lanes}", "SUFFIX=quick", *goals], stdin=subprocess.DEVNULL, check=False).returncode == 0
+
+
 @functools.cache
 def isolation() -> list[str]:
     """The beginning of a command that gets a process namespace. Unit tests also run where that is not allowed."""
@@ -61,7 +67,8 @@ def job(part: Part, build: str, table: list[Part], valgrind: bool = False) -> Jo
     if part.name in COMMANDS:
         argv = COMMANDS[part.name].split()
         if argv[0] == "make":
-            argv[:1] = [*os.environ.get("STORAGED_MAKE", f"make ASAN={int(build == SANITIZED)}").split(), "--no-print-directory"]
+            setting = "SUFFIX=quick" if build == QUICK else f"ASAN={int(build == SANITIZED)}"
+            argv[:1] = [*os.environ.get("STORAGED_MAKE", f"make {setting}").split(), "--no-print-directory"]
     elif part.name.startswith("fuzz/"):
         argv = [f"{build}/tests/{part.name}", *sorted(glob.glob(f"tests/fuzz/corpus/{part.name.removeprefix('fuzz/fuzz-')}/*"))]
     elif part.is_c:

@@ -13,8 +13,9 @@ ALWAYS, SOAK = "always", "soak"
 GATE = {ALWAYS, "1"}  # the tiers that every commit must pass: one with sanitizers, one without
 GATE_BUDGET, CHECK_BUDGET = 1650, 18500  # CPU seconds
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd", "site"}
-NEEDS = IMAGES | {"release", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian",
-                  "lintian", "backup", "alone", "idle", "once"}
+MARKS = {"once", "quick", "wide"}  # they stand among the needs, but ask for nothing
+NEEDS = IMAGES | MARKS | {"release", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian",
+                          "lintian", "backup", "alone", "idle"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",
@@ -29,7 +30,8 @@ COMMANDS = {  # parts that are no file
     "random/deaths": "tests/random/run --deaths --jobs 4",
     "random/deaths-sample": "tests/random/run --jobs 3 --deaths move.at=.*pivot;.split|merge.at=qm.switched-a;.power|qm.waiting;.power-cut;",
     "random/lab-deaths": "tests/random/run --deaths --lab",
-    "random/known": "tests/random/run --known --mended --jobs 6",
+    "random/known": "tests/random/run --known",
+    "random/mended": "tests/random/run --mended --jobs 4",
     "random/lab": "tests/random/run --lab --seed 1 --operations 25",
     "random/lab-year": "tests/random/run --year --lab",
     "random/lab-model": "tests/random/run --model nfs nfs-chain thin lvmthin --tours",

@@ -3,10 +3,11 @@
 import dataclasses
 import os
 
-from .parts import ALWAYS, Part, closeness, slices, unlisted
+from .parts import ALWAYS, MARKS, Part, closeness, slices, unlisted
 
 COMMIT_BUDGET = 150  # CPU seconds of tests before a commit; building and lint take the rest of three minutes
 CHEAP = 2  # CPU seconds; closer but expensive tests must not crowd these out
+QUICK_UNIT_TEST = 3  # CPU seconds with sanitizers; the simulators and the slow-server tests take longer
 
 
 @dataclasses.dataclass
@@ -20,8 +21,12 @@ def of_tiers(table: list[Part], tiers: set[str]) -> Plan:
     unknown = tiers - {ALWAYS, *map(str, slices(table))}
     if unknown:
         raise ValueError(f"there is no slice {min(unknown)}: use 1 to {len(slices(table))}")
-    return Plan([part for part in table if part.tier in tiers], [part for part in table if part.tier not in tiers],
-                "`tests/run --slice N` runs a slice, `make check` all slices")
+    return Plan([part for part in table if part.tier in tiers])
+
+
+def quick(table: list[Part]) -> Plan:
+    """The unit tests and the parts that are marked as quick. They need only the group `unit` of tools/packages."""
+    return Plan([part for part in table if "quick" in part.needs or (part.is_c and part.tier == ALWAYS and part.seconds <= QUICK_UNIT_TEST)])
 
 
 def covering(table: list[Part], changed: list[str]) -> list[Part]:
@@ -31,12 +36,13 @@ def covering(table: list[Part], changed: list[str]) -> list[Part]:
 
 
 def before_commit(table: list[Part], changed: list[str]) -> Plan:
-    """What covers the change and needs nothing but a build, as far as the budget goes."""
-    plan, seconds = Plan([], advice="`make check-changed` runs them"), 0.0
+    """The project-wide checks. Then what covers the change and needs nothing but a build, as far as the budget goes."""
+    plan = Plan([part for part in table if "wide" in part.needs], advice="`make check-changed` runs them")
+    seconds = sum(part.seconds for part in plan.parts)
     for part in sorted(covering(table, changed), key=lambda part: part.seconds > CHEAP and part.source not in changed):
         if part.name.startswith("lint/") or part.name in (taken.name for taken in plan.parts):
             continue
-        if part.is_lab or part.needs - {"once"} or seconds + part.seconds > COMMIT_BUDGET:
+        if part.is_lab or part.needs - MARKS or seconds + part.seconds > COMMIT_BUDGET:
             plan.left_out.append(part)
         else:
             plan.parts.append(part)

@@ -66,6 +66,17 @@ class Smoke(DomainWords, HaWords, Moves, LabCase):
         self.assertNotIn(source, self.volumes(1, "ibm"))
         self.tell("after", f"every byte is right, after {guest.stop_and_check()} writes")
 
+    def test_2_what_one_node_writes_on_nfs_4_another_reads(self):
+        self.pvesm(1, f"add nfs filer4 --server {nfs.ADDRESSES[2]} --export /vm2 --options vers=4.2 --content images")
+        self.addCleanup(self.pvesm, 1, "remove filer4")
+        self.pvesm(1, "alloc filer4 400 vm-400-disk-0.raw 1M")
+        path = "$(pvesm path filer4:400/vm-400-disk-0.raw)"
+        self.must(1, f"echo shared | dd of={path} conv=notrunc,fsync status=none", timeout=PATIENCE)
+        self.assertEqual(self.volumes(2, "filer4"), ["filer4:400/vm-400-disk-0.raw"])
+        self.pvesm(2, "activate filer4:400/vm-400-disk-0.raw")
+        self.assertEqual(self.must(2, f"head -n 1 {path} && findmnt -no FSTYPE -T {path}", timeout=PATIENCE).split(), ["shared", "nfs4"])
+        self.pvesm(2, "deactivate filer4:400/vm-400-disk-0.raw")
+
     def wait_growth(self, n):
         def size():
             return int(self.must(n, f"blockdev --getsize64 {DEVICE}"))

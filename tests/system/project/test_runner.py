@@ -63,12 +63,23 @@ class Project(DaemonTest):
     def ran(self, *words, rc=0):
         return {line for line in self.call("tests/run", *words, rc=rc).lines if line.startswith("ran ")}
 
-    def test_ci_runs_the_gate_and_names_the_rest(self):
+    def test_ci_runs_the_gate_and_ends_with_its_result(self):
         self.assertEqual(self.ran("ci", "--slice", "2"), {QUICK, HEAVY, LONG})
         r = self.call("tests/run", "ci")
-        self.assertRegex(r.out, r"Left out.*\nslice 2 \(200 CPU s.*system/test_heavy")
+        self.assertNotIn("slice 2", r.out)
         self.assertEqual(r.lines[-1], "2 passed, 0 failed, 0 skipped")
         self.assertIn("there is no slice 3: use 1 to 2", self.call("tests/run", "--slice", "3", rc=1).err)
+
+    def test_quick_runs_the_marked_parts_on_one_build(self):
+        self.write("tests/parts", PARTS.replace("always  -    ", "always  quick"))
+        self.assertEqual(self.ran("quick"), {"ran quick on build-quick at default"})
+        self.assertEqual(self.call("tests/run", "quick", "--packages").lines, ["unit"])
+
+    def test_project_wide_checks_run_before_every_commit(self):
+        self.write("elsewhere.txt", "")
+        self.assertNotIn("system/test_quick", self.call("tests/run", "commit", "--list").out)
+        self.write("tests/parts", PARTS.replace("always  -    ", "always  wide "))
+        self.assertIn("system/test_quick", self.call("tests/run", "commit", "--list").out)
 
     def test_the_time_of_each_phase_is_shown(self):
         self.assertRegex(self.call("tests/run", "ci", "--after", "packages", "5000").out,
