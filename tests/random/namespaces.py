@@ -57,6 +57,7 @@ class Namespaces:
     spacing, first_rounds = SPACING, SLOTS // LANES  # a new disk is full of data
     slowness, gone_after = 1, WATCHDOG_SECONDS
     storages = ("one", "two", "own", "tight")
+    stopwatch = None  # set by the stage
 
     def __init__(self, history, top, kit, builds):
         self.top, self.kit, self.builds = top, kit, builds
@@ -223,7 +224,7 @@ class Namespaces:
         self.power_cut(n)
 
     def power_cut(self, n):
-        with self.power:
+        with self.power, self.stopwatch.keeping_cpu():
             os.kill(self.inits.pop(n), signal.SIGKILL)
             self.holders.pop(n).communicate()
 

@@ -48,9 +48,12 @@ class Player:
 
     def play(self, w, limit):
         self.w = w
+        stopwatch = w.site.stopwatch
+        stopwatch.begin("populate")
         self.w.populate()
         if "pve-ha" in w.history.options:
             qm.add_to_ha(w)
+        stopwatch.begin("checks")
         self.check()
         for step in self.w.history.steps:
             if len(self.played) == limit:
@@ -60,8 +63,10 @@ class Player:
             if step := self.fitted(step):
                 self.played.append(step)
                 self.w.tell(f"## {step}")
-                self.take(step)
+                with stopwatch.phase("faults" if step.verb in VERBS and VERBS[step.verb].is_fault else "operations"):
+                    self.take(step)
                 self.check()
+        stopwatch.begin("end")
         self.finish()
 
     def fitted(self, step):
@@ -148,6 +153,10 @@ class Player:
         self.succeeded.append(step.verb)
 
     def end_disturbances(self, *clients):
+        with self.w.site.stopwatch.phase("recovery"):
+            self.recover(clients)
+
+    def recover(self, clients):
         """Heals the sick node, lets the held step continue, and waits for all steps."""
         w = self.w
         if w.cures:

@@ -20,6 +20,7 @@ from labsite import LabSite
 from model import Violation
 from namespaces import Namespaces
 from player import Player
+from stopwatch import Stopwatch, Times
 from volume_player import VolumePlayer
 from world import Cluster, World
 
@@ -34,6 +35,7 @@ class Outcome:
     were_held: list[str]
     failure: str  # `CHECK: TEXT`, or empty
     transcript: list[str]
+    times: Times
     folder: str = ""  # with the logs and images of a failure
 
     @property
@@ -89,11 +91,14 @@ def perform(order):
         if order["is_verbose"]:
             print(f"{time.monotonic() - begun:6.1f} {transcript[-1]}", file=sys.stderr)
 
+    stopwatch = Stopwatch(has_namespace=not order["is_lab"])
     site = make_site(order, history)
+    site.stopwatch = stopwatch
     player, world = (VolumePlayer(), Cluster) if history.owner == "model" else (Player(order["overlap"] * site.slowness), World)
     try:
         try:
             site.up()
+            stopwatch.begin("operations")
             player.play(world(site, history, tell), order["limit"])
         finally:
             checks.nothing_has_crashed(site)  # it would be the cause of any other failure
@@ -103,9 +108,11 @@ def perform(order):
         failure = "harness: " + traceback.format_exc()
     finally:
         told = list(transcript)
+        stopwatch.begin("end")
         site.down()
+        stopwatch.begin("end")
     return {"played": str(history.with_steps(player.played)), "n_read": player.n_read, "succeeded": player.succeeded,
-            "were_held": player.were_held, "failure": failure, "transcript": told}
+            "were_held": player.were_held, "failure": failure, "transcript": told, "times": stopwatch.times}
 
 
 if __name__ == "__main__":
