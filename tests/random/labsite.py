@@ -78,6 +78,8 @@ class LabSite:
 
     def prepare(self, n):
         self.must(n, f"mkdir -p /run/lock/qemu-server /run/qemu-server; cat /proc/sys/kernel/random/boot_id > /share/boot-n{n}")
+        if "ha" in self.options:
+            self.must(n, "ln -sf /build/ha-manager /usr/local/bin/")
         if "pve-ha" in self.options:
             self.must(n, "ln -sf /bin/false /usr/sbin/qm")
 
