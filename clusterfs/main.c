@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "base/parse.h"
 #include "base/str.h"
+#include "base/test-cluster.h"
 #include "clusterfs/engine/engine.h"
 #include "clusterfs/engine/frame.h"
 #include "clusterfs/fuse/fusefs.h"
@@ -68,7 +69,7 @@ static const char usage[] =
         "  --cache-listings      let the kernel cache listings for stat; see clusterfs(8) for the side effects\n"
         "  --max-size MIB        maximum size of all files together (default 128)\n"
         "  --corosync-conf PATH  Corosync's own configuration file (default /etc/corosync/corosync.conf)\n"
-        "  --lock-timeout SEC    after which a lock that was not renewed may be removed (default 120)\n"
+        "  --lock-timeout SEC    after which a lock that was not renewed may be removed (at least 120, the default)\n"
         "  --verify SEC          how often the members compare their trees (default 3600)\n"
         "  --recover             set a damaged database aside, keep what can be read, and exit\n"
         "  --wire-version MAX[:MIN]  for tests: use only these versions of the protocol\n"
@@ -565,6 +566,23 @@ static int become_daemon(void)
         return fds[1];
 }
 
+/* Holders rely on the usual lifetime. A node that dropped their locks earlier would give a lock two holders. */
+static void limit_lock_timeout(Options *o)
+{
+        const unsigned usual_s = ENGINE_LOCK_USEC / USEC_PER_SEC, wanted_s = (unsigned) o->lock_seconds;
+        AUTO(freep) char *mark = NULL;
+
+        if (wanted_s >= usual_s)
+                return;
+        if (str_printf(&mark, "%s/" TEST_CLUSTER_MARK, o->run) >= 0 && fs_exists(mark) > 0) {
+                log_warning("THIS IS A TEST CLUSTER, because %s exists: locks expire after %u s, which is not safe",
+                            mark, wanted_s);
+                return;
+        }
+        log_warning("--lock-timeout %u is ignored: the holders of locks rely on %u s", wanted_s, usual_s);
+        o->lock_seconds = usual_s;
+}
+
 int main(int argc, char **argv)
 {
         Daemon d = { .options = { .mount = "/etc/pve",
@@ -586,6 +604,7 @@ int main(int argc, char **argv)
         log_open("clusterfs", d.options.is_debug ? LOG_DEBUG : LOG_INFO);
         if (d.options.is_recovery)
                 return recover(&d.options) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+        limit_lock_timeout(&d.options);
         if (!d.options.is_foreground) {
                 ready_fd = become_daemon();
                 if (ready_fd < 0)

@@ -180,6 +180,8 @@ const MessageCode message_codes[] = {
         { "CLOCK_AHEAD", "its clock is {seconds} s ahead of that of '{node}' (to within {error} s)" },
         { "CONFLICT", "files that this node had changed while it was cut off were set aside in {path}" },
         { "LOCK_STALE", "the lock '{name}' was last renewed {seconds} s ago: its owner is gone" },
+        { "TEST_CLUSTER",
+          "{path} marks this node as part of a test cluster, whose locks may expire while they are held" },
         { "LEASE_OF_STRANGER", "'{volume}' is held by node '{node}', which is not a member of the cluster" },
         { "MIGRATION_EXPIRED", "the migration of '{volume}' from '{source}' to '{target}' has expired and was neither "
                                "committed nor aborted" },
@@ -236,6 +238,7 @@ const MessageCode message_codes[] = {
         { "DO_READ_LOG", "see storaged's log" },
         { "MORE_PROBLEMS", "{name} has {count} more problems" },
         { "CLUSTER_DIRECTORY_UNWRITABLE", "the cluster directory (on {text}) can't be written: {reason}" },
+        { "DO_UNMARK_TEST_CLUSTER", "remove that file, and restart clusterfs" },
         { "DO_LEAVE_LOCK", "the next change takes it over; don't remove it by hand" },
         { "DO_NAME_DEAD_NODE",
           "if that node is off for good: pvesm activate {volume} --force --dead-node {node}, where it is needed" },

@@ -102,6 +102,13 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(1, signal.SIGKILL)
 
 
+def mark_as_test_cluster(run_dir):
+    """Otherwise clusterfs ignores a short --lock-timeout."""
+    os.makedirs(run_dir, exist_ok=True)
+    with open(f"{run_dir}/test-cluster", "w", encoding="ascii"):
+        pass
+
+
 class Process:
     """A program that is ended for sure."""
 
@@ -205,6 +212,7 @@ class Node:
     def start_fs(self, *options, wait=True, env=None):
         argv = [PROGRAM, "-f", "--mount", f"{self.dir}/mnt", "--state", self.state, "--run", f"{self.dir}/run", "--node",
                 self.name, *self.cluster.options, *self.options, *options]
+        mark_as_test_cluster(f"{self.dir}/run")
         self.clusterfs = Process(self.enter(*argv), self.log_path(), env=env)
         if wait:
             self.wait_mounted()

@@ -16,7 +16,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import PROGRAM, REPO, Process, is_errno, wait_until
+from cluster import PROGRAM, REPO, Process, is_errno, mark_as_test_cluster, wait_until
 from clustercase import cluster_why_not, get, put, renewed_past_its_life, told
 from harness import main
 
@@ -263,8 +263,20 @@ class OneNode(unittest.TestCase):
             assert json.loads(s.recv(4096))["path"] == "d0/x"
             s.close()
 
-    def test_expired_lock_is_dropped_on_request(self):
+    def test_short_lock_timeout_is_ignored_outside_a_test_cluster(self):
         with Local(("--local", "--lock-timeout", "1")) as l:
+            lock = l.p("priv/lock/x")
+            os.makedirs(lock)
+            time.sleep(1.5)
+            assert is_errno(lambda: os.utime(lock, (0, 0)), errno.EACCES)
+            assert os.path.isdir(lock)
+            assert "--lock-timeout 1 is ignored" in l.log()
+
+    def test_expired_lock_is_dropped_on_request(self):
+        marked = Local(("--local", "--lock-timeout", "1"))
+        mark_as_test_cluster(marked.run)
+        with marked as l:
+            assert "THIS IS A TEST CLUSTER" in l.log()
             os.makedirs(l.p("priv/lock"))
             lock = l.p("priv/lock/x")
             os.mkdir(lock)

@@ -86,6 +86,14 @@ class Details(DaemonTest):
         self.assertEqual(self.d.delete("/storage/st", dry_run=1)["unknown"][0]["reason_msg"]["code"], "STORAGE_DISABLED")
         self.refused(self.d.request("DELETE", "/storage/none", {"dry-run": 1}), 404)
 
+    def test_doctor_reports_the_mark_of_a_test_cluster(self):
+        def findings():
+            return [(r["severity"], r["action_msg"]["code"]) for r in self.d.get("/cluster/doctor") if r["code"] == "TEST_CLUSTER"]
+        self.assertEqual(findings(), [])
+        os.makedirs(self.root + "/run/clusterfs/test-cluster")
+        self.addCleanup(os.rmdir, self.root + "/run/clusterfs/test-cluster")
+        self.assertEqual(findings(), [("error", "DO_UNMARK_TEST_CLUSTER")])
+
     def test_problems_have_an_age_guests_and_last_figures(self):
         def status():
             return self.d.get(self.d.at("st", "/status"), fresh=1)

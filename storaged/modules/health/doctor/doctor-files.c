@@ -10,9 +10,11 @@
 #include <errno.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/mounts.h"
+#include "base/test-cluster.h"
 #include "cluster/membership.h"
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
@@ -179,8 +181,19 @@ static void check_writers(Doctor *d)
         }
 }
 
+static void check_test_cluster(Doctor *d)
+{
+        AUTO(freep) char *mark = xasprintf("%s" TEST_CLUSTER_PATH, d->core->paths.root);
+
+        if (fs_exists(mark) > 0)
+                doctor_row(d, "error", "TEST_CLUSTER", NULL, "remove that file, and restart clusterfs",
+                           "%s marks this node as part of a test cluster, whose locks may expire while they are held",
+                           mark);
+}
+
 void check_locks(Doctor *d)
 {
+        check_test_cluster(d);
         if (d->skips_shared)
                 return;
         read_files(d, "locks", read_locks, d);

@@ -80,6 +80,11 @@ export const cluster: ReasonTexts = {
     "锁 '{name}' 上次续期在 {seconds} 秒前：持有者已不存在",
     "блокування '{name}' востаннє поновлено {seconds} с тому: його власник зник",
   ],
+  TEST_CLUSTER: [
+    '{path} kennzeichnet diesen Knoten als Teil eines Testclusters, dessen Sperren ablaufen können, während sie gehalten werden',
+    '{path} 将此节点标记为测试集群的一部分，其锁可能在持有期间过期',
+    '{path} позначає цей вузол як частину тестового кластера, блокування якого можуть спливати, поки їх утримують',
+  ],
   LEASE_OF_STRANGER: [
     "'{volume}' wird von Knoten '{node}' gehalten, der nicht zum Cluster gehört",
     "'{volume}' 被非集群成员节点 '{node}' 持有",

@@ -102,6 +102,11 @@ export const findings: ReasonTexts = {
     '无法写入集群目录（位于 {text}）：{reason}',
     'неможливо писати в каталог кластера (на {text}): {reason}',
   ],
+  DO_UNMARK_TEST_CLUSTER: [
+    'diese Datei entfernen und clusterfs neu starten',
+    '删除该文件并重启 clusterfs',
+    'вилучіть цей файл і перезапустіть clusterfs',
+  ],
   DO_LEAVE_LOCK: [
     'die nächste Änderung übernimmt sie; nicht von Hand entfernen',
     '下一次更改会接管它；请勿手动删除',
