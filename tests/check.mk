@@ -56,8 +56,8 @@ soak: all ## mixed requests for SECONDS=60 (memory, descriptors), then all tests
 
 .PHONY: soak-random
 soak-random: all ## pairs of operations, then new seeds, each for MINUTES=60
-	$(Q)tests/random/run --build $(B) --jobs 4 --seed $$(date +%s) --pairs --minutes $(or $(MINUTES),60)
-	$(Q)tests/random/run --build $(B) --jobs 4 --seed $$(date +%s) --seeds 10000 --minutes $(or $(MINUTES),60)
+	$(Q)tests/random/run --build $(B) --jobs auto --scale 5 --seed $$(date +%s) --pairs --minutes $(or $(MINUTES),60)
+	$(Q)tests/random/run --build $(B) --jobs auto --scale 5 --seed 1$$(date +%s) --seeds 10000 --minutes $(or $(MINUTES),60)
 
 soak-asan: ## all system tests with address and undefined-behaviour sanitizer
 	$(Q)$(MAKE) --no-print-directory ASAN=1 all contract-binaries

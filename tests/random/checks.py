@@ -8,6 +8,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import image_reader
 import model
 from harness import run, wait_until
 from model import Violation
@@ -15,12 +16,15 @@ from owners import Refused, format_of
 from world import storage_of
 
 CLUSTER = 128 << 10  # of a thin disk
+HA_MARGIN = 8  # seconds in which Corosync drops a node, and HA starts a guest after the watchdog's timeout
+ALIVE = ("others-start", "start-waits", "site-changes", "fails-over", "keeps-running", "starts-again",
+         "quorum", "no-hang", "no-reset", "nothing-left")
 UNFINISHED = "/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots"
 
 
-def insist(seconds, check, *args, longest_pause=20):
-    """For what storaged repairs by itself: the check must pass within that time."""
-    end, pause = time.monotonic() + seconds, 0.05
+def insist(seconds, check, *args, longest_pause=None):
+    """For what storaged repairs by itself: the check must pass within that time. The pauses grow with the wait, up to an eighth of it."""
+    end, pause, longest_pause = time.monotonic() + seconds, 0.05, longest_pause or seconds / 8
     while True:
         is_last = time.monotonic() >= end
         try:
@@ -48,6 +52,16 @@ def read_stamps(w, check, what, path, options):
     return stamps
 
 
+def passes_without_qemu(w, path, states, is_instant):
+    """A shortcut for the checks between the steps. It only passes images: whatever looks wrong is read again by qemu-img, which decides."""
+    try:
+        stamps = list(map(model.stamp_of, image_reader.read_sectors(path, format_of(path), model.SLOTS, w.site.spacing)))
+    except image_reader.Unreadable:
+        return False
+    w.witness.catch_up()
+    return not all(model.mismatch(state, stamps, is_instant) for state in states())
+
+
 def image_holds(w, check, what, path, states, is_instant=True, options=()):
     """`path` is one on this machine. `states` is called after the reading, so that it includes what was written meanwhile."""
     stamps = read_stamps(w, check, what, path, options)
@@ -70,7 +84,7 @@ def watch_source(w, step):
     return check
 
 
-def no_write_is_lost(w):
+def no_write_is_lost(w, may_skip_qemu=False):
     """On the images that the guest's next start would open."""
     guest = w.guest
     if not guest.look():
@@ -80,7 +94,8 @@ def no_write_is_lost(w):
             raise Violation("still-defined", f"the configuration lacks disk {letter}")
         is_stopped, states = not guest.nodes, disk.watch()
         path = w.site.host_path(guest.home, guest.path(letter))
-        image_holds(w, "no-write-lost", f"disk {letter}", path, states, is_stopped)
+        if not (may_skip_qemu and passes_without_qemu(w, path, states, is_stopped)):
+            image_holds(w, "no-write-lost", f"disk {letter}", path, states, is_stopped)
         if w.site.is_lab:
             layers_are_thin(w, path)
 
@@ -230,6 +245,13 @@ def guest_fails_over(w, is_idle):
             insist(2, no_write_is_lost, w)
 
 
+def ha_has_time_to_err(w):
+    """With two sick nodes HA need not start the guest. But faults that end at once would never show whether it starts a second copy."""
+    if w.guest.has_ha and w.guest.should_run:
+        time.sleep(w.site.gone_after + HA_MARGIN)
+        witness_is_content(w)
+
+
 def alarm_leads_to_a_start(w):
     """Where nothing proves that the lost node has stopped, the guest waits. One alarm names it, and a command that ends the wait."""
     def find_alarm():
@@ -273,7 +295,8 @@ def guest_starts(w):
 
 
 def healthy_nodes_stay_up(w):
-    if innocent := set(w.site.resets) - w.were_sick:
+    """A node that has lost both others has no quorum, so its watchdog may rightly reset it."""
+    if (innocent := set(w.site.resets) - w.were_sick) and not w.had_two_sick:
         raise Violation("no-reset", f"n{min(innocent)} was reset without a fault")
     for n in w.site.nodes:
         if w.peek(n, "kill -0 $(cat /run/storaged.pid)") is None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What goes wrong. All faults hit one node, until the step `end`. They are verbs in the table of operations.py."""
+"""What goes wrong. Until the step `end`, all faults hit one node, or two in a `two-sick` world. They are verbs in the table of operations.py."""
 import contextlib
 import re
 import threading
@@ -7,17 +7,28 @@ from pathlib import Path
 
 import checks
 from harness import wait_until
+from history import TWO_SICK
 from kit import HERE
 from model import Violation
 from operations import LIBVIRT, VERBS, all_healthy, on_files, quiet, stopped, unlocked, verb, with_ha, without_ha
 from owners import Refused
 from world import storage_of
 
-STALL_SECONDS = 15  # as long as multipath may need to change the path
-
 
 def victim(w, step):
-    return w.sick or w.node_of(step)
+    """A fault that has no place, such as a fence, concerns the node that fell sick first."""
+    n = w.node_of(step)
+    may_be_second = TWO_SICK in w.history.options and "there" in VERBS[step.verb].words and (n in w.ailments or not w.has_two_sick)
+    return n if may_be_second else w.sick or n
+
+
+def faults_of_victim(w, step):
+    return w.ailments.get(victim(w, step), {})
+
+
+def has_quorum(w, step):
+    """It is not promised while two nodes are sick."""
+    return not w.has_two_sick
 
 
 def is_on(w, step):
@@ -29,11 +40,11 @@ def is_off(w, step):
 
 
 def is_new(w, step):
-    return step.verb not in w.cures
+    return step.verb not in faults_of_victim(w, step)
 
 
 def is_serving(w, step):
-    return step.service in w.site.services_of(victim(w, step)) and step.service not in w.cures
+    return step.service in w.site.services_of(victim(w, step)) and step.service not in faults_of_victim(w, step)
 
 
 def fault(*needs, words="there", weight=0.5, **more):
@@ -42,11 +53,17 @@ def fault(*needs, words="there", weight=0.5, **more):
 
 def sicken(w, step, name, cure):
     """Returns the node. `cure` is called with it."""
-    n = w.sick = victim(w, step)
+    n = victim(w, step)
     w.were_sick.add(n)
     w.n_faults += 1
-    w.cures[name] = lambda: cure(n)
+    w.ailments.setdefault(n, {})[name] = lambda: cure(n)
+    w.had_two_sick |= w.has_two_sick
     return n
+
+
+def wait_for_the_others(w, step):
+    if has_quorum(w, step):
+        w.wait_quorum(w.healthy())
 
 
 def end_service(w, n, service, signal):
@@ -76,7 +93,7 @@ def restart(w, step, hold):
     """As the upgrade of a package does."""
     n = sicken(w, step, step.service, lambda n: start_service(w, n, step.service))
     end_service(w, n, step.service, "TERM")
-    w.cures.pop(step.service)()
+    w.ailments[n].pop(step.service)()
 
 
 @fault(is_on, is_serving, words="there service", weight=1.5)
@@ -104,7 +121,7 @@ def split(w, step, hold):
     n = sicken(w, step, "split", connect)
     w.tell(f"# n{n} loses the cluster's network")
     w.site.connect(n, False)
-    w.wait_quorum(w.healthy())
+    wait_for_the_others(w, step)
 
 
 @fault(is_on, weight=1.5)
@@ -115,15 +132,15 @@ def power_cut(w, step, hold):
         w.guest.look()
         w.guest.should_run |= w.guest.has_autostart and w.guest.home == n
 
-    w.cures = {name: cure for name, cure in w.cures.items() if name in ("split", "typo", "full-disk")}
     n = sicken(w, step, "power-cut", boot)
+    w.ailments[n] = {name: cure for name, cure in w.ailments[n].items() if name in ("power-cut", "split", "typo", "full-disk")}
     w.tell(f"# n{n} loses its power")
     if n in w.guest.nodes:
         w.guest.should_run &= w.guest.has_ha
         w.has_backup = False
     w.site.power_cut(n)
     w.witness.forget_node(n)
-    w.wait_quorum(w.healthy())
+    wait_for_the_others(w, step)
 
 
 @fault(is_on, is_new, on_files)
@@ -143,7 +160,7 @@ def stall(w, step, hold):
         folder = f"{w.site.top}/{storage}"
         w.sh(n, f"{HERE}/stall {folder} & until [ -e /run/stalled ]; do kill -0 $! || exit; sleep 0.05; done", shown=f"# {folder} stalls")
         w.wait_for(n, f"! pvesm status --storage {w.ids[storage]} | grep -w active", "harness", "a late status")
-        end = threading.Timer(STALL_SECONDS, w.peek, (n, "rmdir /run/stalled"))
+        end = threading.Timer(w.site.timeouts.stall, w.peek, (n, "rmdir /run/stalled"))
         end.start()
         yield
         end.join()
@@ -167,7 +184,7 @@ def wrong_clock(w, step, hold):
     restart_storaged(w, n, f"CLOCK=:$KIT/clock.so CLOCK_WRONG_BY={w.put('clock', '7200')}")
 
 
-@fault(with_ha, is_new, words="", owners=LIBVIRT)
+@fault(with_ha, is_new, has_quorum, words="", owners=LIBVIRT)
 def typo(w, step, hold):
     """In HA's list of resources."""
     def replace(old, new):
@@ -216,9 +233,12 @@ def recover(w, step, hold):
 
 
 def take_disks(w, n, dead):
+    seconds = w.site.gone_after + 5 if w.has_two_sick else 2 * w.patience - 10
     try:
         for volume in w.guest.volumes.values():
             command = f"pvesm activate {volume} --force 1 --dead-node n{dead}"
-            w.sh(n, f"timeout {2 * w.patience - 10} sh -c 'until {command}; do sleep 3; done'", shown=command)  # until it counts as gone
+            w.sh(n, f"timeout {seconds} sh -c 'until {command}; do sleep 3; done'", shown=command)  # until it counts as gone
     except Refused as e:
+        if w.has_two_sick:
+            raise
         raise Violation("starts-again", f"the disks of dead n{dead} can't be taken over: {e}") from None

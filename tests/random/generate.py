@@ -8,7 +8,7 @@ from dataclasses import replace
 import faults
 import members  # noqa: F401 (it adds verbs)
 import operations as ops
-from history import FLAGS, LAYOUTS, OWNERS, History, Step, shapes_for
+from history import FLAGS, LAYOUTS, OWNERS, TWO_SICK, History, Step, shapes_for
 from holds import ByTool
 
 VERBS = {name: verb for name, verb in ops.VERBS.items() if verb.weight or verb.points or verb.is_fault}
@@ -19,6 +19,7 @@ PREPARATIONS = {ops.running: "start", ops.has_overlay: "overlay", faults.is_off:
                 ops.has_local_disk: "move b to=own"}
 STEPS_FOR_ONE = 20  # enough steps that one applies
 FIRST_SHAPED_SEED = 1000  # the seeds below, among them those of the gate, have three equal nodes
+FIRST_TWO_SICK_SEED = 10 ** 10  # above the seeds that were taken from the clock
 
 
 def world_of(rng, owners, is_lab):
@@ -47,7 +48,22 @@ def seeded(seed, count, is_lab=False):
     steps = [Step("end") if rng.random() < 0.2 else random_step(rng, rng.choices(names, weights)[0]) for _ in range(count * STEPS_FOR_ONE)]
     if seed < FIRST_SHAPED_SEED:
         return world.with_steps(steps)
-    return shaped(random.Random(f"shape {seed}"), world.with_steps(steps), is_lab)
+    history = shaped(random.Random(f"shape {seed}"), world.with_steps(steps), is_lab)
+    if seed < FIRST_TWO_SICK_SEED or is_lab or history.options != world.options:
+        return history
+    return with_two_sick(random.Random(f"two-sick {seed}"), history)
+
+
+def with_two_sick(rng, history):
+    """Adds faults that hit the guest's node and the next one, in either order."""
+    names = [name for name, verb in VERBS.items() if verb.is_fault and "there" in verb.words and name not in PASSING]
+    steps = []
+    for step in history.steps:
+        if rng.random() < 0.06:
+            chosen = rng.choices(names, [VERBS[name].weight for name in names], k=2)
+            steps += [replace(random_step(rng, name), there=there) for name, there in zip(chosen, rng.sample((False, True), 2))]
+        steps.append(step)
+    return replace(history, options=(*history.options, TWO_SICK), steps=tuple(steps))
 
 
 def shaped(rng, history, is_lab):

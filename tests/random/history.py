@@ -15,6 +15,7 @@ LAYOUTS = {  # the storage and kind of the disks a and b. Storage `two` keeps sn
 OPTIONS = ("ha", "old1", "old2", "old3")
 STAND_INS = ("pve-ha",)  # options that only written histories have
 SHAPES = ("two-node", "qdevice", "voter", "growing", "namesake")  # a world has at most one of these options
+TWO_SICK = "two-sick"  # an option for worlds without a shape
 SURVIVALS = ("survive", "heed-alarm")  # the last step of a cell in deaths.py
 DISKS = ("a", "b", "c")
 FLAGS = ("there", "alias")
@@ -75,10 +76,10 @@ class History:
         world, _, steps = text.partition(":")
         words = world.split()
         is_model = len(words) == 2 and words[0] == "model"
-        has_unknown_option = set(words[2:]) - {*OPTIONS, *STAND_INS, *SHAPES}
+        has_unknown_option = set(words[2:]) - {*OPTIONS, *STAND_INS, *SHAPES, TWO_SICK}
         if not is_model and (len(words) < 2 or words[0] not in OWNERS or words[1] not in LAYOUTS or has_unknown_option):
             raise ValueError(f"invalid world '{world}': write {'|'.join(OWNERS)} {'|'.join(LAYOUTS)} [{'] ['.join(OPTIONS)}] "
-                             f"[{'|'.join(SHAPES)}], or model KIND")
+                             f"[{'|'.join((*SHAPES, TWO_SICK))}], or model KIND")
         if "ha" in words and words[0] != "libvirt":
             raise ValueError(f"invalid world '{world}': only libvirt's guests can be under HA")
         if "pve-ha" in words and words[0] != "pve":
@@ -86,6 +87,8 @@ class History:
         shapes = [word for word in words if word in SHAPES]
         if len(shapes) > 1 or not set(shapes) <= set(shapes_for(words[0], words[2:])):
             raise ValueError(f"invalid world '{world}': it can have one of {', '.join(shapes_for(words[0], words[2:]))}")
+        if shapes and TWO_SICK in words:
+            raise ValueError(f"invalid world '{world}': {TWO_SICK} needs three equal nodes, so that one stays healthy")
         return cls(words[0], words[1], tuple(words[2:]), tuple(Step.parse(step) for step in steps.split(";") if step.strip()))
 
     def with_steps(self, steps):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Compiles what the worlds of a run share: the guest, and the libraries that stand in for hardware."""
+import glob
 import os
 
 from harness import REPO, run
@@ -21,8 +22,18 @@ def make_library(folder, source):
         f"{REPO}/tests/{source}.c")
 
 
+def link_libvirt_drivers(folder):
+    """All but those that list the machine's devices, which takes a third of libvirtd's start."""
+    os.mkdir(folder)
+    for path in glob.glob("/usr/lib/*/libvirt/connection-driver/*.so"):
+        if not path.endswith(("_nodedev.so", "_interface.so")):
+            os.symlink(path, f"{folder}/{os.path.basename(path)}")
+
+
 def make(folder):
     make_firmware(folder, SPACING)
-    for source in ("random/no-locks", "lib/watchdog", "lib/clock"):
+    for source in ("random/no-locks", "random/thrift", "lib/watchdog", "lib/clock"):
         make_library(folder, source)
+    run("gcc", "-O1", "-o", f"{folder}/hook-client", f"{HERE}/hook-client.c")
+    link_libvirt_drivers(f"{folder}/drivers")
     os.mkdir(f"{folder}/libvirt")  # where libvirt keeps what QEMU can do, which takes seconds to find out

@@ -38,7 +38,11 @@ def is_fault_of_previous_release(outcome, play):
 
 
 def lines_of(name):
-    return re.findall(r"^[^#\s].*", PATH.with_name(name).read_text(), re.M)
+    return lines_of_file(PATH.with_name(name))
+
+
+def lines_of_file(path):
+    return re.findall(r"^[^#\s].*", path.read_text(), re.M)
 
 
 def load():

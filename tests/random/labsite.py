@@ -18,6 +18,7 @@ from labkit import agent, cluster, libvirt, net, node, san
 from labkit.state import Lab
 from model import SECTOR
 from namespaces import NODES
+from timeouts import Timeouts
 
 LUNS = {"one": 1, "two": 2}
 LOCKING = os.environ.get("LOCKING", "none")
@@ -31,7 +32,7 @@ BOOT_NOTE = "/var/lib/storaged/locks/.boot"
 class LabSite:
     is_lab = True
     spacing, first_rounds = 32, 16  # a guest takes 0.2 MiB of new room a second on each disk
-    slowness = 3
+    slowness, timeouts = 3, Timeouts()
     step, extent = 16 << 20, 4 << 20
     storages, services = tuple(LUNS), ("storaged",)
     nodes = hosts = NODES

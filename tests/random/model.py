@@ -8,6 +8,7 @@ LANES, SLOTS, SECTOR = 4, 8192, 512
 BLOCK = 128  # slots that fill whole clusters
 UNREPORTED = 8  # rounds that may be on the disk while their reports are still on the way
 ZEROES, GARBAGE = (0, 0), (-1, -1)
+EMPTY = dict.fromkeys(range(SLOTS), ZEROES)
 
 
 class Violation(Exception):
@@ -15,6 +16,7 @@ class Violation(Exception):
 
     def __init__(self, check, text):
         super().__init__(f"{check}: {text}")
+        self.check = check
 
 
 @dataclasses.dataclass(frozen=True)
@@ -68,8 +70,8 @@ def mismatch(state, stamps, is_instant=True):
     """Why a disk with these stamps is not in that state, a list of trims and of runs with bounds; None if it is.
 
     At one instant, a round on the disk implies all earlier ones. That is not so for a disk that is read while its guest writes."""
-    newest = dict(sorted(stamps))
-    expected = dict.fromkeys(range(SLOTS), ZEROES)
+    newest = dict(sorted(set(stamps)))
+    expected = dict(EMPTY)
     for run in state:
         if isinstance(run, Trim):
             expected |= {slot: ZEROES for slot in run.slots if expected[slot][0] != run.incarnation or expected[slot][1] <= run.round}
@@ -78,9 +80,9 @@ def mismatch(state, stamps, is_instant=True):
         complete = max(run.least, last - 1) if is_instant else run.least
         expected |= writes_of(run.incarnation, 1, complete)
         expected |= {slot: stamp for slot, stamp in writes_of(run.incarnation, complete + 1, last).items() if stamps[slot] == stamp}
-    wrong = [slot for slot in range(SLOTS) if stamps[slot] != expected[slot]]
-    if not wrong:
+    if list(expected.values()) == stamps:
         return None
+    wrong = [slot for slot in range(SLOTS) if stamps[slot] != expected[slot]]
     return f"{len(wrong)} sectors are wrong; slot {wrong[0]} has {describe(stamps[wrong[0]])} instead of {describe(expected[wrong[0]])}"
 
 

@@ -3,8 +3,10 @@
 
 Network 0 leads to the witness, and network 1 is the cluster's. The caller is in namespaces of its own, so all ends with it.
 """
+import concurrent.futures
 import contextlib
 import os
+import shlex
 import signal
 import subprocess
 import tempfile
@@ -17,17 +19,17 @@ import libvirtd
 from harness import children_of, run
 from kit import HERE, SPACING
 from model import LANES, SECTOR, SLOTS
+from timeouts import Timeouts
 
 NODES = (1, 2, 3)
 VOTER = 3  # in a world with that shape, this node has neither storages nor libvirt
 QUORUM_SERVER = "10.77.1.254"  # on the cluster's network, so a node that is cut off loses it, too
-WATCHDOG_SECONDS = 15
-SERVICES = {  # in the order of their start: the command, and a test of whether it serves
-    "corosync": ("corosync -f", "grep -q @cpg /proc/net/unix"),
-    "clusterfs": ("clusterfs -f", "[ -L /etc/pve/local ]"),
+SERVICES = {  # in the order of their start: the command, and a test of whether it serves. Corosync gives itself real-time priority.
+    "corosync": ("LD_PRELOAD=$THRIFT corosync -f", "grep -q @cpg /proc/net/unix"),
+    "clusterfs": ("clusterfs -f $CLUSTERFS_OPTIONS", "[ -L /etc/pve/local ]"),
     "qdevice": ("sh -c 'mkdir /run/corosync-qdevice; while :; do corosync-qdevice -f; sleep 1; done'", "true"),  # it ends with Corosync
     "guard": ("LD_PRELOAD=$KIT/watchdog.so storaged-guard", "true"),
-    "storaged": (f"LD_PRELOAD=$KIT/watchdog.so$CLOCK storaged --gone-after {WATCHDOG_SECONDS} $HTTPS",
+    "storaged": ("LD_PRELOAD=$KIT/watchdog.so$CLOCK storaged $STORAGED_OPTIONS",
                  "[ -S /run/storaged/api.sock ] && pvesm apiinfo"),
     "libvirtd": ("libvirtd -p /run/libvirtd.lock", "[ -S /run/libvirt/libvirt-sock ] && virsh version"),
 }
@@ -44,23 +46,31 @@ def stop_script(service):
     return f"p=$(cat /run/{service}.pid) && kill $p && while [ -e /proc/$p/fd/0 ]; do sleep 0.05; done; true"
 
 
-def service_control(home, build):
+def service_control(home, environment):
     """The script through which storaged reaches the service manager of a node."""
     cases = "".join(f'"start {name}") [ -e "/proc/$(cat /run/{name}.pid)/fd/0" ] || {{ {start_script(name)}; }} ;;\n'
                     f'"stop {name}") {stop_script(name)} ;;\n' for name in ("corosync", "clusterfs"))
-    return (f'#!/bin/sh\nPATH={build}:/usr/sbin:/usr/bin\ncase "$*" in\n{cases}reboot*) : > {home}/reboot ;;\n'
+    exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in environment.items())
+    return (f'#!/bin/sh\n{exports}case "$*" in\n{cases}reboot*) : > {home}/reboot ;;\n'
             'enable* | disable* | *mask* | stop*) ;;\n*) exit 1 ;;\nesac\n')
+
+
+def on_each(nodes, function, *args):
+    """Calls it for all nodes at the same time."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(lambda n: function(n, *args), nodes))
 
 
 class Namespaces:
     is_lab = False
     spacing, first_rounds = SPACING, SLOTS // LANES  # a new disk is full of data
-    slowness, gone_after = 1, WATCHDOG_SECONDS
+    slowness = 1
     storages = ("one", "two", "own", "tight")
     stopwatch = None  # set by the stage
 
-    def __init__(self, history, top, kit, builds):
+    def __init__(self, history, top, kit, builds, timeouts=Timeouts()):
         self.top, self.kit, self.builds = top, kit, builds
+        self.timeouts, self.gone_after = timeouts, timeouts.watchdog
         self.scratch = self.host_scratch = top
         self.has_ha = "ha" in history.options
         self.owner, self.options = history.owner, history.options
@@ -108,6 +118,7 @@ class Namespaces:
         quorums = {"two-node": "    two_node: 1", "qdevice": cluster.Witness.CONF.replace(cluster.Witness.IP, QUORUM_SERVER)}
         text = cluster.CONF.format(state="/var/lib/corosync", quorum="".join(quorums.get(option, "") for option in self.options),
                                    nodes="".join(cluster.NODE.format(ip=f"10.77.1.{n}", name=f"n{n}", id=n) for n in self.nodes))
+        text = text.replace("to_syslog: no", "to_syslog: no\n    blackbox: off")
         if "growing" not in self.options:
             return {"disk/etc/corosync/corosync.conf": text}
         return {"disk/etc/corosync/corosync.conf": text.replace("crypto_cipher: none\n    crypto_hash: none", "secauth: on"),
@@ -121,14 +132,19 @@ class Namespaces:
         run("mount", "-t", "tmpfs", "-o", "size=64m", "none", home / "disk")
         qm = home / "qm" if "pve-ha" in self.options else "/bin/false"
         at_boot = [f"printf '{lines}' >> /etc/{name}" for name, lines in libvirtd.USERS] + [f"ln -sf {qm} /usr/sbin/qm"] * (owner == "pve")
+        at_boot += ["mkdir /run/clusterfs", ": > /run/clusterfs/test-cluster"] * self.timeouts.is_scaled
+        hook, has_hook = Path(self.sources_of(n), "hooks/libvirt/qemu"), "libvirtd" in self.services_of(n)
+        has_hook_server = has_hook and self.timeouts.is_scaled
+        at_boot += [f"cp {hook} /run/hook", f"{HERE}/hook-server > /var/log/hook-server.log 2>&1 &"] * has_hook_server
         files = {"qm": f'#!/bin/sh\nSTORAGED_ROOT= STORAGED_BUILD={self.builds[n]} exec {self.sources_of(n)}/tests/lib/qm "$@"\n',
-                 "rc.local": "\n".join(at_boot), "disk/etc/storaged/service-control": service_control(home, self.builds[n])}
+                 "rc.local": "\n".join(at_boot), "disk/etc/storaged/service-control": service_control(home, self.environment(n))}
         if n in self.nodes:
             files |= self.corosync_files()
-        if "libvirtd" in self.services_of(n):
+        if has_hook:
+            client = f'#!/bin/sh\nexec {self.kit}/hook-client "$@"\n'
             files |= {"disk/etc/libvirt/qemu.conf": libvirtd.QEMU,
                       "disk/etc/libvirt/libvirtd.conf": f'auth_unix_rw = "none"\nhost_uuid = "00000000-0000-4000-8000-00000000000{n}"\n',
-                      "disk/etc/libvirt/hooks/qemu.d/storaged": Path(self.sources_of(n), "hooks/libvirt/qemu").read_text()}
+                      "disk/etc/libvirt/hooks/qemu.d/storaged": client if has_hook_server else hook.read_text()}
         for name, text in files.items():
             (home / name).parent.mkdir(parents=True, exist_ok=True)
             (home / name).write_text(text)
@@ -141,19 +157,17 @@ class Namespaces:
     def up(self):
         if "qdevice" in self.services:
             self.start_quorum_server()
-        for n in self.nodes:
-            self.switch_on(n)
+        on_each(self.nodes, self.switch_on)
         for name in self.services:
-            for n in self.nodes:
-                if name in self.services_of(n):
-                    self.start(n, name)
+            on_each([n for n in self.nodes if name in self.services_of(n)], self.start, name)
             if name == "qdevice":
                 self.must(1, "until corosync-quorumtool -s | grep -q 'Total votes: *3'; do sleep 0.1; done")
             if name == "clusterfs":
                 self.must(1, f"until grep -c 'online\": *1' /etc/pve/.members | grep -qx {len(self.nodes)} && mkdir -p /etc/pve/ha; "
                              "do sleep 0.1; done")
             if name == "guard":
-                self.must(1, f"printf 'fencing: auto\\nfence-delay: 3\\nwatchdog-timeout: {WATCHDOG_SECONDS}\\n' > /etc/pve/cluster.cfg")
+                settings = f"fencing: auto\\nfence-delay: {self.timeouts.fence_delay}\\nwatchdog-timeout: {self.timeouts.watchdog}\\n"
+                self.must(1, f"printf '{settings}' > /etc/pve/cluster.cfg")
                 threading.Thread(target=self.be_watchdogs, daemon=True).start()
 
     def start_quorum_server(self):
@@ -168,13 +182,21 @@ class Namespaces:
 
     # --- commands
 
+    def environment(self, n):
+        storaged = f"--gone-after {self.gone_after}" + " --https-listen 8006" * ("growing" in self.options)
+        found = {"PATH": f"{self.builds[n]}:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "KIT": self.kit, "STORAGED_OPTIONS": storaged,
+                 "ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
+        if self.timeouts.is_scaled:
+            found |= {"THRIFT": f"{self.kit}/thrift.so", "LIBVIRT_DRIVER_DIR": f"{self.kit}/drivers"}
+            found["STORAGED_OPTIONS"] += f" --lock-life {self.timeouts.lock_life}"
+            found["CLUSTERFS_OPTIONS"] = f"--lock-timeout {self.timeouts.lock_life}"
+        return found
+
     def sh(self, n, script, seconds):
         """(exit status, output). The status is None if the script has not ended in time."""
         if not (init := self.inits.get(n)):
             return 255, f"n{n} is off"
-        env = {"PATH": f"{self.builds[n]}:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "KIT": self.kit,
-               "HTTPS": "--https-listen 8006" if "growing" in self.options else "",
-               "ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
+        env = self.environment(n)
         with tempfile.TemporaryFile(dir="/run") as out:  # a daemon would keep a pipe open
             try:
                 status = subprocess.run(["nsenter", "-t", str(init), "-m", "-n", "-p", "-u", "sh", "-c", script], env=env, timeout=seconds,
@@ -251,7 +273,7 @@ class Namespaces:
                     food, reboot = Path(self.top, f"n{n}/watchdog").read_bytes(), Path(self.top, f"n{n}/reboot")
                     if food != fed[n][0] or food[-1:] in (b"", b"V"):
                         fed[n] = (food, time.monotonic())
-                    if reboot.exists() or time.monotonic() > fed[n][1] + WATCHDOG_SECONDS:
+                    if reboot.exists() or time.monotonic() > fed[n][1] + self.timeouts.watchdog:
                         reboot.unlink(missing_ok=True)
                         self.reset(n)
 

@@ -17,7 +17,7 @@ from harness import wait_until
 from holds import ByLimit, ByManager, ByTool
 from owners import Refused, format_of
 from witness import LETTERS, OVERTAKEN
-from world import PAUSE, storage_of
+from world import storage_of
 
 VERBS = {}
 
@@ -186,7 +186,7 @@ def rescue(w, step, hold):
     second.start()
     checks.guest_writes(w, second)
     for _ in range(OVERTAKEN):
-        if not w.witness.hears(w.guest.name, step.disk, 2, PAUSE):
+        if not w.witness.hears(w.guest.name, step.disk, 2, w.site.timeouts.pause):
             break
         checks.guest_writes(w, second)
     second.stop()
@@ -194,7 +194,7 @@ def rescue(w, step, hold):
 
 def can_plug(w, step):
     """libvirt changes a stopped guest without storaged."""
-    return all_healthy(w, step) or (w.history.owner == "libvirt" and not w.guest.nodes and set(w.cures) == {"storaged"})
+    return all_healthy(w, step) or (w.history.owner == "libvirt" and not w.guest.nodes and w.cures == ["storaged"])
 
 
 @verb(can_plug, lambda w, step: len(w.disks) < 3, unlocked, unsaved, no_overlay, routes=("POST /content",))
@@ -499,7 +499,7 @@ def overlay(w, step, hold):
     w.overlays, w.are_overlays_unsaved = dict(below), "full-disk" in w.cures
     if w.guest.has_ha and not w.sick:  # otherwise the result of a power cut would depend on the timing
         w.peek(w.guest.home, f"timeout 60 sh -c 'until grep -q {name} /etc/pve/priv/storaged/ha/guests/*.xml; do sleep 0.2; done'")
-    if not w.held and not w.cures.keys() - {"storaged", "full-disk"}:  # else a guard may have paused it
+    if not w.held and not set(w.cures) - {"storaged", "full-disk"}:  # else a guard may have paused it
         checks.guest_writes(w, w.guest)
 
 

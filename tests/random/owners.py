@@ -10,6 +10,7 @@ from xml.etree import ElementTree
 
 import pveplugin
 from harness import wait_until
+from model import Violation
 from qemuguest import QEMU, Monitor
 from witness import HOST, LETTERS
 
@@ -21,7 +22,7 @@ DOMAIN = """<domain type="qemu" xmlns:qemu="http://libvirt.org/schemas/domain/qe
     <serial type="tcp"><source mode="connect" host="{host}" service="{port}"/></serial>
     <controller type="usb" model="none"/><memballoon model="none"/>
   </devices>
-  <qemu:commandline><qemu:env name="LD_PRELOAD" value="{kit}/no-locks.so"/></qemu:commandline>
+  <qemu:commandline><qemu:env name="LD_PRELOAD" value="{libraries}"/></qemu:commandline>
 </domain>"""
 DISK = """<disk type="{type}"><driver type="{format}" cache="none"/><source {attribute}="{path}"/><target dev="vd{letter}"/>
   <address type="pci" slot="{slot}"/></disk>"""
@@ -61,7 +62,10 @@ class Guest:
         return self.w.path_of(self.volumes[letter])
 
     def wait_ended(self, n):
-        wait_until(lambda: n not in self.nodes, f"the end of {self.name} on n{n}", self.w.patience, 0.05)
+        try:
+            wait_until(lambda: n not in self.nodes, f"the end of {self.name} on n{n}", self.w.patience, 0.05)
+        except AssertionError as e:
+            raise Violation("no-hang", str(e)) from None
 
 
 class PlainGuest(Guest):
@@ -143,7 +147,7 @@ class PlainGuest(Guest):
             halfway()
             self.launch(n, volumes)
         except Refused:
-            self.release(n, volumes.values() if n == self.w.sick else active)
+            self.release(n, volumes.values() if n in self.w.ailments else active)
             raise
 
     def stop(self):
@@ -290,7 +294,9 @@ class LibvirtGuest(Guest):
 
     def define(self, n, volumes):
         self.home, self.volumes = n, volumes
-        text = DOMAIN.format(name=self.domain, uuid=self.uuid, kit=self.w.site.kit, emulator=shutil.which(QEMU), host=HOST, port=self.port,
+        kit = self.w.site.kit
+        libraries = f"{kit}/no-locks.so" + f":{kit}/thrift.so" * self.w.site.timeouts.is_scaled
+        text = DOMAIN.format(name=self.domain, uuid=self.uuid, kit=kit, libraries=libraries, emulator=shutil.which(QEMU), host=HOST, port=self.port,
                              disks="".join(self.disk(*item) for item in volumes.items()))
         self.w.sh(n, f"virsh define {self.w.put(f'{self.vmid}.xml', text)}")
 

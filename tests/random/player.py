@@ -12,10 +12,10 @@ import members  # noqa: F401 (it adds verbs)
 import qm
 from history import SURVIVALS
 from holds import Unheld
+from model import Violation
 from operations import VERBS
 from owners import Refused
 from phases import AtPhase
-from world import PAUSE
 
 
 class Client:
@@ -45,9 +45,20 @@ class Player:
         self.held = None
         self.played, self.succeeded, self.were_held = [], [], []
         self.n_read = 0  # steps of the history, with those that did not apply
+        self.outage = ""  # the check of availability that has ended the history, after two nodes were sick
 
     def play(self, w, limit):
         self.w = w
+        try:
+            self.play_steps(limit)
+        except Violation as e:
+            if not w.had_two_sick or e.check not in checks.ALIVE:
+                raise
+            self.outage = str(e)
+            self.finish_after_outage()
+
+    def play_steps(self, limit):
+        w = self.w
         stopwatch = w.site.stopwatch
         stopwatch.begin("populate")
         self.w.populate()
@@ -127,7 +138,7 @@ class Player:
         w = self.w
         w.held, w.held_on = step, w.node_of(step)
         self.held = Client(w, step, AtPhase(w, w.held_on, step) if step.at else VERBS[step.verb].hold(w, w.held_on))
-        pause = 2 * w.site.slowness if step.at else min(PAUSE, self.overlap)  # a storaged that stays stopped would be another fault
+        pause = 2 * w.site.slowness if step.at else min(w.site.timeouts.pause, self.overlap)  # a storaged that stays stopped is another fault
         end = time.monotonic() + max(30 * w.site.slowness, self.overlap)
         while not self.held.ends_within(0.2) and time.monotonic() < end:
             if self.held.hold.is_reached():
@@ -157,17 +168,15 @@ class Player:
             self.recover(clients)
 
     def recover(self, clients):
-        """Heals the sick node, lets the held step continue, and waits for all steps."""
+        """Heals the sick nodes, lets the held step continue, and waits for all steps."""
         w = self.w
-        if w.cures:
+        if w.has_two_sick:
+            checks.ha_has_time_to_err(w)
+        elif w.cures:
             checks.guest_fails_over(w, is_idle=not (w.held or clients or w.has_unfinished_work))
             checks.unrelated_guest_starts(w, w.healthy(), "others-start", f"n{w.sick} is sick ({', '.join(w.cures)})"
                                           + (f" and {w.held.verb} is held" if w.held else ""))
-            w.tell("# the faults end")
-            order = ["full-disk", "dead-mount", "split", "power-cut", *w.site.services, "typo", "fence"]
-            for name in sorted(w.cures, key=order.index):
-                with w.site.power:
-                    w.cures.pop(name)()
+        self.end_faults()
         if w.sick:
             for n in w.site.nodes:
                 w.wait_quorum(n)
@@ -180,7 +189,18 @@ class Player:
             self.collect(self.held)
         for client in clients:
             self.collect(client)
-        self.held = w.held = w.sick = None
+        self.held = w.held = None
+        w.ailments = {}
+
+    def end_faults(self):
+        w = self.w
+        if w.cures:
+            w.tell("# the faults end")
+        for name in ["full-disk", "dead-mount", "split", "power-cut", *w.site.services, "typo", "fence"]:
+            for cures in w.ailments.values():
+                if name in cures:
+                    with w.site.power:
+                        cures.pop(name)()
 
     @property
     def grace(self):
@@ -198,7 +218,7 @@ class Player:
         checks.a_lost_overlay_holds_the_guest_back(w)
         checks.namesake_is_untouched(w)
         checks.guest_writes(w, w.guest)
-        checks.insist(min(self.grace, 20), checks.no_write_is_lost, w)
+        checks.insist(min(self.grace, 20), checks.no_write_is_lost, w, w.site.timeouts.is_scaled)
 
     def finish(self):
         w = self.w
@@ -216,6 +236,17 @@ class Player:
         checks.no_write_is_lost(w)
         checks.snapshots_are_unchanged(w)
         checks.insist(self.grace, checks.healthy_nodes_stay_up, w)
+
+    def finish_after_outage(self):
+        """After two faults the guest may wait for the administrator, so the history can't go on. Its data must be safe all the same."""
+        w = self.w
+        w.tell(f"## the end: only safety is promised, after {self.outage}")
+        with contextlib.suppress(Violation):
+            self.end_faults()
+        checks.insist(20, checks.no_write_is_lost, w)
+        checks.witness_is_content(w)
+        if not w.held:
+            checks.snapshots_are_unchanged(w)
 
     def stop_guest(self):
         self.w.guest.look()

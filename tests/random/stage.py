@@ -21,6 +21,7 @@ from model import Violation
 from namespaces import Namespaces
 from player import Player
 from stopwatch import Stopwatch, Times
+from timeouts import Timeouts
 from volume_player import VolumePlayer
 from world import Cluster, World
 
@@ -36,6 +37,7 @@ class Outcome:
     failure: str  # `CHECK: TEXT`, or empty
     transcript: list[str]
     times: Times
+    outage: str  # see Player
     folder: str = ""  # with the logs and images of a failure
 
     @property
@@ -52,21 +54,25 @@ class Stage:
         self.kit = tempfile.TemporaryDirectory(prefix="storaged-kit-")
         self.order = {"build": os.path.abspath(build), "kit": self.kit.name, "is_lab": is_lab, "is_verbose": is_verbose}
         kit.make(self.kit.name)
+        # Otherwise each world may have to compile these scripts.
+        self.env = {**os.environ, "PYTHONPYCACHEPREFIX": f"{self.order['build']}/python-cache", "PYTHONDONTWRITEBYTECODE": ""}
 
     def close(self):
         self.kit.cleanup()
 
-    def play(self, history, limit=None, overlap=OVERLAP):
+    def play(self, history, limit=None, overlap=OVERLAP, scale=1):
         top = tempfile.mkdtemp(prefix="storaged-random-")
         os.chmod(top, 0o755)
-        order = {**self.order, "history": str(history), "top": top, "limit": limit, "overlap": overlap}
+        order = {**self.order, "history": str(history), "top": top, "limit": limit, "overlap": overlap, "scale": scale}
         if any(option.startswith("old") for option in history.options):
             order["old"] = run(f"{REPO}/tests/upgrade/release", "0.5.0", timeout=None).out.strip()
         argv = [sys.executable, os.path.abspath(__file__)]
         if history.owner == "model":
             order["is_lab"] = bool(volume_sites.KINDS[history.layout].lab)
         said = subprocess.run(argv if order["is_lab"] else in_namespaces(argv), input=json.dumps(order), stdout=subprocess.PIPE, text=True,
-                              preexec_fn=die_with_parent, check=True)
+                              env=self.env, preexec_fn=die_with_parent, check=False)
+        if said.returncode:  # one world must not end a run of hours
+            return Outcome(history.with_steps(()), 0, [], [], f"harness: the world has ended with status {said.returncode}", [], {}, "", top)
         members = json.loads(said.stdout)
         outcome = Outcome(**{**members, "played": History.parse(members["played"]), "folder": top})
         if not outcome.failure:
@@ -80,7 +86,7 @@ def make_site(order, history):
     if order["is_lab"]:
         return LabSite(order["top"], order["build"], history)
     builds = {n: order["old" if f"old{n}" in history.options else "build"] for n in (1, 2, 3, 4)}
-    return Namespaces(history, order["top"], order["kit"], builds)
+    return Namespaces(history, order["top"], order["kit"], builds, Timeouts(order["scale"]))
 
 
 def perform(order):
@@ -112,7 +118,7 @@ def perform(order):
         site.down()
         stopwatch.begin("end")
     return {"played": str(history.with_steps(player.played)), "n_read": player.n_read, "succeeded": player.succeeded,
-            "were_held": player.were_held, "failure": failure, "transcript": told, "times": stopwatch.times}
+            "were_held": player.were_held, "failure": failure, "transcript": told, "times": stopwatch.times, "outage": player.outage}
 
 
 if __name__ == "__main__":

@@ -1,25 +1,32 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The parts of the random tests that need no cluster: a check that can't fail would hide every fault."""
+import contextlib
 import json
 import os
 import re
 import sys
+import tempfile
 import types
 import unittest
 from pathlib import Path
+from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import deaths
+import findings
 import generate
+import image_reader
 import known
 import model
 import qm  # noqa: F401 (it adds verbs)
 import volumes
-from harness import BUILD, main
-from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, SURVIVALS, History, Step, shrink
-from model import Run, mismatch
+from harness import BUILD, main, run
+from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, SURVIVALS, TWO_SICK, History, Step, shrink
+from model import Run, Violation, mismatch
 from operations import VERBS
+from player import Player
+from timeouts import Timeouts
 
 
 def written(*runs):
@@ -100,6 +107,70 @@ class Model(unittest.TestCase):
             self.assertTrue([s for s in (before, after) if not all(mismatch(state, s) for state in disk.watch()())] == expected, is_done)
 
 
+class Images(unittest.TestCase):
+    def setUp(self):
+        self.top = self.enterContext(tempfile.TemporaryDirectory())
+
+    def test_the_reader_sees_what_qemu_sees_in_a_chain(self):
+        Path(self.top, "0.raw").write_bytes(os.urandom(900 << 10))
+        layers = (("0.raw", "raw", "1.qcow2", "cluster_size=64k", ["write -P 1 70k 3k", "write -z 256k 128k", "write -P 2 1000k 8k"]),
+                  ("1.qcow2", "qcow2", "2.qcow2", "cluster_size=128k,extended_l2=on", ["write -P 3 72k 9k", "write -z 8k 12k", "write -P 4 252k 8k"]))
+        for below, fmt, name, options, commands in layers:
+            run("qemu-img", "create", "-f", "qcow2", "-o", options, "-b", below, "-F", fmt, name, "1200k", cwd=self.top)
+            run("qemu-io", *(f"-c{command}" for command in commands), name, cwd=self.top)
+            run("qemu-img", "convert", name, "flat", cwd=self.top)
+            flat = Path(self.top, "flat").read_bytes()
+            for spacing in (1, 6):
+                expected = [flat[at:at + 512] for at in range(0, len(flat), 512 * spacing)]
+                self.assertTrue(image_reader.read_sectors(f"{self.top}/{name}", "qcow2", len(expected), spacing) == expected, name)
+        os.unlink(f"{self.top}/0.raw")
+        with self.assertRaises(image_reader.Unreadable):
+            image_reader.read_sectors(f"{self.top}/2.qcow2", "qcow2", 1, 1)
+
+
+class Findings(unittest.TestCase):
+    @staticmethod
+    def outcome(failure):
+        return types.SimpleNamespace(played=History.parse("qemu raw: start"), failure=failure, check=failure.partition(":")[0], folder="/logs")
+
+    def test_a_failure_counts_only_if_it_repeats(self):
+        def confirmed(failure, *replays):
+            outcomes = map(self.outcome, replays)
+            found = findings.confirmed(self.outcome(failure), lambda history: next(outcomes))
+            return found and found.failure
+
+        self.assertEqual(confirmed("quorum: scaled", "quorum: real"), "quorum: real")
+        self.assertIsNone(confirmed("quorum: scaled", "", "quorum: real"))
+        self.assertEqual(confirmed("one-writer: scaled", "", "", "one-writer: real"), "one-writer: real")
+        self.assertIsNone(confirmed("one-writer: scaled", "", "", ""))
+
+    def test_the_file_of_failures_can_be_played(self):
+        with tempfile.TemporaryDirectory() as top:
+            findings.Journal(f"{top}/new/file").add("FAIL", "seed 1", self.outcome("harness: two\nlines"))
+            self.assertEqual(known.lines_of_file(Path(top, "new/file")), ["qemu raw: start"])
+
+    def test_the_last_line_has_the_rate_of_faults(self):
+        self.assertEqual(findings.summary(400, 60, 3, 0), "400 histories in 60.0 minutes: 3 faults, 7.5 per thousand histories")
+
+    def test_timeouts_are_real_unless_scaled(self):
+        for scale, expected in (1, [120, 15, 3, 15, 20, 150]), (5, [24, 7, 1, 3, 4, 54]):
+            t = Timeouts(scale)
+            self.assertEqual([t.lock_life, t.watchdog, t.fence_delay, t.stall, t.pause, t.patience], expected)
+
+    def test_two_sick_nodes_excuse_only_an_outage(self):
+        def is_excused(check, had_two_sick):
+            player = Player(overlap=1)
+            player.play_steps, player.finish_after_outage = mock.Mock(side_effect=Violation(check, "")), mock.Mock()
+            with contextlib.suppress(Violation):
+                player.play(types.SimpleNamespace(had_two_sick=had_two_sick), None)
+            return player.finish_after_outage.called
+
+        self.assertTrue(is_excused("starts-again", True))
+        self.assertFalse(is_excused("starts-again", False))
+        for check in "one-writer", "no-write-lost", "no-io-error", "still-defined", "true-copy", "clean-refusal", "no-crash":
+            self.assertFalse(is_excused(check, True), check)
+
+
 class Histories(unittest.TestCase):
     pairs = generate.pairs(1)
 
@@ -132,6 +203,15 @@ class Histories(unittest.TestCase):
         histories = [generate.seeded(seed, 5) for seed in range(1000, 1060)] + [generate.seeded(1000, 5, is_lab=True)]
         self.assertLessEqual(set(SHAPES), {option for history in histories for option in history.options})
         self.assertLessEqual({"join", "leave", "add-lun"}, {step.verb for history in histories for step in history.steps})
+
+    def test_only_the_last_range_of_seeds_has_two_sick_nodes(self):
+        def histories(first):
+            return [generate.seeded(first + i, 5) for i in range(20)]
+
+        self.assertEqual([history for first in (0, 1000, 2 ** 32) for history in histories(first) if TWO_SICK in history.options], [])
+        found = [history for history in histories(generate.FIRST_TWO_SICK_SEED) if TWO_SICK in history.options]
+        self.assertTrue(found)
+        self.assertEqual([History.parse(str(history)) for history in found], found)
 
     def test_a_seed_decides_the_history(self):
         self.assertEqual(generate.seeded(5, 10), generate.seeded(5, 10))

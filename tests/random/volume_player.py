@@ -19,6 +19,7 @@ SCRATCH_VMID = 9999
 class VolumePlayer:
     def __init__(self):
         self.played, self.succeeded, self.were_held, self.n_read = [], [], [], 0
+        self.outage = ""
         self.volumes, self.ids, self.vmids = {}, {}, itertools.count(100)
 
     def play(self, w, limit):

@@ -14,16 +14,13 @@ from model import Violation
 from owners import GUESTS, Refused, format_of
 from witness import Witness
 
-PATIENCE = 150  # seconds; longer than a dead node's cluster lock lives
-PAUSE = 20  # seconds of silence after which a guest counts as paused
-
 
 class Cluster:
     """Runs commands on the nodes of a site."""
 
     def __init__(self, site, history, tell):
         self.site, self.history, self.tell = site, history, tell
-        self.patience = PATIENCE * site.slowness
+        self.patience = site.timeouts.patience * site.slowness
 
     def sh(self, n, script, shown=None):
         """The output of what an administrator or a manager does. Raises Refused if it fails."""
@@ -68,7 +65,8 @@ class World(Cluster):
         self.has_backup = False
         self.tool, self.n_rollbacks = TOOLS[history.owner](self), 0
         self.held = self.held_on = None  # the step that is held half-way, and its node
-        self.sick, self.cures = None, {}  # the one node that has faults; the function that ends each
+        self.ailments = {}  # sick node -> name of a fault -> the function that ends it
+        self.had_two_sick = False  # from then on, only safety is promised
         self.n_faults, self.were_sick = 0, set()
         self.has_unfinished_drain = False  # the storage may be disabled
         self.has_unfinished_work = False  # a move was interrupted, and may change the guest's configuration later
@@ -118,6 +116,20 @@ class World(Cluster):
 
     # --- nodes
 
+    @property
+    def sick(self):
+        """The node that fell sick first, or None."""
+        return next(iter(self.ailments), None)
+
+    @property
+    def cures(self):
+        """The names of the faults that have not ended, on any node."""
+        return [name for cures in list(self.ailments.values()) for name in list(cures)]
+
+    @property
+    def has_two_sick(self):
+        return len(self.ailments) > 1
+
     def node_of(self, step):
         return following(self.site.nodes, self.guest.home) if step.there else self.guest.home
 
@@ -132,7 +144,7 @@ class World(Cluster):
     def healthy(self):
         """A node that can take the guest."""
         taken = self.namesake and self.namesake.home
-        return max(n for n in self.site.hosts if n not in (self.sick, taken))
+        return max(n for n in self.site.hosts if n not in (*self.ailments, taken))
 
     def faults_mark(self):
         return None if self.sick else self.n_faults

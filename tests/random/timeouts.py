@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The timeouts of a world, in seconds. `run --scale` divides them all by one factor."""
+import dataclasses
+import math
+
+LEAST_WATCHDOG = 7  # storaged refuses less, because Corosync may need 3 s to drop a node, and the guard acts before the watchdog
+
+
+@dataclasses.dataclass(frozen=True)
+class Timeouts:
+    scale: float = 1
+
+    @property
+    def is_scaled(self) -> bool:
+        """Such a world also takes shortcuts that save CPU time. A failure counts only if it repeats without them."""
+        return self.scale > 1
+
+    def scaled(self, seconds: float, least: int = 1) -> int:
+        return max(math.ceil(seconds / self.scale), least)
+
+    @property
+    def lock_life(self) -> int:
+        return self.scaled(120)
+
+    @property
+    def watchdog(self) -> int:
+        return self.scaled(15, LEAST_WATCHDOG)
+
+    @property
+    def fence_delay(self) -> int:
+        return self.scaled(3)
+
+    @property
+    def stall(self) -> int:
+        """As long as multipath may need to change the path."""
+        return self.scaled(15)
+
+    @property
+    def pause(self) -> int:
+        """The silence after which a guest counts as paused."""
+        return self.scaled(20)
+
+    @property
+    def patience(self) -> int:
+        """The limit for progress. It is longer than a dead node's cluster lock lives, by a time for work that does not scale."""
+        return self.lock_life + 30
