@@ -6,7 +6,7 @@ import { Dialog } from '../../parts/dialog';
 import { guestLabel, shortName } from '../storages/names';
 import { useStorages } from '../storages/use-storages';
 import { Holders } from './holders';
-import { command, isDiskContent, type Site } from './site';
+import { command, isDiskContent, routeForChange, type Site } from './site';
 import { t } from './texts';
 import { UseCell, useUses, whyKept } from './uses';
 import type { DialogProps } from './volume-dialogs';
@@ -25,8 +25,10 @@ function LastBackup({ vmid }: { vmid: number }) {
   return listings.some(({ isPending }) => isPending) ? '…' : t('noBackup');
 }
 
-export const removeVolume = ({ route }: Site, { volid }: Volume) =>
-  finished(request('DELETE', route + path`/content/${volid}`, { 'if-unused': true }));
+export const removeVolume = (site: Site, volume: Volume) =>
+  finished(
+    request('DELETE', routeForChange(site, volume) + path`/content/${volume.volid}`, { 'if-unused': true }),
+  );
 
 export function RemoveVolume({ site, volume, onClose }: DialogProps) {
   const uses = useUses(site);

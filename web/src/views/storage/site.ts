@@ -46,6 +46,13 @@ export function useSite(storage: Storage | undefined, node?: string): Site | und
   };
 }
 
+/** The storage's path in the API for a change of the volume, which only the node that holds it may make. */
+export function routeForChange({ storage, route }: Site, { holders = [] }: Volume) {
+  const holder = storage.working.find(({ node }) => node === holders[0]?.node);
+  if (!storage.isShared || holders.length !== 1 || !holder) return route;
+  return path`/nodes/${holder.node}/storage/${storage.id}`;
+}
+
 /** A storage that does not answer is not asked, but its last list stays. */
 export const useVolumes = ({ route, isWorking }: Site) =>
   useApi<Volume[]>(`${route}/content`, { details: 'guest,holders' }, { enabled: isWorking });

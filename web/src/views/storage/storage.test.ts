@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import type { Volume } from '../../api/types';
 import { DAY } from '../../i18n/format';
 import { biggestGuests, pointsOf, project } from './history';
+import { routeForChange, type Site } from './site';
 import { sizeParam } from './size-param';
 import { flattenTree } from './tree';
 
@@ -46,4 +48,12 @@ test('a disk counts for the guest that has it, whatever VMID is in its name', ()
     ['web01', 5],
     ['105', 4],
   ]);
+});
+
+test('a change goes to the one working node that holds the volume', () => {
+  const storage = { id: 'san', isShared: true, working: [{ node: 'n1' }, { node: 'n2' }] };
+  const site = { storage, route: '/nodes/n1/storage/san' } as Site;
+  const nodeFor = (nodes: string[]) =>
+    routeForChange(site, { holders: nodes.map((node) => ({ node })) } as Volume).split('/')[2];
+  expect([['n2'], [], ['n3'], ['n2', 'n1']].map(nodeFor)).toEqual(['n2', 'n1', 'n1', 'n1']);
 });

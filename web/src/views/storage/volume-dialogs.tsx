@@ -8,7 +8,7 @@ import { Dialog } from '../../parts/dialog';
 import { type FieldProps, TextField } from '../../parts/field';
 import { StateText } from '../../parts/state';
 import { shortName } from '../storages/names';
-import { command, type Site } from './site';
+import { command, routeForChange, type Site } from './site';
 import { sizeParam } from './size-param';
 import { t } from './texts';
 import { tellUse, useUses, whyOwnerStays } from './uses';
@@ -31,7 +31,10 @@ export const volumeTask = (
   verb,
   onClose,
   obstacle: site.obstacle('Datastore.Allocate'),
-  run: () => finished(request(method, `${site.route}/${action}`, { volume: volume.volid, ...params })),
+  run: () => {
+    const route = action === 'clone' ? site.route : routeForChange(site, volume);
+    return finished(request(method, `${route}/${action}`, { volume: volume.volid, ...params }));
+  },
 });
 
 export const GuestField = (props: Omit<FieldProps, 'name' | 'label'> & { placeholder?: string }) => (
