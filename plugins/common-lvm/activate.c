@@ -189,10 +189,11 @@ static int refuse_moving(Lvm *l, const VgLv *lv, struct storaged_error *err)
 {
         if (!lv || !lv->is_moving || !l->is_shared || runs_pvmove(l))
                 return 0;
-        return error_set(err, -EBUSY,
-                         "pvmove is moving volume %s:%s on another node: use the volume there, or wait for the end of "
-                         "the move; if no node runs it any more, run `pvmove --abort`",
-                         l->storage, lv->name);
+        return error_set(
+                err, -EBUSY,
+                "pvmove is moving volume %s:%s, so its guest can start only on the node that runs the move; if "
+                "that node has rebooted or is off, run `pvmove --abort` on one node",
+                l->storage, lv->name);
 }
 
 int lvm_refresh_unless_stray(Lvm *l, const char *name, const DmDevice *d, struct storaged_error *err)

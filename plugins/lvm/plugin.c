@@ -17,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "common-lvm/sanlock.h"
 #include "common-lvm/suspended.h"
 #include "common-lvm/unfinished.h"
@@ -294,6 +295,30 @@ static int find_ignored_discards(const Lvm *l, storaged_finding_fn fn, void *use
                     action, fn, userdata);
 }
 
+/* Every node reports a move, because the node that runs it can't once it has died. */
+static int find_pvmove(const Lvm *l, storaged_finding_fn fn, void *userdata)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *list = NULL, *summary = NULL;
+
+        for (const VgLv *lv = l->state.lvs; l->is_shared && lv < l->state.lvs + l->state.n_lvs; lv++)
+                if (lv->is_moving && !str_skip(lv->name, LVM_PVMOVE_PREFIX))
+                        strlist_append(&names, lv->name);
+        if (names.n == 0)
+                return 0;
+        list = strlist_join(&names, ", ");
+        if (!list)
+                return -ENOMEM;
+        summary = xasprintf(
+                "until pvmove ends, or you run `pvmove --abort`, the guests of these volumes can't fail over, "
+                "or start after a crash of its node: %s",
+                list);
+        return warn(
+                "VG_PVMOVE", summary,
+                "wait for the end of the move; if its node has rebooted or is off, run `pvmove --abort` on one node",
+                fn, userdata);
+}
+
 /* A shared storage needs no remark: leases guard its volumes, and the daemon checks that the guests take them. */
 static int tell_of_leases(const Lvm *l, storaged_finding_fn fn, void *userdata)
 {
@@ -376,6 +401,8 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                 r = find_system_id(l, fn, userdata);
         if (r == 0)
                 r = find_ignored_discards(l, fn, userdata);
+        if (r == 0)
+                r = find_pvmove(l, fn, userdata);
         if (r == 0)
                 r = lost_find(l, fn, userdata);
         if (r == 0)

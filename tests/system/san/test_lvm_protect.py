@@ -67,6 +67,16 @@ class Protect(DaemonTest):
         self.assertIn("nothing would activate", self.d.pvesm("vg", "protect", "my-vg", check=False).err)
         self.assertEqual(self.flagged(), [])
 
+    def test_an_interrupted_pvmove_is_reported(self):
+        for name in "vm-100-disk-0", "vm-101-disk-0":
+            self.create(name)
+        self.assertEqual(self.advice("VG_PVMOVE"), [])
+        backup = Path(self.tmp, "backup")  # pvmove needs device-mapper, so only its lock on the volume is made here
+        self.lockd.lvm("vgcfgbackup", "-f", str(backup), "my-vg")
+        backup.write_text(backup.read_text().replace('"VISIBLE"]', '"VISIBLE", "LOCKED"]', 1))
+        self.lockd.lvm("vgcfgrestore", "-f", str(backup), "my-vg")
+        self.assertRegex(self.d.pvesm("health", "san", check=False).out, "VG_PVMOVE.*: vm-100-disk-0 ")
+
     def test_doctor_names_the_discards_that_are_left_out(self):
         self.assertEqual(self.advice("LVM_DISCARDS_IGNORED"), [])
         run("install", "-D", "/dev/stdin", self.root + "/etc/lvm/lvm.conf", stdin=b"devices { issue_discards = 1 }\n")
