@@ -98,6 +98,8 @@ typedef struct ModuleHooks {
         int (*fence_for_recovery)(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
         /* Logs what the cluster loses with the removal of a node or, if `node` is NULL, of its quorum device. */
         void (*warn_of_fewer_votes)(Job *j, const char *node);
+        /* Refuses if `vgchange -aly` on this node could take disks of the storage's volume group from other nodes. */
+        int (*check_group_activation)(Job *j, const char *storage, struct storaged_error *err);
         /* May refuse a new fencing mode. */
         int (*check_fencing_mode)(Job *j, const char *mode, struct storaged_error *err);
         /*

@@ -140,7 +140,9 @@ static int check_fit(Job *j, const char *id, const char *name, char **accepted, 
         /* If libvirtd still answers, the timeout concerns only this guest, as with a file on a dead mount. */
         if (r == -ETIMEDOUT && ping(j, &ignored) != -ETIMEDOUT)
                 return -EIO;
-        return r;
+        if (r < 0)
+                return r;
+        return job_domain_check_pools(j, xml, err);
 }
 
 static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)

@@ -91,6 +91,8 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
                 return error_oom(err);
         if (r >= 0)
                 r = job_domain_call(j, "migrate-fit", NULL, v->args, ret, &why);
+        if (r >= 0 && v->source_journal.is_online)
+                r = job_domain_check_pools(j, json_get_string(json_get(v->args, "needs"), "xml"), &why);
         if (r >= 0)
                 r = job_local_disks_check(j, &v->source_journal, &why);
         if (r >= 0 && json_add_bool01(*ret, "takes-disks", true) < 0)

@@ -89,6 +89,7 @@ const Module san_module = {
                 .refresh_files = multipath_config_freshen,
                 .check_definition = job_lun_check_dependents,
                 .after_definition = after_definition,
+                .check_group_activation = job_vg_check_activation,
                 .after_manage = vg_protect_new_disks,
                 .before_unmanage = vg_protect_clear_for_unmanage,
         },

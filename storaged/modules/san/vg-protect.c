@@ -16,6 +16,8 @@
 #include "core/nodes/releases.h"
 #include "core/storage/action.h"
 #include "core/storage/definition.h"
+#include "core/storage/group.h"
+#include "core/storage/sharing.h"
 #include "core/storage/vg-nodes.h"
 #include "core/volume/managed.h"
 #include "core/volume/unleased.h"
@@ -149,6 +151,53 @@ int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList
                 if (!strlist_has(&of_hosts, name))
                         strlist_append(ret, name);
         }
+        return 0;
+}
+
+/* Returns a shared storage on the volume group, or NULL. */
+static const StorageConfig *find_shared_storage(const Config *config, const char *vg)
+{
+        for (size_t i = 0; i < config->n_storages; i++)
+                if (config->storages[i]->is_shared && str_eq(storage_get_volume_group(config->storages[i]), vg))
+                        return config->storages[i];
+        return NULL;
+}
+
+/* The disks of a local storage get no activation-skip flag, so no other node may have any in its group. */
+static int check_group_is_private(Job *j, const StorageConfig *s, struct storaged_error *err)
+{
+        Sharing sharing;
+
+        TRY(job_ask_sharing(j, s, &sharing, err));
+        if (sharing.warning[0])
+                return error_set(err, -EBUSY, "%s", sharing.warning);
+        return 0;
+}
+
+int job_vg_check_activation(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO(vg_record_deinit) VgRecord record = { 0 };
+        AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, storage), *shared;
+        AUTO(freep) char *vg = xstrdup(storage_get_volume_group(s));
+        AUTO(freep) char *shared_id = NULL;
+
+        if (!vg)
+                return error_set(err, -ENOENT, "storage '%s' does not exist", storage);
+        shared = find_shared_storage(c->config, vg);
+        group_read_record(c, shared ?: s, &record);
+        if (record.has_locks)
+                return error_set(err, -EBUSY,
+                                 "this node would take the locks of other guests' disks in volume group %s", vg);
+        if (!shared)
+                return check_group_is_private(j, s, err);
+        shared_id = xstrdup(shared->id);
+        TRY(job_vg_list_unprotected(j, shared_id, vg, &disks, err));
+        if (disks.n > 0)
+                return error_set(err, -EBUSY,
+                                 "this node would activate disks without a lease, until you run `pvesm vg protect %s`",
+                                 vg);
         return 0;
 }
 

@@ -24,6 +24,8 @@ int job_vg_is_protected(Job *j, const char *vg, struct storaged_error *err);
  * Appends the storage's disks that lack the activation-skip flag, except for those that a node itself was found to use.
  */
 int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList *ret, struct storaged_error *err);
+/* The hook `check_group_activation`. */
+int job_vg_check_activation(Job *j, const char *storage, struct storaged_error *err);
 
 /*
  * These functions set or clear the activation-skip flag for the volume group's existing and future disks. The job must

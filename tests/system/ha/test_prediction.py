@@ -49,6 +49,17 @@ class Prediction(Case):
         self.wait(lambda: re.search("rejects the definition.*future", self.n2.d.pvesm("ha", "plan", "--fail", "n1").out), "the plan names it")
         self.assertEqual([n.virsh("list", "--all", "--name").out.split() for n in (self.n2, self.n3)], [[], []])
 
+    def test_a_stopped_pool_that_storaged_would_not_start_is_named(self):
+        self.add()
+        for n in self.n2, self.n3:
+            n.virsh("pool-define-as", "vms", "logical", "--source-name", "foreign", "--target", "/dev/foreign")
+            n.virsh("pool-autostart", "vms")
+        self.n1.d.stop()  # or it would publish the real definition again
+        copy = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        disk = "<disk type='volume'><source pool='vms' volume='data'/><target dev='vdb'/></disk>"
+        copy.write_text(copy.read_text().replace("</devices>", disk + "</devices>"))
+        self.wait(lambda: "no active pool 'vms'" in self.n2.d.pvesm("ha", "plan", "--fail", "n1").out, "the plan names it")
+
     def test_commands_say_that_they_end_a_failover(self):
         d, lost = self.n1.d, "vm:web can then no longer fail over"
         self.add()

@@ -7,11 +7,13 @@ import signal
 import sys
 import threading
 import time
+import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import DaemonTest, MiB, main, needs_program, needs_root, run, wait_until
+from libvirtd import Libvirtd, has_libvirt
 from lockd import Lockd
 
 
@@ -66,6 +68,48 @@ class Protect(DaemonTest):
         conf.write_text("scsi0: /dev/my-vg/vm-100-disk-0\n")
         self.assertIn("nothing would activate", self.d.pvesm("vg", "protect", "my-vg", check=False).err)
         self.assertEqual(self.flagged(), [])
+
+    def define_guest_in_pool(self, vg):
+        """The guest `web` has its disk in libvirt's pool `vms`, which is stopped and has autostart."""
+        libvirtd = Libvirtd(self.root, 1)
+        self.addCleanup(libvirtd.end)
+        libvirtd.start()
+        libvirtd.virsh("pool-define-as", "vms", "logical", "--source-name", vg, "--target", f"/dev/{vg}")
+        libvirtd.virsh("pool-autostart", "vms")
+        xml = Path(self.tmp, "web.xml")
+        xml.write_text("<domain type='qemu'><name>web</name><memory unit='MiB'>16</memory><os><type arch='x86_64'>hvm</type></os><devices>"
+                       "<disk type='volume'><source pool='vms' volume='vm-100-disk-0'/><target dev='vda'/></disk></devices></domain>")
+        libvirtd.virsh("define", xml)
+
+    def start_error(self):
+        """Without device-mapper, a start that gets past the pool's check fails at the activation."""
+        return self.d.pvesm("guest", "start", "web", check=False).err
+
+    @unittest.skipUnless(has_libvirt(), "needs libvirt")
+    def test_libvirts_pool_is_not_started_before_the_disks_have_the_flag(self):
+        self.create("vm-100-disk-0")
+        self.define_guest_in_pool("my-vg")
+        self.assertRegex(self.start_error(), "<source dev='/dev/my-vg/vm-100-disk-0'/>.*pvesm vg protect my-vg")
+        self.lockd.lvm("lvchange", "-ky", "my-vg/vm-100-disk-0")
+        self.assertNotIn("pool 'vms'", self.start_error())
+
+    @unittest.skipUnless(has_libvirt(), "needs libvirt")
+    def test_libvirts_pool_is_not_started_on_a_group_with_locks(self):
+        self.lockd.group("locked")
+        self.write_config("lvm: locked\n\tvgname locked\n\tshared 1\n")
+        self.d.settled("locked", "active")
+        self.define_guest_in_pool("locked")
+        self.assertIn("would take the locks of other guests' disks", self.start_error())
+
+    @unittest.skipUnless(has_libvirt(), "needs libvirt")
+    def test_libvirts_pool_is_started_on_a_local_storage_only_if_no_other_node_uses_the_group(self):
+        self.create("vm-100-disk-0")
+        self.write_config("lvm: own\n\tvgname my-vg\n\tshared 0\n")
+        self.d.settled("own", "active")
+        self.define_guest_in_pool("my-vg")
+        self.assertNotIn("pool 'vms'", self.start_error())
+        self.lockd.lvm("vgchange", "--addtag", "storaged-shared", "my-vg")
+        self.assertRegex(self.start_error(), "is stopped.*other nodes can reach its volume group")
 
     def test_an_interrupted_pvmove_is_reported(self):
         for name in "vm-100-disk-0", "vm-101-disk-0":

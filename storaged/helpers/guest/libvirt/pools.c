@@ -25,7 +25,7 @@ static bool is_listed(virStoragePool *pool, const xmlNode *source)
 /*
  * Whether storaged may start the pool. When libvirtd restarts, it takes a pool of logical volumes for stopped if none
  * of its volumes is active. Starting it runs `vgchange -aly`, so that is done only if libvirt does the same at each
- * boot.
+ * boot, and only after the daemon has found it harmless for the volume group.
  */
 static bool may_start(virStoragePool *pool)
 {
@@ -79,9 +79,11 @@ static int add_row(virConnect *connection, const xmlNode *disk, const xmlNode *s
         if (!pool)
                 return 0;
         if (json_get_bool(args, "refresh", false) && !is_listed(pool, source))
-                refresh(pool, json_get_bool(args, "start", false));
+                refresh(pool, json_get(json_get(args, "start"), name) != NULL);
         row = JSON_OBJECT(J_STRING("slot", xml_get(xml_child(disk, "target"), "dev")), J_STRING("pool", name),
-                          J_BOOL01("logical", is_logical(pool)), J_BOOL01("listed", is_listed(pool, source)));
+                          J_BOOL01("logical", is_logical(pool)), J_BOOL01("listed", is_listed(pool, source)),
+                          J_BOOL01("stopped", virStoragePoolIsActive(pool) != 1),
+                          J_BOOL01("optional", str_eq(xml_get(source, "startupPolicy"), "optional")));
         json_array_append(rows, row);
         return disk_xml_locate_source(connection, source, json_get(args, "places"), row);
 }

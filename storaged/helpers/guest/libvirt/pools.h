@@ -9,8 +9,8 @@
 /* Checks that this node has the pools of a definition's disks. */
 int pools_check(virConnect *connection, xmlDoc *doc, struct storaged_error *err);
 /*
- * Lists the pool volumes in args["xml"] as [{"slot", "pool", "logical", "listed", "path"?, "volume"?}]. With
- * args["refresh"], a pool that lacks a volume is refreshed first. With args["start"], an inactive pool of logical
- * volumes is also started, if it has autostart.
+ * Lists the pool volumes in args["xml"] as [{"slot", "pool", "logical", "listed", "stopped", "optional", "path"?,
+ * "volume"?}]. With args["refresh"], a pool that lacks a volume is refreshed first. A stopped pool of logical volumes
+ * is then started if its name is a key of the object args["start"], and it has autostart.
  */
 int pools_list_disks(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);

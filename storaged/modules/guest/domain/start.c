@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/config.h"
+#include "core/module.h"
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/guest/places.h"
@@ -15,28 +16,71 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-enum pool_step {
-        POOLS_READ,
-        POOLS_REFRESH,
-        POOLS_START, /* also starts a stopped pool of logical volumes */
-};
-
-static int ask_pools(Job *j, const char *name, const char *xml, enum pool_step step, json_object **ret,
-                     struct storaged_error *err)
+/* `to_start` is NULL, or has the names of the stopped pools that a refresh starts, as its keys. */
+static int ask_pools(Job *j, const char *name, const char *xml, bool refreshes, json_object *to_start,
+                     json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = NULL;
 
         if (!xml || !strstr(xml, " pool="))
                 return 0;
         args = json_checked(places_make_args(job_get_core(j)));
-        JSON_SET(args, J_STRING("xml", xml), J_BOOL01("refresh", step >= POOLS_REFRESH),
-                 J_BOOL01("start", step == POOLS_START));
+        JSON_SET(args, J_STRING("xml", xml), J_BOOL01("refresh", refreshes));
+        if (to_start)
+                JSON_SET(args, J_VALUE("start", json_object_get(to_start)));
         return job_domain_call(j, "pool-disks", name, args, ret, err);
 }
 
 int job_domain_list_pool_disks(Job *j, const char *name, const char *xml, json_object **ret, struct storaged_error *err)
 {
-        return ask_pools(j, name, xml, POOLS_READ, ret, err);
+        return ask_pools(j, name, xml, false, NULL, ret, err);
+}
+
+/* Checks that the stopped pool of this disk may be started. libvirt then runs `vgchange -aly` for the whole group. */
+static int check_pool_start(Job *j, json_object *disk, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *pool = json_get_string(disk, "pool"), *volid = json_get_string(disk, "volume"), *volname;
+        char storage[STORAGE_ID_MAX];
+
+        if (!volid || !MODULE_HOOK(check_group_activation))
+                return error_set(err, -ENODEV, "libvirt has no active pool '%s': create or start it", pool);
+        TRY(volid_split(volid, storage, &volname, err));
+        if (MODULE_HOOK(check_group_activation)(j, storage, &why) >= 0)
+                return 0;
+        return error_set(err, -ENODEV,
+                         "libvirt's pool '%s' is stopped: give disk %s type='block' and <source dev='%s'/> with `virsh "
+                         "edit`. Starting the pool is not safe: %s",
+                         pool, json_get_string(disk, "slot"), json_get_string(disk, "path"), why.text);
+}
+
+/* Adds the stopped pools of logical volumes to the keys of `to_start`. Fails if one is needed, but can't be started. */
+static int choose_pools(Job *j, json_object *disks, json_object *to_start, struct storaged_error *err)
+{
+        JSON_EACH (disk, disks) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+                const bool is_optional = json_get_bool(disk, "optional", false);
+                const char *pool = json_get_string(disk, "pool");
+                int r;
+
+                if (!json_get_bool(disk, "logical", false) || !json_get_bool(disk, "stopped", false) ||
+                    json_get(to_start, pool))
+                        continue;
+                r = check_pool_start(j, disk, is_optional ? &ignored : err);
+                if (r >= 0)
+                        JSON_SET(to_start, J_BOOL01(pool, true));
+                else if (!is_optional)
+                        return r;
+        }
+        return 0;
+}
+
+int job_domain_check_pools(Job *j, const char *xml, struct storaged_error *err)
+{
+        AUTO_JSON *disks = NULL, *to_start = json_empty_object();
+
+        TRY(job_domain_list_pool_disks(j, NULL, xml, &disks, err));
+        return choose_pools(j, disks, to_start, err);
 }
 
 static int claim(Job *j, enum volume_op op, const char *volid, const char *mode, struct storaged_error *err)
@@ -81,9 +125,10 @@ static int prepare_pools(Job *j, const char *name, const char *xml, StrList *tak
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
         AUTO(strlist_deinit) StrList inactive = STRLIST_INIT;
         AUTO(portable_deinit) Portable p = { 0 };
-        AUTO_JSON *disks = NULL;
+        AUTO_JSON *disks = NULL, *to_start = json_empty_object();
 
-        TRY(ask_pools(j, name, xml, POOLS_REFRESH, &disks, err));
+        TRY(ask_pools(j, name, xml, true, NULL, &disks, err));
+        TRY(choose_pools(j, disks, to_start, err));
         list_inactive(disks, &inactive);
         if (inactive.n == 0)
                 return 0;
@@ -99,7 +144,7 @@ static int prepare_pools(Job *j, const char *name, const char *xml, StrList *tak
                 else
                         TRY(activate(j, v, taken, err));
         }
-        return ask_pools(j, name, xml, POOLS_START, NULL, err);
+        return ask_pools(j, name, xml, true, to_start, NULL, err);
 }
 
 /* Releases the volumes after a failure. One that a QEMU has opened meanwhile refuses, and stays. */
