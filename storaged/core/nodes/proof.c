@@ -85,10 +85,22 @@ static bool must_be_named(const Core *c, const char *node)
         return !membership_is_majority(c->members) || membership_get_split_option(c->members);
 }
 
-/* Like node_check_gone(). Returns 0 if only --dead-node can say that the node is gone. */
-static int check_gone(const Core *c, const char *node, struct storaged_error *err)
+/* Whether the time of --gone-after is running for the node. That needs a majority, and no quorum on the other side. */
+static bool is_absence_timed(const Core *c, const char *node)
 {
-        return must_be_named(c, node) ? 0 : node_check_gone(c, node, err);
+        const Member *m = membership_find(c->members, node);
+
+        return m && m->gone_usec != 0 && !membership_get_split_option(c->members);
+}
+
+/* Like node_check_gone(). Returns 0 if only --dead-node can say that the node is gone. */
+static int check_gone(const Core *c, const ProofQuestion *q, struct storaged_error *err)
+{
+        if (must_be_named(c, q->node))
+                return 0;
+        if (q->skips_wait && is_absence_timed(c, q->node))
+                return NODE_E_GONE;
+        return node_check_gone(c, q->node, err);
 }
 
 static void add_membership(const Core *c, Inquiry *in)
@@ -96,7 +108,7 @@ static void add_membership(const Core *c, Inquiry *in)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const ProofQuestion *q = in->question;
         const Member *m = membership_find(c->members, q->node);
-        const int gone = check_gone(c, q->node, &ignored);
+        const int gone = check_gone(c, q, &ignored);
         const bool is_former_member = !m && gone == 0 && membership_is_cluster(c->members);
         Evidence *e = &in->evidence;
 
@@ -129,7 +141,7 @@ int job_proof_find(Job *j, const ProofQuestion *q, struct storaged_error *err)
 static int refuse(const Core *c, const Inquiry *in, struct storaged_error *err)
 {
         const ProofQuestion *q = in->question;
-        const int gone = TRY(check_gone(c, q->node, err));
+        const int gone = TRY(check_gone(c, q, err));
 
         if (gone == 0 && must_be_named(c, q->node))
                 return error_set_param(err, -EINVAL, "dead-node",

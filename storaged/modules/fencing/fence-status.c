@@ -12,6 +12,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/config/traits.h"
 #include "modules/fencing/fencing-state.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/upkeep.h"
@@ -102,6 +103,30 @@ static void add_incomplete(Problems *list, const FencingState *fencing_state, co
                     find_failure(list, entry));
 }
 
+/*
+ * Whether the fence on one storage also keeps the node off another one. A blocklist applies to a whole Ceph cluster.
+ * The definitions don't show which cluster that is, as its monitors have many spellings, so any other one counts.
+ */
+static bool fence_covers(const StorageConfig *fenced, const StorageConfig *other)
+{
+        const char *vg = storage_get_volume_group(fenced);
+
+        if (storage_get_traits(fenced)->cluster_id_length > 0 && storage_get_traits(other)->cluster_id_length > 0)
+                return true;
+        return (vg && str_eq(vg, storage_get_volume_group(other))) || storage_overlaps(fenced, other);
+}
+
+static bool is_cut_off_from(const Core *c, json_object *fenced, const char *node, const char *storage)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (fenced_is_proven(fenced, node, s->id) && fence_covers(s, config_find(c->config, storage)))
+                        return true;
+        }
+        return fenced_is_proven(fenced, node, storage);
+}
+
 /* Returns the node's guests that have a disk on a storage that refuses the node, as a text. */
 static const char *list_cut_off_guests(Problems *list, const FencingState *fencing_state, const char *node)
 {
@@ -119,7 +144,7 @@ static const char *list_cut_off_guests(Problems *list, const FencingState *fenci
                         const char *volname;
 
                         if (n->volid && disk_ref_is_current(n) && volid_split(n->volid, storage, &volname, NULL) >= 0)
-                                is_cut_off |= fenced_is_proven(fencing_state->fenced, node, storage);
+                                is_cut_off |= is_cut_off_from(list->core, fencing_state->fenced, node, storage);
                 }
                 if (is_cut_off && !g->is_template)
                         strlist_append(&ids, g->id);

@@ -72,6 +72,7 @@ class WithoutFence(LostHolder):
             pveha.move_config(self.n1.pve, vmid, "n3", "n1")
 
         with self.subTest("a guest outside HA waits for --gone-after, and then starts"):
+            self.assertNotIn("100", self.blocked())
             self.assertEqual(self.start(by_hand).rc, 0)
             self.assertIn("the administrator has asked for its disk", self.n1.d.log)
             self.assertEqual(self.start(ignored).rc, 0)
@@ -147,6 +148,43 @@ class WithoutFence(LostHolder):
         self.assertEqual(self.start(unused).rc, 0)
         self.assertIn("it has rebooted", self.n1.d.log)
         self.assertNotEqual(self.start(used).rc, 0)
+
+
+class Alarm(LostHolder):
+    def test_it_names_the_guests_on_every_storage_that_the_fence_covers(self):
+        storages = {"rbd: pool": "pool a", "cephfs: files": f"path {self.tmp}/files", "lvm: group": "vgname one",
+                    "lvm: twin": "vgname one", "lvm: apart": "vgname two"}
+        with open(Path(self.n1.pve, "storage.cfg"), "a", encoding="utf-8") as f:
+            f.writelines(f"\n{head}\n\t{line}\n\tdisable 1\n" for head, line in storages.items())
+        for vmid, storage in enumerate(["pool", "files", "twin", "apart", "plain"], 100):
+            write_conf(self.n1.pve, vmid, f"virtio0: {storage}:vm-{vmid}-disk-0\n", "n3")
+        self.cut_off_n3()
+        rows = {storage: {"fenced": 1, "method": "test", "proof": "test"} for storage in ("pool", "group")}
+        record = Path(self.n1.pve, "priv/storaged/fencing/state.json")
+        record.parent.mkdir(exist_ok=True)
+        record.write_text(json.dumps({"version": 1, "nodes": {"n3": {"state": "fenced", "only": list(rows), "storages": rows}}}))
+        alarm = wait_until(lambda: self.problems(self.n1).get("NODE_FENCED_FOR_RECOVERY"), "the alarm", 60)
+        self.assertEqual(sorted(alarm.split(": ")[-1].split(", ")), ["100", "101", "102"])
+
+
+class WithoutMajority(LostHolder):
+    n_nodes = 2
+    quorum = "    two_node: 1"
+
+    def test_a_guest_that_was_moved_by_hand_raises_the_alarm(self):
+        volume = self.n2.d.alloc("plain", 100)
+        write_conf(self.n2.pve, 100, f"virtio0: {volume}\n", "n2")
+        self.n2.d.pvesm("activate", volume)
+        self.n1.wait_unlocked()
+        self.n2.stop_network()
+        wait_until(lambda: self.n1.online() == ["n1"] and self.n1.quorate() and self.n1.is_writable(), "n1 goes on alone", 60)
+        self.assertEqual(self.blocked(), [])
+        pveha.move_config(self.n1.pve, 100, "n2", "n1")
+        self.assert_refused(volume, "may be running with a quorum of its own")
+        self.assertEqual(self.blocked(), ["100"])
+        self.assertIn(f"activate {volume} --force --dead-node n2", self.problems(self.n1)["GUEST_START_BLOCKED"])
+        self.n1.d.pvesm("activate", volume, "--force", "--dead-node", "n2")
+        self.assertEqual(self.blocked(), [])
 
 
 @needs_program("mmdebstrap")

@@ -76,7 +76,7 @@ static int examine(Job *j, Obstacle *o, const VolumeRecords *v, const Inventory 
 
         TRY(volid_split(o->volid, o->storage, &volname, err));
         TRY(job_pve_ha_observe(j, o->holder, &ha, err));
-        /* Without a majority, or about a former member, nothing can be observed. The wait of --gone-after decides. */
+        /* Without a majority, or about a former member, nothing can be observed. The proof alone decides then. */
         ha.is_readable |= !ha.node;
         o->mover = find_mover(o, guests, &ha);
         o->verdict = claim_judge_ha(&ha);
@@ -200,13 +200,28 @@ int claim_prove_holders_gone(Job *j, const Claim *c, const VolumeRecords *v, enu
 
 /* --- reporting the guests of this node that can't start, by a dry run of the code above */
 
+/* Checks that `activate --force` would count against the lost node, at the latest after --gone-after. */
+static int check_force_counts(Job *j, const char *volid, const char *lost, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        const ProofQuestion q = { lost, storage, WORD_VOUCHED, volid, .skips_wait = true };
+        const char *volname;
+
+        TRY(volid_split(volid, storage, &volname, err));
+        return job_proof_require(j, &q, err);
+}
+
 /* --force does not count against a node that storaged's HA has not reset, so an HA guest needs another command. */
 static const char *advise_on_proof(Problems *list, const Settling *s, const char *lost)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
         if (s->is_for_ha_guest)
                 return problem_text(list,
                                     "run `pvesm fence %s`, or power that node off and run `ha-manager confirm-off %s`",
                                     lost, lost);
+        if (check_force_counts(list->job, s->volid, lost, &why) < 0)
+                return problem_text(list, "%s", why.text);
         return problem_text(list, "run `pvesm fence %s`, or power that node off and run `pvesm activate %s --force`",
                             lost, command_name_argument(s->volid, "VOLUME"));
 }
@@ -276,7 +291,8 @@ static int report_if_blocked(Problems *list, const Inventory *guests, const Gues
         if (volume_is_held_by(v, list->core->node))
                 return 0; /* the guest may well run here, and only its migration is unfinished */
         TRY(examine(list->job, &o, v, guests, err));
-        if (o.mover == MOVER_ADMINISTRATOR || TRY(job_proof_find(list->job, &o.question, err)) != PROOF_NONE)
+        o.question.skips_wait = true; /* a start that only waits for --gone-after needs no command */
+        if (TRY(job_proof_find(list->job, &o.question, err)) != PROOF_NONE)
                 return 0;
         report_missing_proof(list, g->id, &(Settling) { volid }, holder);
         return 1;
@@ -328,7 +344,7 @@ void problems_of_blocked_starts(Problems *list)
         size_t n = 0;
         const Member *members = membership_get_members(list->core->members, &n);
 
-        if (!membership_is_quorate(list->core->members)) {
+        if (!membership_is_settled(list->core->members) || !membership_is_quorate(list->core->members)) {
                 problem_undecided(list, START_BLOCKED_ALARM, NULL);
                 return;
         }
