@@ -117,13 +117,18 @@ int run_join(Cli *c)
         return r != 0 ? r : run_task(c);
 }
 
+int run_removal(Cli *c)
+{
+        return args_get_bool(&c->args, "dry-run") ? run_warned(c) : run_task(c);
+}
+
 int run_leave(Cli *c)
 {
         int r = set(c, "sync", "0");
 
         if (r != 0)
                 return r;
-        return run_task(c);
+        return run_removal(c);
 }
 
 static const char sign_script[] = "set -e\n"

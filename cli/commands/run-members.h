@@ -9,4 +9,5 @@ int run_leave(Cli *c);
 int run_nodes(Cli *c);
 int run_qdevice_setup(Cli *c);
 int run_quorum(Cli *c);
+int run_removal(Cli *c); /* follows the task, or prints the warnings of a dry run */
 int run_updatecerts(Cli *c);

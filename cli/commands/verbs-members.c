@@ -108,6 +108,12 @@ static const Param leave_params[] = {
         { .name = "force",
           .type = PARAM_BOOLEAN,
           .text = "Remove it despite active volumes, a quorum device or other lost nodes. Switch those off first." },
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .text = "Only check it, and warn if a failover would end." },
+        P_END,
+};
+
+static const Param qdevice_remove_params[] = {
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .text = "Only check it, and warn if a failover would end." },
         P_END,
 };
 
@@ -199,8 +205,8 @@ static const Param keygen_params[] = {
             .method = "DELETE", .path = CONFIG "/links/{link}", .run = run_task)                                       \
         ROW("qdevice setup", "qdevice add", "Add a quorum device. Logs in to its server once, with ssh as root.",      \
             qdevice_params, .method = "POST", .path = CONFIG "/qdevice", .run = run_qdevice_setup)                     \
-        ROW("qdevice remove", "qdevice remove", "Remove the quorum device.", no_params, .method = "DELETE",            \
-            .path = CONFIG "/qdevice", .run = run_task)                                                                \
+        ROW("qdevice remove", "qdevice remove", "Remove the quorum device.", qdevice_remove_params,                    \
+            .method = "DELETE", .path = CONFIG "/qdevice", .run = run_removal)                                         \
         ROW("apiver", "apiver", "Print the version of the join protocol.", no_params, .method = "GET",                 \
             .path = CONFIG "/apiversion", .show = show_number)
 

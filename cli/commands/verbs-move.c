@@ -37,7 +37,10 @@ static void print_plan(json_object *row)
         print_line("link to its template", json_get_string(row, "linked"));
         if (n > 0)
                 (void) printf("  snapshots: %zu, %s\n", n, json_get_string(snapshots, "fate"));
-        if (str_eq(json_get_string(row, "loses_failover"), "wholly"))
+        if (json_get(row, "lasting_lock"))
+                print_line("warning", "its guest is under HA, and can then no longer fail over, because NFS 3 keeps a "
+                                      "dead node's lock: mount the storage with vers=4 or nolock");
+        else if (str_eq(json_get_string(row, "loses_failover"), "wholly"))
                 print_line("warning", "its guest is under HA, and can then no longer fail over");
         else if (json_get(row, "loses_failover"))
                 print_line("warning", "its guest is under HA, and can then fail over to fewer nodes");

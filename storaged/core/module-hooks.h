@@ -96,8 +96,10 @@ typedef struct ModuleHooks {
          * fences nothing, if one of them is known not to be able to.
          */
         int (*fence_for_recovery)(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
-        /* Logs what the cluster loses with the removal of a node or, if `node` is NULL, of its quorum device. */
-        void (*warn_of_fewer_votes)(Job *j, const char *node);
+        /* Appends what the cluster loses with the removal of a node or, if `node` is NULL, of its quorum device. */
+        void (*warn_of_fewer_votes)(Job *j, const char *node, StrList *ret);
+        /* Tells whether the storage's server would keep QEMU's lock on a disk after this node has died. */
+        bool (*has_lasting_locks)(const Core *c, const char *storage);
         /* Refuses if `vgchange -aly` on this node could take disks of the storage's volume group from other nodes. */
         int (*check_group_activation)(Job *j, const char *storage, struct storaged_error *err);
         /* May refuse a new fencing mode. */

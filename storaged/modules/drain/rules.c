@@ -55,7 +55,9 @@ static bool joins_template(const DrainPlan *plan, const DrainVolume *v, const Dr
  */
 static int score_offer(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o)
 {
-        return 4 * (o->snapshots.fate != SNAPSHOTS_LOST) + 2 * !o->loses_nodes + joins_template(plan, v, o);
+        const bool keeps_nodes = !o->loses_nodes && !o->loses_failover;
+
+        return 4 * (o->snapshots.fate != SNAPSHOTS_LOST) + 2 * keeps_nodes + joins_template(plan, v, o);
 }
 
 static bool is_better(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o, const DrainOffer *best)

@@ -123,10 +123,7 @@ static bool is_locked(Job *j, const char *storage, const char *volname)
 
 static int refuse_locked(const Core *c, const char *storage, const char *volid, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList lasting = STRLIST_INIT;
-
-        ha_list_lasting_locks(c, &lasting);
-        if (strlist_has(&lasting, storage))
+        if (ha_has_lasting_locks(c, storage))
                 return error_set(err, -ENOLCK,
                                  "volume '%s' still has the image lock of another QEMU, and an NFS 3 server never "
                                  "drops it: boot the lost node, or clear that node's locks on the server",

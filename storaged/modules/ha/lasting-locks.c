@@ -42,6 +42,14 @@ void ha_list_lasting_locks(const Core *c, StrList *ret)
         }
 }
 
+bool ha_has_lasting_locks(const Core *c, const char *storage)
+{
+        AUTO(strlist_deinit) StrList lasting = STRLIST_INIT;
+
+        ha_list_lasting_locks(c, &lasting);
+        return strlist_has(&lasting, storage);
+}
+
 /* A lock on an ISO image or a template does no harm, because all of its users only read it. */
 static bool is_written(const StorageConfig *s, const char *volid)
 {

@@ -15,5 +15,7 @@
 bool ha_mount_keeps_locks(const Mount *m);
 /* Appends the ids of the shared storages that this node has mounted in that way. */
 void ha_list_lasting_locks(const Core *c, StrList *ret);
+/* Whether the storage is one of those. */
+bool ha_has_lasting_locks(const Core *c, const char *storage);
 /* Returns the one of `storages` on which a guest with these volumes has a disk that it writes to, or NULL. */
 const char *ha_find_lasting_lock(const Core *c, const StrList *storages, const StrList *volumes);

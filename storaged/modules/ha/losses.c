@@ -154,14 +154,12 @@ int job_ha_predict_losses(Job *j, const HaChange *change, StrList *ret, struct s
         return 0;
 }
 
-void job_ha_warn_of_fewer_votes(Job *j, const char *node)
+void job_ha_warn_of_fewer_votes(Job *j, const char *node, StrList *ret)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(strlist_deinit) StrList losses = STRLIST_INIT;
-        const HaChange change = { .removed_node = node, .removes_quorum_device = !node };
+        /* The removal of a node is either refused while there is a quorum device, or removes that, too. */
+        const HaChange change = { .removed_node = node, .removes_quorum_device = true };
 
-        if (ha_is_used(job_get_core(j)) && job_ha_predict_losses(j, &change, &losses, &why) < 0)
-                job_log(j, "warning: %s", why.text);
-        VEC_EACH (text, &losses)
-                job_log(j, "warning: %s", *text);
+        if (ha_is_used(job_get_core(j)) && job_ha_predict_losses(j, &change, ret, &why) < 0)
+                strlist_append(ret, why.text);
 }

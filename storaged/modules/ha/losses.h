@@ -24,6 +24,6 @@ typedef struct HaChange {
 /* Appends a sentence for each guest that could no longer fail over after the change, up to a limit. */
 int job_ha_predict_losses(Job *j, const HaChange *change, StrList *ret, struct storaged_error *err);
 /* The hook `warn_of_fewer_votes`. */
-void job_ha_warn_of_fewer_votes(Job *j, const char *node);
+void job_ha_warn_of_fewer_votes(Job *j, const char *node, StrList *ret);
 /* Returns why a resource would not restart in `cluster`, which is the view's or a copy of it. The caller frees it. */
 char *ha_fate_explain(const Core *c, const HaView *v, const HaCluster *cluster, const HaFate *fate);

@@ -8,6 +8,7 @@
 #include "modules/ha/disks.h"
 #include "modules/ha/doctor-ha.h"
 #include "modules/ha/fitness.h"
+#include "modules/ha/lasting-locks.h"
 #include "modules/ha/losses.h"
 #include "modules/ha/manager.h"
 #include "modules/ha/module-state.h"
@@ -72,6 +73,7 @@ const Module ha_module = {
                 .check_definition = job_ha_check_storage,
                 .find_guest_alias = local_resource_find_other_id,
                 .check_fencing_mode = job_ha_check_fencing_mode,
+                .has_lasting_locks = ha_has_lasting_locks,
                 .warn_of_fewer_votes = job_ha_warn_of_fewer_votes,
                 .has_ha_agent = has_ha_agent,
         },

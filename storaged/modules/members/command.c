@@ -6,8 +6,10 @@
 
 #include "base/clock.h"
 #include "base/parse.h"
+#include "core/module.h"
 #include "modules/members/files.h"
 #include "modules/members/services.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define LOCK_NAME "pvecm"
@@ -72,6 +74,22 @@ bool member_get_flag(json_object *args, const char *name)
         bool value = false;
 
         return parse_bool(json_get_string(args, name) ?: "0", &value) >= 0 && value;
+}
+
+bool job_member_warn_of_removal(Job *j, json_object *args, const char *node, json_object **ret)
+{
+        AUTO(strlist_deinit) StrList warnings = STRLIST_INIT;
+
+        MODULES_NOTIFY(warn_of_fewer_votes, j, node, &warnings);
+        if (!member_get_flag(args, "dry-run")) {
+                VEC_EACH (text, &warnings)
+                        job_log(j, "warning: %s", *text);
+                return false;
+        }
+        *ret = JSON_OBJECT(J_VALUE("warnings", json_array()));
+        VEC_EACH (text, &warnings)
+                json_array_append(json_get(*ret, "warnings"), json_string(*text));
+        return true;
 }
 
 int job_member_ask(Job *j, const char *node, const char *path, const struct storaged_pair *params,

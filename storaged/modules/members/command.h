@@ -34,9 +34,16 @@ int job_member_ask(Job *j, const char *node, const char *path, const struct stor
                    struct storaged_error *err);
 /* A boolean parameter; false if it is missing or invalid. */
 bool member_get_flag(json_object *args, const char *name);
+/*
+ * Logs what the cluster loses with the removal of a node or, if `node` is NULL, of its quorum device. With the
+ * parameter `dry-run`, it puts the warnings into the answer instead, and returns true: the command must then change
+ * nothing.
+ */
+bool job_member_warn_of_removal(Job *j, json_object *args, const char *node, json_object **ret);
 
 extern const MemberCommand command_create, command_join, command_fingerprint, command_token, command_admit;
 extern const MemberCommand command_remove, command_remove_task, command_update_certificates;
+extern const MemberCommand command_remove_dry_run, command_qdevice_remove_dry_run;
 extern const MemberCommand command_set_votes, command_reload, command_expected;
 extern const MemberCommand command_nodes, command_totem, command_join_info, command_quorum;
 extern const MemberCommand command_link_list, command_link_check, command_link_add, command_link_set,

@@ -38,7 +38,6 @@ HANDLER(link_remove)
 HANDLER(qdevice_status)
 HANDLER(qdevice_request)
 HANDLER(qdevice_setup)
-HANDLER(qdevice_remove)
 HANDLER(qdevice_service)
 HANDLER(qdevice_store)
 HANDLER(link_check)
@@ -56,7 +55,19 @@ static void handle_version(Request *r)
 
 static void handle_remove(Request *r)
 {
-        begin(r, params_get_bool(&r->params, "sync", true) ? &command_remove : &command_remove_task, request_on_reply);
+        if (params_get_bool(&r->params, "dry-run", false))
+                begin(r, &command_remove_dry_run, request_on_reply);
+        else if (params_get_bool(&r->params, "sync", true))
+                begin(r, &command_remove, request_on_reply);
+        else
+                begin(r, &command_remove_task, request_on_reply);
+}
+
+static void handle_qdevice_remove(Request *r)
+{
+        const bool is_dry_run = params_get_bool(&r->params, "dry-run", false);
+
+        begin(r, is_dry_run ? &command_qdevice_remove_dry_run : &command_qdevice_remove, request_on_reply);
 }
 
 static void on_join_info(void *request, const Reply *reply, const struct storaged_error *err)
@@ -114,6 +125,12 @@ static const ParamSpec remove_params[] = {
           .description =
                   "Remove it despite active volumes, a quorum device or other lost nodes. Switch those off first." },
         { "sync", PARAM_BOOLEAN, .description = "Answer when it is done (the default), instead of with a task." },
+        { "dry-run", PARAM_BOOLEAN, .description = "Only check it, and warn if a failover would end." },
+        { 0 },
+};
+
+static const ParamSpec qdevice_remove_params[] = {
+        { "dry-run", PARAM_BOOLEAN, .description = "Only check it, and warn if a failover would end." },
         { 0 },
 };
 
@@ -250,8 +267,8 @@ const Route member_routes[] = {
           .handler = handle_qdevice_request },
         { "POST", "/cluster/config/qdevice", qdevice_params, .permission = PERMIT_ROOT,
           .description = "Set up the quorum device with the signed certificate.", .handler = handle_qdevice_setup },
-        { "DELETE", "/cluster/config/qdevice", .permission = PERMIT_ROOT, .description = "Remove the quorum device.",
-          .handler = handle_qdevice_remove },
+        { "DELETE", "/cluster/config/qdevice", qdevice_remove_params, .permission = PERMIT_ROOT,
+          .description = "Remove the quorum device.", .handler = handle_qdevice_remove },
         { "POST", "/nodes/{node}/corosync/qdevice", qdevice_service_params, .permission = PERMIT_NODES,
           .description = "Start, stop or check this node's client of the quorum device.",
           .handler = handle_qdevice_service },

@@ -10,7 +10,6 @@
 
 #include "base/try.h"
 #include "core/job/thread.h"
-#include "core/module.h"
 #include "modules/members/command.h"
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
@@ -125,11 +124,11 @@ static int remove_device(Job *j, json_object *args, json_object **ret, struct st
 {
         AUTO_JSON *conf = NULL;
 
-        (void) args, (void) ret;
         TRY(job_conf_read(j, &conf, err));
         if (!coroconf_get_device(conf))
                 return error_set(err, -ENOENT, "the cluster has no quorum device");
-        MODULES_NOTIFY(warn_of_fewer_votes, j, NULL);
+        if (job_member_warn_of_removal(j, args, NULL, ret))
+                return conf_check_online(job_get_core(j), conf, err);
         job_undo(j);
         TRY(job_qdevice_disable(j, err));
         return job_qdevice_control(j, "removed", err);
@@ -137,3 +136,4 @@ static int remove_device(Job *j, json_object *args, json_object **ret, struct st
 
 const MemberCommand command_qdevice_remove = { "qdeviceremove", .has_task = true, .is_change = true,
                                                .is_exclusive = true, .run = remove_device };
+const MemberCommand command_qdevice_remove_dry_run = { "qdeviceremove", .is_change = true, .run = remove_device };

@@ -13,7 +13,6 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/thread.h"
-#include "core/module.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/removed.h"
@@ -186,7 +185,6 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         bool is_online = m && m->is_online, is_forced = member_get_flag(args, "force");
         bool is_lost = is_forced && !is_online, is_clean = false;
 
-        (void) ret;
         if (r < 0)
                 return r;
         if (!node)
@@ -200,7 +198,8 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         if (!membership_is_settled(c->members))
                 return error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
         TRY(check_no_ha_guests(j, name, err));
-        MODULES_NOTIFY(warn_of_fewer_votes, j, name);
+        if (job_member_warn_of_removal(j, args, name, ret))
+                return is_forced ? 0 : check_idle(j, name, is_online, err);
         TRY(take_out(j, node, is_online, is_forced, &is_clean, err));
         TRY(job_renewal_announce(j, name, (uint32_t) coroconf_get_number(node, "nodeid", 0), is_clean, err));
         if (is_lost)
@@ -219,3 +218,4 @@ const MemberCommand command_remove = { "clusterdelnode",  "member",          .ha
 const MemberCommand command_remove_task = { "clusterdelnode",     "member",
                                             .has_task = true,     .is_change = true,
                                             .is_exclusive = true, .run = remove_node };
+const MemberCommand command_remove_dry_run = { "clusterdelnode", "member", .is_change = true, .run = remove_node };

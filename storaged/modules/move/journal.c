@@ -65,6 +65,7 @@ const JsonField plan_fields[] = {
         JSON_BOOL(MovePlan, is_local, "local"),
         JSON_BOOL(MovePlan, loses_nodes, "loses_nodes"),
         JSON_ENUM(MovePlan, loses_failover, "loses_failover", failovers),
+        JSON_BOOL(MovePlan, has_lasting_lock, "lasting_lock"),
         { 0 },
 };
 

@@ -181,7 +181,12 @@ static void log_plan(Job *j, const Move *m, const MoveDisk *d)
         warn_of_settings(j, d->from);
         if (d->plan.snapshots.loss)
                 job_log(j, "its snapshots do not go along: %s", d->plan.snapshots.loss);
-        if (d->plan.loses_failover == FAILOVER_LOST)
+        if (d->plan.has_lasting_lock)
+                job_log(j,
+                        "warning: HA guest %s can then no longer fail over: storage '%s' is mounted with NFS 3, whose "
+                        "server keeps a dead node's lock on the disk: mount it with vers=4 or nolock",
+                        d->source.use.guest.id, m->storage);
+        else if (d->plan.loses_failover == FAILOVER_LOST)
                 job_log(j, "warning: HA guest %s can then no longer fail over: no other node has storage '%s'",
                         d->source.use.guest.id, m->storage);
         else if (d->plan.loses_failover == FAILOVER_RESTRICTED)

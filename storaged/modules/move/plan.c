@@ -833,15 +833,21 @@ static int check_reach(Job *j, const Source *source, MovePlan *plan, struct stor
         const Core *c = job_get_core(j);
         const StorageConfig *from = config_find(c->config, source->name.storage ?: "");
         const StorageConfig *to = config_find(c->config, plan->storage);
+        /* The QEMU of Proxmox VE takes no image locks, and neither do its containers. */
+        const bool is_locked_by_qemu =
+                source_is_image(source) && !source->name.is_template && source->use.guest.owner != GUEST_PVE;
+        const bool adds_lock = is_locked_by_qemu && move_adds_lasting_lock(c, from, to);
         bool is_stranded;
 
         plan->is_local = to && !to->is_shared;
         plan->loses_nodes = !move_keeps_nodes(c, from, to);
-        if (!plan->loses_nodes || !plan->is_possible)
+        if (!plan->is_possible || (!plan->loses_nodes && !adds_lock))
                 return 0;
         is_stranded = !move_is_on_several_nodes(c, to);
-        if (TRY(has_ha_guest(j, &source->use, err)) > 0)
-                plan->loses_failover = is_stranded ? FAILOVER_LOST : FAILOVER_RESTRICTED;
+        if (TRY(has_ha_guest(j, &source->use, err)) == 0)
+                return 0;
+        plan->has_lasting_lock = adds_lock;
+        plan->loses_failover = is_stranded || adds_lock ? FAILOVER_LOST : FAILOVER_RESTRICTED;
         return 0;
 }
 

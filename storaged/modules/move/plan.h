@@ -61,7 +61,8 @@ typedef struct MovePlan {
         bool ends_bitmaps;
         bool is_local;                     /* the target is not shared */
         bool loses_nodes;                  /* fewer nodes can use the volume on the target */
-        enum failover_fate loses_failover; /* what that means for an HA guest */
+        enum failover_fate loses_failover; /* what the move means for an HA guest */
+        bool has_lasting_lock;             /* the failover ends because the target keeps a dead node's lock */
         uint64_t size, needed, avail;
 
         /* The following members exist only in memory. */

@@ -2,6 +2,7 @@
 #include "modules/move/reach.h"
 
 #include "cluster/membership.h"
+#include "core/module.h"
 
 bool move_keeps_nodes(const Core *c, const StorageConfig *from, const StorageConfig *to)
 {
@@ -25,4 +26,13 @@ bool move_is_on_several_nodes(const Core *c, const StorageConfig *s)
         for (size_t i = 0; i < n; i++)
                 n_enabled += storage_config_is_enabled_on(s, members[i].name);
         return s->is_shared && n_enabled > 1;
+}
+
+bool move_adds_lasting_lock(const Core *c, const StorageConfig *from, const StorageConfig *to)
+{
+        bool (*has_lasting_locks)(const Core *c, const char *storage) = MODULE_HOOK(has_lasting_locks);
+
+        if (!to || !has_lasting_locks || !has_lasting_locks(c, to->id))
+                return false;
+        return !from || (from->is_shared && !has_lasting_locks(c, from->id));
 }

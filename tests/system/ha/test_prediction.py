@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What HA predicts for libvirt's guests, and that they then fail over: on three nodes, each with a real libvirtd."""
+"""What HA predicts, what commands say before they end a failover, and that libvirt's guests fail over as predicted."""
 import os
 import re
 import shutil
@@ -10,9 +10,12 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+import pveha
+from cluster import Witness
+from hacase import HaCase
 from halibvirt import LibvirtCase
-from harness import main, run
-from qemuguest import counts
+from harness import DaemonTest, main, needs_program, needs_root, run, wait_until
+from qemuguest import counts, write_conf
 
 DEBIAN_13 = os.environ.get("DEBIAN13", os.environ.get("STORAGED_LAB_CACHE", "/var/cache/storaged-lab") + "/debian-13")
 
@@ -89,6 +92,9 @@ class Prediction(Case):
         conf = Path(self.n1.pve, "corosync.conf")
         nodes = "".join(f"  node {{\n    name: {n.name}\n    nodeid: {n.id}\n    ring0_addr: {n.ip}\n  }}\n" for n in self.nodes)
         conf.write_text(f"{conf.read_text()}nodelist {{\n{nodes}}}\n")
+        before = conf.read_text()
+        self.assertIn("vm:web can then no longer fail over", self.n1.d.pvesm("cluster", "node", "remove", "n3", "--dry-run").err)
+        self.assertEqual(conf.read_text(), before)
         r = self.n1.d.pvesm("cluster", "node", "remove", "n3", check=False)
         self.assertIn("vm:web can then no longer fail over", r.out + r.err)
 
@@ -128,6 +134,92 @@ class Prediction(Case):
         self.wait_plan("vm:web goes to")
         self.cut(self.n2)
         self.wait_runs("web", self.n1, self.n3)
+
+
+@needs_root()
+class LastingLocks(DaemonTest):
+    def setUp(self):
+        super().setUp()
+        for name in "old", "filer", "spare":
+            self.d.post("/storage", type="dir", storage=name, path=f"{self.tmp}/{name}", content="images", shared=1)
+            self.d.settled(name, "active")
+        self.volid = self.d.alloc("old", 100, size="1M")
+        write_conf(self.d, 100, f"virtio0: {self.volid}\n")
+        pveha.pretend_installed(self.root)  # so that storaged's own HA leaves the guest alone
+        pveha.write_resources(self.root + "/etc/pve", {100: "stopped"})
+        # An NFS mount needs the lab, so the daemon gets a table of mounts with the line that the kernel would show.
+        self.table, shown = Path(self.tmp, "mountinfo"), f"/proc/{self.d.pid}/mountinfo"
+        self.table.write_text(Path(shown).read_text() + f"999 1 0:99 / {self.tmp}/filer rw - nfs filer:/vms rw,vers=3,local_lock=none\n")
+        run("mount", "--bind", str(self.table), shown)
+        self.addCleanup(run, "umount", "--lazy", shown, check=False)
+
+    def dry_run(self):
+        return self.d.pvesm("move", self.volid, "filer", "--dry-run").out
+
+    def drain_plan(self, targets):
+        return self.d.pvesm("drain", "old", "--to", targets, "--dry-run", check=False).out
+
+    def test_a_move_and_a_drain_warn_beforehand(self):
+        self.assertRegex(self.dry_run(), "no longer fail over.*NFS 3")
+        self.assertRegex(self.drain_plan("filer"), "filer.*failover")
+        self.assertRegex(self.drain_plan("filer,spare"), re.escape(self.volid) + ".*spare")
+        self.assertRegex(self.d.pvesm("move", self.volid, "filer").out, "(?s)HA guest 100 can then no longer fail over.*NFS 3.*moved ")
+
+    def test_no_warning_without_a_lasting_lock(self):
+        with self.subTest("the QEMU of Proxmox VE takes no locks"):
+            pveha.put(self.root + "/usr/sbin/qm", "")
+            self.assertNotIn("fail over", self.dry_run())
+            os.unlink(self.root + "/usr/sbin/qm")
+        self.assertIn("fail over", self.dry_run())
+        with self.subTest("NFS 4 drops them"):
+            self.table.write_text(self.table.read_text().replace("vers=3", "vers=4.2"))
+            self.assertNotIn("fail over", self.dry_run())
+
+
+@needs_program("corosync-qnetd")
+@needs_program("corosync-qdevice")
+class WithDevice(HaCase):
+    watchdog_s = 60
+
+    def setUp(self):
+        super().setUp()
+        self.device = Witness(self)
+        self.addCleanup(self.device.end)
+        self.device.start()
+        for n in self.nodes:
+            self.device.serve(n)
+        votes = 2 * self.n_nodes - 1
+        for n in self.nodes:
+            wait_until(lambda n=n: re.search(f"Total votes: +{votes}", run(*n.in_network(), "corosync-quorumtool", check=False).out),
+                       f"the device votes on {n.name}", 60)
+        self.conf = Path(self.n1.pve, "corosync.conf")
+        self.conf.write_text(Path(self.n1.conf).read_text())
+        self.add_guests(web=self.n1)
+
+    def assert_warns(self, *words):
+        self.wait(lambda: "unit:web goes to" in self.n1.d.pvesm("ha", "plan", "--fail", "n1", check=False).out, "the guest can fail over")
+        before = self.conf.read_text()
+        self.assertIn("unit:web can then no longer fail over", self.n1.d.pvesm("cluster", *words, "--dry-run").err)
+        self.assertEqual(self.conf.read_text(), before)
+
+
+class TwoNodes(WithDevice):
+    n_nodes = 2
+    quorum = Witness.CONF
+
+    def test_the_removal_of_the_device_warns(self):
+        self.assert_warns("qdevice", "remove")
+
+
+class ThreeNodes(WithDevice):
+    quorum = Witness.CONF.replace("        votes: 1\n", "").replace("ffsplit", "lms")
+
+    def test_the_removal_of_a_lost_node_counts_the_device_that_goes_with_it(self):
+        self.n3.wait_unlocked()
+        self.device.leave(self.n3)
+        self.n3.lose_power()
+        self.wait(lambda: "n3" not in self.n1.online() and self.n1.is_writable(), "n3 is lost")
+        self.assert_warns("node", "remove", "n3", "--force")
 
 
 @unittest.skipUnless(os.path.exists(DEBIAN_13 + "/usr/sbin/libvirtd"), "needs the root that `tools/in-debian 13 true` makes")

@@ -112,7 +112,8 @@ export function Members() {
           intro: `${s('removeNode', { name })} ${s('reload')}`,
           typeToConfirm: name,
           command: ['cluster', 'node', 'remove', name],
-          run: () => request('DELETE', path`/cluster/config/nodes/${name}`, { sync: false }),
+          warns: true,
+          run: (params) => request('DELETE', path`/cluster/config/nodes/${name}`, { ...params, sync: false }),
         }),
       ]}
     />

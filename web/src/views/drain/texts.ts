@@ -66,10 +66,10 @@ export const t = catalogue({
     'підтримку деяких засобів резервного копіювання',
   ],
   loses_failover: [
-    'HA failover to those nodes',
-    'das HA-Failover auf diese Knoten',
-    '向这些节点的 HA 故障转移',
-    'аварійне перемикання HA на ці вузли',
+    'HA failover to some or all nodes',
+    'das HA-Failover auf einige oder alle Knoten',
+    '向部分或全部节点的 HA 故障转移',
+    'аварійне перемикання HA на деякі або всі вузли',
   ],
   loses_nodes: [
     'access from some nodes',

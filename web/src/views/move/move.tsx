@@ -93,7 +93,7 @@ const Outcome = ({
 );
 
 const Reach = ({ target: { loses_nodes, loses_failover } }: { target: Target }) =>
-  !!loses_nodes && (
+  !!(loses_nodes || loses_failover) && (
     <p role="alert">
       <StateText state="warning">{t(loses_failover ?? 'losesNodes')}</StateText>
     </p>
