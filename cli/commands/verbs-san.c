@@ -71,6 +71,12 @@ static const Param vg_only_params[] = { P_VGNAME(POS), P_END };
 
 static const Param vg_here_params[] = { P_VGNAME(POS), P_NODE_END };
 
+static const Param abandon_params[] = {
+        P_STORAGE,
+        { .name = "volume", .flags = POS, .text = "Name of the volume, without the storage." },
+        P_NODE_END,
+};
+
 static const Param convert_vg_params[] = { P_VGNAME(POS), P_LOCKING, P_END };
 
 static const Param accept_vg_params[] = {
@@ -264,5 +270,12 @@ const Verb san_verbs[] = {
           .params = vg_here_params,
           .method = "POST",
           .path = NODE "/actions/lvm/cut-off" },
+        { .name = "vg abandon",
+          .text = "Give up the data that a guest has written outside its volume. This ends the alarm stray-disk "
+                  "without a repair, and the group allocates again.",
+          .params = abandon_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/actions/lvm/stray-dismiss" },
         { 0 },
 };

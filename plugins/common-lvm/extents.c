@@ -21,6 +21,7 @@ struct ExtentMap {
         struct dm_config_tree *tree;
         const Node *pvs, *lvs; /* the first section of each kind, or NULL */
         uint64_t extent;       /* sectors */
+        uint64_t seqno;
 };
 
 static const Node *find_member(const Node *section, const char *key)
@@ -93,11 +94,17 @@ ExtentMap *extent_map_parse(const char *text)
         while (group && !find_member(group, "extent_size"))
                 group = group->sib;
         map->extent = to_number(get_value(group, "extent_size"));
+        map->seqno = to_number(get_value(group, "seqno"));
         map->pvs = get_first(group, "physical_volumes");
         map->lvs = get_first(group, "logical_volumes");
         if (map->extent == 0 || !map->pvs)
                 extent_map_freep(&map);
         return map;
+}
+
+uint64_t extent_map_get_seqno(const ExtentMap *map)
+{
+        return map->seqno;
 }
 
 /* Returns the name of the physical volume and the first extent there, or NULL if the segment is not linear. */

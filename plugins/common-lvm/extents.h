@@ -24,5 +24,7 @@ typedef struct ExtentMap ExtentMap;
 /* Parses the text of a group's metadata. Returns NULL if it is damaged. */
 ExtentMap *extent_map_parse(const char *text);
 void extent_map_freep(ExtentMap **map);
+/* The metadata's sequence number, which each change increases. */
+uint64_t extent_map_get_seqno(const ExtentMap *map);
 /* The UUIDs may lack their dashes, and `lv_uuid` may have a suffix, as in the UUID of a device. */
 enum extent_verdict extent_map_judge(const ExtentMap *map, const char *lv_uuid, const ExtentRange *range);

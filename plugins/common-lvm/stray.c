@@ -13,6 +13,8 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "common-lvm/extents.h"
+#include "common-lvm/stray-record.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define TRIES 5
@@ -25,13 +27,14 @@ DEFINE_CLEANUP(DIR *, closedir)
 typedef struct Survey {
         const Lvm *lvm;
         const ExtentMap *map;
-        StrList names;
-        bool has_doubts; /* a device may become stray without a change of the metadata */
+        json_object *rows; /* the outdated devices, as in stray-record.h */
+        bool has_doubts;   /* a device may become stray without a change of the metadata */
 } Survey;
 
 typedef struct DeviceSurvey {
         Survey *survey;
         const char *name, *uuid;
+        json_object *row;
 } DeviceSurvey;
 
 static const char *find_pv_uuid(const Vg *vg, dev_t device)
@@ -44,7 +47,8 @@ static const char *find_pv_uuid(const Vg *vg, dev_t device)
         return NULL;
 }
 
-/* Returns 1 if the target is stray. A target on a copy of the LUN is not: it uses none of the group's space. */
+/* Adds a stray target to the device's row. A target on a copy of the LUN is not stray: it uses no space of the group.
+ */
 static int judge_target(void *userdata, const DmLinear *target)
 {
         const DeviceSurvey *d = userdata;
@@ -57,24 +61,35 @@ static int judge_target(void *userdata, const DmLinear *target)
                 return 0;
         verdict = extent_map_judge(d->survey->map, d->uuid, &range);
         /* The unused end of a snapshot may be cut off while another node reads the snapshot. */
-        if (verdict == EXTENTS_BEYOND)
-                return !str_skip(d->name, "snap_");
-        return verdict == EXTENTS_ELSEWHERE || verdict == EXTENTS_NO_VOLUME;
+        if (verdict == EXTENTS_BEYOND && str_skip(d->name, "snap_"))
+                return 0;
+        if (verdict == EXTENTS_OWN || verdict == EXTENTS_UNKNOWN)
+                return 0;
+        stray_record_add_range(d->row, &range);
+        if (verdict != EXTENTS_NO_VOLUME)
+                JSON_SET(d->row, J_UINT("seqno", extent_map_get_seqno(d->survey->map)));
+        return 0;
 }
 
 /* LVM commits while a device is suspended, so only a device that is not suspended has to match the metadata. */
 static int survey_device(void *userdata, const char *name, const DmDevice *d)
 {
         Survey *s = userdata;
-        DeviceSurvey device = { s, name };
+        AUTO_JSON *row = json_empty_object();
+        DeviceSurvey device = { s, name, .row = row };
+        bool is_outdated;
         int r;
 
         if (str_skip(name, LVM_PVMOVE_PREFIX) || !dm_is_of_vg(d, s->lvm->state.uuid, &device.uuid))
                 return 0;
         r = dm_each_linear(s->lvm->vg, name, judge_target, &device);
-        s->has_doubts |= r != 0 || d->is_suspended;
-        if (r > 0 && !d->is_suspended)
-                strlist_append(&s->names, name);
+        is_outdated = json_get(row, "ranges") != NULL;
+        s->has_doubts |= r != 0 || is_outdated || d->is_suspended;
+        if (!is_outdated || d->is_suspended)
+                return 0;
+        JSON_SET(row, J_STRING("lv", name), J_STRING("uuid", device.uuid), J_STRING("group", s->lvm->state.uuid),
+                 J_IF(d->is_read_only, J_BOOL01("read-only", true)));
+        json_array_append(s->rows, TAKE(row));
         return 0;
 }
 
@@ -111,34 +126,42 @@ static bool has_changed(const VgPv *pv, const MdaState *before)
         return mda_read(pv->device, &now) < 0 || !mda_state_equal(before, &now);
 }
 
+/* `pv` and `state` come from find_metadata(). */
+static int read_map(const Lvm *l, const VgPv *pv, const MdaState *state, ExtentMap **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+
+        if (pv && mda_read_text(pv->device, state, &text) == 0)
+                *ret = extent_map_parse(text);
+        if (!*ret)
+                return error_set(err, -EIO, "%s: cannot %s: %s", l->storage, "read its volume group", strerror(EIO));
+        return 0;
+}
+
 /* Returns -EAGAIN if the metadata has changed meanwhile. */
-static int survey_once(Lvm *l, StrList *ret, struct storaged_error *err)
+static int survey_once(Lvm *l, json_object **ret, struct storaged_error *err)
 {
         AUTO(extent_map_freep) ExtentMap *map = NULL;
-        AUTO(freep) char *text = NULL;
+        AUTO_JSON *rows = json_array();
         MdaState before = { 0 };
         const VgPv *pv = find_metadata(&l->state, &before);
-        Survey s = { l };
-        int r;
+        Survey s = { l, .rows = rows };
 
         if (pv && mda_state_equal(&before, &l->surveyed))
                 return 0;
-        if (pv && mda_read_text(pv->device, &before, &text) == 0)
-                s.map = map = extent_map_parse(text);
-        if (!map)
-                return error_set(err, -EIO, "%s: cannot %s: %s", l->storage, "read its volume group", strerror(EIO));
-        r = dm_each(l->vg, l->state.uuid, survey_device, &s, err);
-        if (r == 0 && s.names.n > 0 && has_changed(pv, &before))
-                r = -EAGAIN;
-        for (size_t i = 0; r == 0 && i < s.names.n; i++)
-                strlist_append(ret, s.names.items[i]);
-        if (r == 0 && !s.has_doubts)
+        TRY(read_map(l, pv, &before, &map, err));
+        s.map = map;
+        TRY(dm_each(l->vg, l->state.uuid, survey_device, &s, err));
+        if (json_count_rows(rows) > 0 && has_changed(pv, &before))
+                return -EAGAIN;
+        if (!s.has_doubts)
                 l->surveyed = before;
-        strlist_deinit(&s.names);
-        return r;
+        *ret = TAKE(rows);
+        return 0;
 }
 
-static int list_outdated(Lvm *l, StrList *ret, struct storaged_error *err)
+/* *ret gets a row for each outdated device, and may stay NULL if there is none. */
+static int list_outdated(Lvm *l, json_object **ret, struct storaged_error *err)
 {
         int r = dm_is_present() ? -EAGAIN : 0;
 
@@ -152,21 +175,30 @@ static int list_outdated(Lvm *l, StrList *ret, struct storaged_error *err)
 
 int stray_is_outdated(Lvm *l, const char *name, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList outdated = STRLIST_INIT;
+        AUTO_JSON *outdated = NULL;
 
         TRY(list_outdated(l, &outdated, err));
-        return strlist_has(&outdated, name);
+        return json_find_row(outdated, "lv", name) != NULL;
 }
 
-int stray_list(Lvm *l, StrList *ret, struct storaged_error *err)
+int stray_list(Lvm *l, StrList *ret_open, StrList *ret_closed, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList outdated = STRLIST_INIT;
+        AUTO(extent_map_freep) ExtentMap *map = NULL;
+        AUTO_JSON *outdated = NULL, *writable = json_array();
+        MdaState state = { 0 };
 
         TRY(list_outdated(l, &outdated, err));
-        for (size_t i = 0; i < outdated.n; i++)
-                if (lvm_is_in_use(l, outdated.items[i]))
-                        strlist_append(ret, outdated.items[i]);
-        return 0;
+        JSON_EACH (row, outdated) {
+                if (!lvm_is_in_use(l, json_get_string(row, "lv")))
+                        continue;
+                strlist_append(ret_open, json_get_string(row, "lv"));
+                if (!json_get(row, "read-only")) /* a reader leaves no data behind */
+                        json_array_append(writable, json_object_get(row));
+        }
+        if (json_count_rows(writable) == 0 && !stray_record_exists(l))
+                return 0;
+        TRY(read_map(l, find_metadata(&l->state, &state), &state, &map, err));
+        return stray_record_update(l, map, writable, ret_closed, err);
 }
 
 /* --- what the other nodes have published */
@@ -204,7 +236,7 @@ int stray_refuse_allocation(Lvm *l, struct storaged_error *err)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         char node[NAME_MAX + 1];
 
-        TRY(stray_list(l, &names, err));
+        TRY(stray_list(l, &names, &names, err));
         if (names.n > 0)
                 return vg_record_refuse_stray(l->vg, l->host->node, err);
         return find_other_node(l, NULL, node) ? vg_record_refuse_stray(l->vg, node, err) : 0;
@@ -212,9 +244,14 @@ int stray_refuse_allocation(Lvm *l, struct storaged_error *err)
 
 int stray_refuse_activation(Lvm *l, const char *name, struct storaged_error *err)
 {
+        AUTO(strlist_deinit) StrList open = STRLIST_INIT, closed = STRLIST_INIT;
         char node[NAME_MAX + 1];
 
-        if (!find_other_node(l, name, node))
+        if (stray_record_exists(l))
+                TRY(stray_list(l, &open, &closed, err));
+        if (strlist_has(&closed, name) && !strlist_has(&open, name))
+                (void) snprintf(node, sizeof(node), "%s", l->host->node);
+        else if (!find_other_node(l, name, node))
                 return 0;
         return error_set(err, -EUCLEAN,
                          "volume %s:%s lacks data that node '%s' has written outside it; run `pvesm doctor` there",

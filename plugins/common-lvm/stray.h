@@ -10,9 +10,12 @@
 
 /* Returns 1 if the device maps extents that are not its volume's, whether it is open or not. */
 int stray_is_outdated(Lvm *l, const char *name, STORAGED_ERR);
-/* Appends the names of this node's stray devices. */
-int stray_list(Lvm *l, StrList *ret, STORAGED_ERR);
-/* Call this before extents are allocated. Returns -EUCLEAN while any node has a stray device in the group. */
+/*
+ * Appends the names of this node's stray devices to `ret_open`. `ret_closed` gets the volumes whose stray device was
+ * closed without a repair (stray-record.h).
+ */
+int stray_list(Lvm *l, StrList *ret_open, StrList *ret_closed, STORAGED_ERR);
+/* Call this before extents are allocated. Returns -EUCLEAN while any node lists a volume of the group. */
 int stray_refuse_allocation(Lvm *l, STORAGED_ERR);
-/* Returns -EUCLEAN if another node has a stray device for the LV, and so has data that this node would not see. */
+/* Returns -EUCLEAN if a stray device has written data of the LV that a new device on this node would not show. */
 int stray_refuse_activation(Lvm *l, const char *name, STORAGED_ERR);

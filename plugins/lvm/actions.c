@@ -23,6 +23,7 @@
 #include "common-lvm/lockd.h"
 #include "common-lvm/search.h"
 #include "common-lvm/signatures.h"
+#include "common-lvm/stray-record.h"
 #include "common-lvm/stray.h"
 #include "common-lvm/writer.h"
 #include "lvm/discard.h"
@@ -568,18 +569,45 @@ static int await_luns(Act *a)
         return 0;
 }
 
-/* {"stray": [{"lv"}]} */
+/* {"stray": [{"lv", "closed"?}]} */
 static int list_stray(Act *a)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList open = STRLIST_INIT, closed = STRLIST_INIT;
         json_object *rows;
 
         TRY(vg_refresh(&a->l->state, &a->l->cmd, a->l->vg, a->err));
-        TRY(stray_list(a->l, &names, a->err));
+        TRY(stray_list(a->l, &open, &closed, a->err));
         rows = json_array();
-        for (size_t i = 0; i < names.n; i++)
-                json_array_append(rows, JSON_OBJECT(J_STRING("lv", names.items[i])));
+        for (size_t i = 0; i < open.n; i++)
+                json_array_append(rows, JSON_OBJECT(J_STRING("lv", open.items[i])));
+        for (size_t i = 0; i < closed.n; i++)
+                if (!json_find_row(rows, "lv", closed.items[i]))
+                        json_array_append(rows, JSON_OBJECT(J_STRING("lv", closed.items[i]), J_BOOL01("closed", true)));
         a->answer = JSON_OBJECT(J_VALUE("stray", rows));
+        return 0;
+}
+
+static int dismiss_stray(Act *a)
+{
+        const char *name = arg(a, "volume");
+
+        if (dm_is_present())
+                TRY(lvm_refuse_open(a->l, name, a->err));
+        return stray_record_dismiss(a->l, name, a->err);
+}
+
+/* {"moving": [{"lv"}]} */
+static int list_moving(Act *a)
+{
+        const Vg *v = &a->l->state;
+        json_object *rows;
+
+        TRY(vg_refresh(&a->l->state, &a->l->cmd, a->l->vg, a->err));
+        rows = json_array();
+        for (size_t i = 0; i < v->n_lvs; i++)
+                if (v->lvs[i].is_moving && !str_skip(v->lvs[i].name, LVM_PVMOVE_PREFIX))
+                        json_array_append(rows, JSON_OBJECT(J_STRING("lv", v->lvs[i].name)));
+        a->answer = JSON_OBJECT(J_VALUE("moving", rows));
         return 0;
 }
 
@@ -845,6 +873,8 @@ static const struct {
         { "adopt", adopt_leftovers },
         { "clean-up", clean_up },
         { "stray-list", list_stray },
+        { "stray-dismiss", dismiss_stray },
+        { "pvmove-list", list_moving },
         { "thin-list", list_thin },
         { "thin-measure", measure_thin },
         { "thin-lend", lend_thin },
@@ -888,8 +918,10 @@ const struct storaged_action lvm_actions[] = {
         { "leftovers", "List the volumes whose creation or removal is unfinished.", STORAGE | READ, p_none },
         { "adopt", "Take those of a node that is off for good.", STORAGE, p_lost_node },
         { "clean-up", "Remove what interrupted operations of this node have left.", STORAGE, p_none },
-        { "stray-list", "List the open devices that map extents which are not their volume's.", STORAGE | READ,
-          p_none },
+        { "stray-list", "List the volumes whose data this node has written to extents that are not theirs.",
+          STORAGE | READ, p_none },
+        { "stray-dismiss", "Give up the data that this node has written outside a volume.", STORAGE, p_volume },
+        { "pvmove-list", "List the volumes that pvmove has locked.", STORAGE | READ, p_none },
         { "thin-list", "List the thin disks that are active on this node.", STORAGE | READ, p_none },
         { "thin-measure", "Show where the image of an active thin disk ends.", STORAGE | READ, grow_measure_params },
         { "thin-lend", "Extend a thin disk for a program that can't wait for room.", STORAGE, p_volume },

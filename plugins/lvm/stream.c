@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/try.h"
+#include "common-lvm/stray.h"
 #include "common-lvm/unfinished.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/layer.h"
@@ -39,6 +41,7 @@ static int hold_link(void *userdata, const VgLv *lv, const char *snap)
         if (h->n == sizeof(h->holds) / sizeof(h->holds[0]))
                 return error_set(h->err, -E2BIG, "too many snapshots");
         (void) snprintf(h->names[h->n], LVM_NAME_MAX, "%s", lv->name);
+        TRY(stray_refuse_activation(h->l, h->names[h->n], h->err));
         r = lvm_hold(h->l, h->names[h->n], STORAGED_ACTIVATION_SHARED, &h->holds[h->n], h->err);
         if (r == 0)
                 h->n++;

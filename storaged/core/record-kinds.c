@@ -313,13 +313,23 @@ const RecordKind local_vg_record_kind = {
 
 const RecordKind group_use_record_kind = {
         .path = OURS "group-users/*.json",
-        ABOUT("0.6.0", "A node uses a volume group through a storage that is not shared. Written before the node "
-                       "first activates or changes a volume there."),
+        ABOUT("0.6.0", "A node uses a volume group through a storage that is not shared, and which volumes it holds "
+                       "there. Written before an activation or change, and after a deactivation."),
         .decision = "0124",
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .version = 1,
         .required = KEYS("node", "storage", "vgname", "uuid"),
+};
+
+const RecordKind declared_local_record_kind = {
+        .path = OURS "declared-local/*",
+        ABOUT("0.6.0", "On Proxmox VE: the storage's line `shared 0` comes from the command `--shared 0`, and not from "
+                       "a dialog. Only the file's existence counts."),
+        .decision = "0124",
+        FATE(WITH_STORAGE, REPLACED),
+        .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
+        .restore = RESTORE_WITH_STORAGE,
 };
 
 const RecordKind former_vg_record_kind = {
@@ -522,6 +532,7 @@ const RecordKind *const core_record_kinds[] = {
         &vg_record_kind,
         &local_vg_record_kind,
         &group_use_record_kind,
+        &declared_local_record_kind,
         &former_vg_record_kind,
         &vg_writer_record_kind,
         &local_vg_writer_record_kind,

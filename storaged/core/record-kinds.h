@@ -19,6 +19,7 @@ extern const RecordKind change_record_kind;
 extern const RecordKind vg_record_kind;
 extern const RecordKind local_vg_record_kind;
 extern const RecordKind group_use_record_kind;
+extern const RecordKind declared_local_record_kind;
 extern const RecordKind former_vg_record_kind;
 extern const RecordKind vg_writer_record_kind;
 extern const RecordKind local_vg_writer_record_kind;

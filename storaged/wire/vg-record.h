@@ -30,6 +30,8 @@
 #define VG_WRITERS_LOCAL "/run/storaged/vg-writers"
 /* This directory has a file GROUP@NODE.json while that node has stray devices (plugins/common-lvm/stray.h). */
 #define VG_STRAY_CLUSTER "/etc/pve/priv/storaged/vg-stray"
+/* This directory has a file GROUP.json with the extents that this node's stray devices have mapped. */
+#define VG_STRAY_LOCAL "/var/lib/storaged/vg-stray"
 /* This directory has a file for each storage whose new disks get LVM's activation-skip flag. */
 #define VG_ACTIVATION_SKIP "/etc/pve/priv/storaged/activation-skip"
 /*

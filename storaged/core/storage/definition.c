@@ -26,6 +26,7 @@
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/releases.h"
+#include "core/storage/declared-local.h"
 #include "core/storage/discard.h"
 #include "core/storage/draining.h"
 #include "core/storage/group.h"
@@ -236,10 +237,10 @@ static int make_shared(Edit *e, struct storaged_error *err)
         return make_text(e, err);
 }
 
-/* Whether the change gives a local storage to several nodes, and nobody has declared it local with `shared 0`. */
+/* Whether the change gives a local storage to several nodes, and nobody has declared it local. */
 static bool opens_to_nodes(const Edit *e, const StorageConfig *s)
 {
-        return edit_touches(e, "nodes") && s->nodes.n != 1 && !storage_config_get(s, "shared");
+        return edit_touches(e, "nodes") && s->nodes.n != 1 && !storage_is_declared_local(e->core, s);
 }
 
 /*
@@ -641,6 +642,17 @@ static void undo(Job *j, Edit *e)
         conclude(j, e, false);
 }
 
+/* Remembers an explicit `--shared 0`, or forgets an earlier one. Proxmox VE never passes that option on. */
+static void note_declaration(Job *j, Edit *e)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (e->kind == EDIT_UPDATE && !edit_touches(e, "shared"))
+                return;
+        if (job_declare_local(j, e->id, pairs_get(&e->pairs, "shared") != NULL, &why) < 0)
+                strlist_append(&e->defining.warnings, why.text);
+}
+
 static void finish(Job *j, Edit *e)
 {
         static const char *const words[] = { "added", "changed", "removed" };
@@ -660,6 +672,7 @@ static void finish(Job *j, Edit *e)
                 log_error("%s", why.text);
                 config_read_later(e->core);
         }
+        note_declaration(j, e);
         if (e->kind == EDIT_UPDATE && e->secrets.n > 0) /* a plain cluster directory reports no changes below priv/ */
                 background_tasks_notify(e->core, &(BackgroundEvent) { WAKE_ON_FILE });
         proof_set(e->core, e->id, e->kind == EDIT_REMOVE ? NULL : e->proof);

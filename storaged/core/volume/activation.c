@@ -285,6 +285,7 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
         records->lease = before;
         if (job_store_records(j, records, part, v->lock, &why) < 0)
                 log_error("%s", why.text);
+        local_group_note_release(v->core, v->storage);
         return r;
 }
 
@@ -296,7 +297,9 @@ int activation_leave(Job *j, VolumeJob *v, struct storaged_error *err)
         if (v->records->move_state.state == MOVE_PHASE_MERGING && v->records->move_state.is_of_this_boot &&
             str_eq(v->records->move_state.node, v->core->node))
                 TRY(job_store_records(j, v->records, RECORDS_NO_MOVE_STATE, v->lock, err));
-        return job_store_records(j, v->records, RECORDS_LEASE, v->lock, err);
+        TRY(job_store_records(j, v->records, RECORDS_LEASE, v->lock, err));
+        local_group_note_release(v->core, v->storage);
+        return 0;
 }
 
 /* --- the operations */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A node that uses a volume group through a local storage says so in the cluster directory, with the group's UUID and
- * LUNs. Before a node activates or changes a volume, it asks the other users of the same group whether they hold it.
- * A group on a node's own disks has no other user, so its guests depend on no other node.
+ * LUNs, and the volumes that it holds. Before a node activates or changes a volume, it asks the other users of the same
+ * group whether they hold it. For a node that does not answer, its record decides, until there is proof that the node
+ * can't write. A group on a node's own disks has no other user, so its guests depend on no other node.
  */
 #include "core/volume/local-group.h"
 
@@ -14,23 +15,31 @@
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/nodes/node-call.h"
+#include "core/nodes/proof.h"
+#include "core/nodes/running.h"
 #include "core/record-kinds.h"
+#include "core/storage/declared-local.h"
 #include "core/storage/group.h"
 #include "core/storage/sharing.h"
 #include "core/storage/storage.h"
 #include "core/volume/held.h"
 #include "core/volume/lease.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 #include "wire/volname.h"
 
 #define ACTIVATE_TIMEOUT_USEC (70 * USEC_PER_SEC)
+#define PUBLISH_PAUSE_USEC (USEC_PER_SEC / 4)
+#define PUBLISH_ATTEMPTS 12
 
 /* The volume that is about to be activated or changed. */
 typedef struct Wanted {
         Core *core;
         const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
+        Lease lease;        /* its cluster-wide lease; on a local storage, one from the time when that was shared */
         bool is_local;      /* its storage is not shared */
+        bool is_declared;   /* it was declared local, so no other node has to be asked */
         bool can_be_shared; /* its storage's type has the property `shared`, unlike a thin pool */
 } Wanted;
 
@@ -39,6 +48,12 @@ typedef struct Wanted {
 static bool is_local_group(const StorageConfig *s)
 {
         return storage_get_volume_group(s) && !s->is_shared;
+}
+
+/* Whether the storage's definition lets a node that is cut off activate volumes, wherever the group is. */
+static bool works_alone(const Core *c, const StorageConfig *s)
+{
+        return s->nodes.n == 1 || !sharing_can_be_asked(s) || storage_is_declared_local(c, s);
 }
 
 /* Describes this node's use of the storage's group. Returns a new record, or NULL if the group has a lock manager. */
@@ -73,35 +88,108 @@ enum group_match local_group_compare(json_object *a, json_object *b)
         return GROUP_DIFFERENT;
 }
 
-static int publish_use(Job *j, json_object *use, struct storaged_error *err)
+bool local_group_claims(json_object *use, const char *lv)
 {
-        AUTO(freep) char *name = xasprintf("%s@%s", json_get_string(use, "storage"), json_get_string(use, "node"));
+        json_object *volumes = json_get(use, "volumes");
+
+        if (!json_object_is_type(volumes, json_type_array))
+                return true;
+        JSON_EACH (volume, volumes)
+                if (str_eq(json_object_get_string(volume), lv))
+                        return true;
+        return false;
+}
+
+/* The volumes on which this node has a local lease. */
+typedef struct LocalLeases {
+        const char *storage, *node;
+        StrList volumes;
+} LocalLeases;
+
+static void local_leases_deinit(LocalLeases *l)
+{
+        strlist_deinit(&l->volumes);
+}
+
+static int note_lease(void *leases, const char *node, const char *volid)
+{
+        const char *colon = strchr(volid, ':');
+        LocalLeases *l = leases;
+
+        if (str_eq(node, l->node))
+                strlist_append(&l->volumes, volname_canonical(colon ? colon + 1 : volid));
+        return 0;
+}
+
+static int list_leases(Core *c, void *leases, struct storaged_error *err)
+{
+        LocalLeases *l = leases;
+
+        l->node = c->node;
+        return held_each_on(&c->paths, l->storage, true, note_lease, l, err);
+}
+
+static void set_volumes(json_object *use, const StrList *volumes)
+{
+        json_object *list = json_array();
+
+        VEC_EACH (volume, volumes)
+                alloc_check(json_push_unique(list, *volume) >= 0);
+        JSON_SET(use, J_VALUE("volumes", list));
+}
+
+typedef struct Publication {
+        json_object *use;
+        bool claims_all; /* this node may activate volumes without being able to publish them */
+        bool is_quorate;
+} Publication;
+
+/* Lists the leases and writes the record in one step, so that no job can replace a newer list with an older one. */
+static int store_use(Core *c, void *data, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const Publication *p = data;
+        AUTO(local_leases_deinit) LocalLeases leases = { json_get_string(p->use, "storage") };
+        AUTO(freep) char *name = xasprintf("%s@%s", leases.storage, c->node);
         AUTO_JSON *stored = NULL;
 
-        TRY(job_record_read(j, &group_use_record_kind, name, &stored, err));
-        if (stored && str_eq(json_text(stored), json_text(use)))
+        json_object_object_del(p->use, "volumes");
+        if (!p->claims_all && list_leases(c, &leases, &ignored) >= 0)
+                set_volumes(p->use, &leases.volumes);
+        TRY(record_load(&c->paths, &group_use_record_kind, name, &stored, err));
+        if (stored && str_eq(json_text(stored), json_text(p->use)))
                 return 0;
-        TRY(membership_check_quorum(job_get_core(j)->members, err));
-        return job_record_write(j, &group_use_record_kind, name, use, NULL, err);
+        return p->is_quorate ? record_store(&c->paths, &group_use_record_kind, name, p->use, FENCE_NONE, err) : -EROFS;
+}
+
+static bool is_passing_refusal(int r)
+{
+        return r == -EROFS || r == -EACCES || r == -EAGAIN;
+}
+
+/* Tries again while the cluster directory is briefly read-only, as it is when the members change. */
+static int publish_use(Job *j, json_object *use, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, json_get_string(use, "storage"));
+        Publication p = { use, .claims_all = s && storage_config_is_enabled_on(s, c->node) && works_alone(c, s) };
+
+        for (unsigned attempt = 1;; attempt++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int r;
+
+                p.is_quorate = membership_is_quorate(c->members);
+                r = job_in_io_thread(j, store_use, &p, &why);
+                if (r >= 0)
+                        return 0;
+                TRY(membership_check_quorum(c->members, err));
+                if (!is_passing_refusal(r) || attempt == PUBLISH_ATTEMPTS)
+                        return error_set(err, r, "%s", why.code < 0 ? why.text : fs_strerror(r));
+                TRY(job_sleep(j, PUBLISH_PAUSE_USEC, err));
+        }
 }
 
 /* --- checking the other users of a group */
-
-/* Whether a storage on the volume's group is local. An explicit `shared 0` says that no node has to be asked. */
-static bool needs_check(const Core *c, const StorageConfig *s)
-{
-        if (!storage_get_volume_group(s) || !membership_is_cluster(c->members))
-                return false;
-        if (!s->is_shared)
-                return !storage_config_get(s, "shared");
-        for (size_t i = 0; i < c->config->n_storages; i++) {
-                const StorageConfig *other = c->config->storages[i];
-
-                if (is_local_group(other) && str_eq(storage_get_volume_group(other), storage_get_volume_group(s)))
-                        return true;
-        }
-        return false;
-}
 
 /* Returns 1 if the node has the volume open, or has its lease under `storage`, and else 0. */
 static int is_held_on(Job *j, const Wanted *v, const char *vg, const char *node, const char *storage,
@@ -137,21 +225,76 @@ static int is_held_on(Job *j, const Wanted *v, const char *vg, const char *node,
         return 0;
 }
 
-static int refuse_unknown(const Wanted *v, const char *storage, const struct storaged_error *why,
-                          struct storaged_error *err)
+/* Returns 1 if the volume's group is on a SAN, and else 0. */
+static int is_on_san(Job *j, const Wanted *v, struct storaged_error *err)
 {
-        return error_set(err, -EBUSY,
-                         "another node may use volume '%s' (%.400s), and storage '%s' has no cluster-wide leases: run "
-                         "`pvesm set %s --shared 1`, or limit it to one node",
-                         v->volid, why->text, storage, storage);
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        AUTO(answers_deinit) Answers answers = { 0 };
+
+        if (!s || !sharing_can_be_asked(s))
+                return 0;
+        TRY(job_act_on_nodes_of(j, s, v->core->node, "sharing", &answers, err));
+        return json_get_bool(answers.items[0].data, "san", false);
 }
 
-static int check_node(Job *j, const Wanted *v, const char *vg, const char *node, const char *storage, bool is_forced,
+/*
+ * Whether a node that does not answer may have the volume. `use` is its record, or NULL if a lease names the node. Only
+ * a majority can be sure that it has the node's latest record. And only on a SAN does a node that is cut off activate
+ * no further volumes; see check_alone().
+ */
+static bool may_hold(Job *j, const Wanted *v, const char *node, json_object *use)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *running = NULL;
+
+        if (!membership_is_majority(v->core->members) || local_group_claims(use, volname_canonical(v->volname)))
+                return true;
+        if (is_on_san(j, v, &ignored) <= 0)
+                return true;
+        return job_record_read(j, &running_record_kind, node, &running, &ignored) < 0 ||
+               running_has_name(json_get(running, "guests"), v->volname, true);
+}
+
+static int check_silent_node(Job *j, const Wanted *v, const char *node, json_object *use,
+                             const struct storaged_error *why, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        const ProofQuestion question = { .node = node, .storage = v->storage, .volid = v->volid, .held = &held };
+        const Member *m;
+
+        if (!may_hold(j, v, node, use))
+                return 0;
+        /* HA resets a node only for the sake of its cluster-wide leases, so a local lease must not count as held. */
+        TRY(job_held_volumes(j, node, &held, err));
+        if (TRY(job_proof_find(j, &question, err)) != PROOF_NONE)
+                return 0;
+        m = membership_find(v->core->members, node);
+        if (m && !m->is_online && m->is_unexpected) /* `pvecm expected` has declared it off */
+                return 0;
+        if (m && m->is_online)
+                return error_set(err, -EBUSY,
+                                 "node '%s' may use volume '%s' without a cluster-wide lease (%.400s): start storaged "
+                                 "there",
+                                 node, v->volid, why->text);
+        return error_set(err, -EBUSY,
+                         "node '%s' is offline, and may use volume '%s' without a cluster-wide lease: make sure that "
+                         "the missing nodes are off, then run `pvecm expected %u`",
+                         node, v->volid, (unsigned) membership_count_votes(v->core->members, true));
+}
+
+/* `use` is the node's record, or NULL if the volume's former lease names the node. */
+static int check_node(Job *j, const Wanted *v, const char *vg, const char *node, json_object *use, bool is_forced,
                       struct storaged_error *err)
 {
+        const char *storage = use ? json_get_string(use, "storage") : v->storage;
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = is_held_on(j, v, vg, node, storage, &why);
 
+        if (r > 0 && !v->is_local && str_eq(storage, v->storage))
+                return error_set(err, -EBUSY,
+                                 "volume '%s' is active on node '%s' since before its storage became shared: stop its "
+                                 "guest there",
+                                 v->volid, node);
         if (r > 0)
                 return error_set(
                         err, -EBUSY,
@@ -159,34 +302,31 @@ static int check_node(Job *j, const Wanted *v, const char *vg, const char *node,
                         "'%s' has no cluster-wide leases: run `pvesm set %s --shared 1`, or limit it to one node",
                         v->volid, node, storage, storage);
         TRY(job_check_stop(j, err));
-        return r < 0 && !is_forced ? refuse_unknown(v, storage, &why, err) : 0;
+        return r < 0 && !is_forced ? check_silent_node(j, v, node, use, &why, err) : 0;
 }
 
-typedef struct FormerLease {
-        const Wanted *request;
-        Lease lease;
-} FormerLease;
-
-/* Reads the cluster-wide lease that the volume may still have from the time when its storage was shared. */
-static int load_former_lease(Core *c, void *data, struct storaged_error *err)
+static int load_lease(Core *c, void *wanted, struct storaged_error *err)
 {
-        FormerLease *f = data;
         AUTO(freep) char *path = NULL;
+        Wanted *v = wanted;
 
-        if (lease_path(&c->paths, f->request->storage, f->request->volname, false, &path) < 0)
+        if (lease_path(&c->paths, v->storage, v->volname, false, &path) < 0)
                 return error_oom(err);
-        return lease_load(path, f->request->volid, &f->lease, err);
+        return lease_load(path, v->volid, &v->lease, err);
+}
+
+static int check_directory_answers(struct storaged_error *err)
+{
+        return guard_get_silence_usec() > 0 ? error_set(err, -ETIMEDOUT, "%s", fs_strerror(-ETIMEDOUT)) : 0;
 }
 
 /* Publishes this node's use of the group, and then reads what the cluster directory says about the other nodes. */
-static int exchange_uses(Job *j, json_object *use, FormerLease *former, RecordList *ret, struct storaged_error *err)
+static int exchange_uses(Job *j, json_object *use, Wanted *v, RecordList *ret, struct storaged_error *err)
 {
-        if (guard_get_silence_usec() > 0)
-                return error_set(err, -ETIMEDOUT, "%s", fs_strerror(-ETIMEDOUT));
-        if (former->request->is_local) {
+        TRY(check_directory_answers(err));
+        if (v->is_local)
                 TRY(publish_use(j, use, err));
-                TRY(job_in_io_thread(j, load_former_lease, former, err));
-        }
+        TRY(job_in_io_thread(j, load_lease, v, err));
         return job_record_list(j, &group_use_record_kind, ret, err);
 }
 
@@ -197,12 +337,15 @@ static int exchange_uses(Job *j, json_object *use, FormerLease *former, RecordLi
 static int check_alone(Job *j, const Wanted *v, const struct storaged_error *why, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
-        AUTO(answers_deinit) Answers answers = { 0 };
 
-        if (!s || s->nodes.n == 1 || !sharing_can_be_asked(s))
+        if (!v->is_local)
+                return error_set(err, why->code, "%s", why->text);
+        if (!s || works_alone(v->core, s) || TRY(is_on_san(j, v, err)) == 0)
                 return 0;
-        TRY(job_act_on_nodes_of(j, s, v->core->node, "sharing", &answers, err));
-        return json_get_bool(answers.items[0].data, "san", false) ? refuse_unknown(v, v->storage, why, err) : 0;
+        return error_set(err, -EBUSY,
+                         "another node may use volume '%s' (%.400s), and storage '%s' has no cluster-wide leases: run "
+                         "`pvesm set %s --shared 1`, or limit it to one node",
+                         v->volid, why->text, v->storage, v->storage);
 }
 
 /* Describes this node's use of the group. The storage's first activation on this node finds the group's UUID. */
@@ -210,7 +353,7 @@ static int identify_group(Job *j, const Wanted *v, json_object **ret, struct sto
 {
         const StorageCall activate = { .op = "activate", .fd = -1, .timeout_usec = ACTIVATE_TIMEOUT_USEC };
         const StorageConfig *s = config_find(v->core->config, v->storage);
-        AUTO_JSON *use = describe_use(v->core, s);
+        AUTO_JSON *use = storage_get_volume_group(s) ? describe_use(v->core, s) : NULL;
 
         if (!use || *json_get_string(use, "uuid")) {
                 *ret = TAKE(use);
@@ -222,105 +365,167 @@ static int identify_group(Job *j, const Wanted *v, json_object **ret, struct sto
         return 0;
 }
 
-static int check_users(Job *j, const Wanted *v, bool is_forced, struct storaged_error *err)
+static int check_user(Job *j, const Wanted *v, json_object *ours, json_object *use, bool is_forced,
+                      struct storaged_error *err)
+{
+        const char *node = json_get_string(use, "node"), *vg = json_get_string(ours, "vgname");
+        const bool has_become_shared = !v->is_local && str_eq(json_get_string(use, "storage"), v->storage);
+        const enum group_match match = local_group_compare(ours, use);
+
+        if (match == GROUP_DIFFERENT || str_eq(node, v->core->node))
+                return 0;
+        if (has_become_shared && lease_holds(&v->lease, node)) /* the rules for leases have dealt with that node */
+                return 0;
+        if (has_become_shared || match == GROUP_SAME_LUNS)
+                return check_node(j, v, vg, node, use, is_forced, err);
+        /* The node may be a clone of this one, so only its actual use of the volume counts. */
+        return v->can_be_shared ? check_node(j, v, vg, node, use, true, err) : 0;
+}
+
+static int check_users(Job *j, Wanted *v, bool is_forced, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(record_list_deinit) RecordList uses = { 0 };
-        FormerLease former = { v };
         AUTO_JSON *ours = NULL;
-        const char *vg;
 
         TRY(identify_group(j, v, &ours, err));
         if (!ours)
                 return 0;
-        if (exchange_uses(j, ours, &former, &uses, &why) < 0)
-                return is_forced ? job_check_stop(j, err) : check_alone(j, v, &why, err);
-        vg = json_get_string(ours, "vgname");
-        if (lease_is_held(&former.lease) && !lease_holds(&former.lease, v->core->node))
-                TRY(check_node(j, v, vg, former.lease.node, v->storage, is_forced, err));
-        VEC_EACH (use, &uses) {
-                const char *node = json_get_string(use->data, "node"), *storage = json_get_string(use->data, "storage");
-                const StorageConfig *s = config_find(v->core->config, storage ?: "");
-                /* A lost node can't withdraw its record when the storage becomes shared. */
-                const bool is_outdated = s && s->is_shared;
-                enum group_match match;
-
-                if (!use->data || is_outdated || str_eq(node, v->core->node))
-                        continue;
-                match = local_group_compare(ours, use->data);
-                if (match == GROUP_SAME_LUNS)
-                        TRY(check_node(j, v, vg, node, storage, is_forced, err));
-                /* The node may be a clone of this one, so only its actual use of the volume counts. */
-                if (match == GROUP_SAME_UUID && v->can_be_shared)
-                        TRY(check_node(j, v, vg, node, storage, true, err));
+        if (v->is_declared) { /* the record is only for the case that the storage becomes shared later */
+                if (check_directory_answers(&why) >= 0)
+                        (void) publish_use(j, ours, &why);
+                return job_check_stop(j, err);
         }
+        if (exchange_uses(j, ours, v, &uses, &why) < 0)
+                return is_forced ? job_check_stop(j, err) : check_alone(j, v, &why, err);
+        if (v->is_local && lease_is_held(&v->lease) && !lease_holds(&v->lease, v->core->node))
+                TRY(check_node(j, v, json_get_string(ours, "vgname"), v->lease.node, NULL, is_forced, err));
+        VEC_EACH (use, &uses)
+                if (use->data)
+                        TRY(check_user(j, v, ours, use->data, is_forced, err));
         return 0;
+}
+
+static int list_names(Core *c, void *ret, struct storaged_error *err)
+{
+        return record_list_names(&c->paths, &group_use_record_kind, ret, err);
+}
+
+/*
+ * Whether a record may concern the group of a shared storage. The records' names tell that, so that starting a guest
+ * does not read a file for each node's own disks.
+ */
+static bool may_have_local_users(Job *j, const Wanted *v)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        const char *vg;
+
+        if (check_directory_answers(&ignored) < 0 || job_in_io_thread(j, list_names, &names, &ignored) < 0)
+                return true;
+        vg = storage_get_volume_group(config_find(v->core->config, v->storage));
+        VEC_EACH (name, &names) {
+                AUTO(freep) char *storage = xasprintf("%.*s", (int) strcspn(*name, "@"), *name);
+                const StorageConfig *s = config_find(v->core->config, storage);
+
+                if (!s || str_eq(storage_get_volume_group(s), vg))
+                        return true;
+        }
+        return false;
 }
 
 int job_local_group_check(Job *j, const char *volid, bool is_forced, struct storaged_error *err)
 {
-        Wanted v = { .core = job_get_core(j), .volid = volid };
+        AUTO(freep) Wanted *v = xcalloc(1, sizeof(*v));
         const StorageConfig *s;
 
-        TRY(volid_split(volid, v.storage, &v.volname, err));
-        s = config_find(v.core->config, v.storage);
-        if (!needs_check(v.core, s))
+        v->core = job_get_core(j);
+        v->volid = volid;
+        TRY(volid_split(volid, v->storage, &v->volname, err));
+        s = config_find(v->core->config, v->storage);
+        if (!storage_get_volume_group(s) || !membership_is_cluster(v->core->members))
                 return 0;
-        v.is_local = !s->is_shared;
-        v.can_be_shared = s->type && s->type->sharing != STORAGED_SHARED_NO;
-        return check_users(j, &v, is_forced, err);
+        v->is_local = !s->is_shared;
+        v->is_declared = storage_is_declared_local(v->core, s);
+        v->can_be_shared = s->type && s->type->sharing != STORAGED_SHARED_NO;
+        return v->is_local || may_have_local_users(j, v) ? check_users(j, v, is_forced, err) : 0;
 }
 
-/* --- keeping this node's records up to date, after an upgrade, a join or a change of storage.cfg */
+/* --- keeping this node's records up to date, after a deactivation, an upgrade, a join or a change of storage.cfg */
 
-typedef struct LeaseSearch {
-        const char *storage, *node;
-        bool is_found;
-} LeaseSearch;
-
-static int note_holder(void *search, const char *node, const char *volume)
+void local_group_note_release(Core *c, const char *storage)
 {
-        LeaseSearch *s = search;
-
-        (void) volume;
-        s->is_found |= str_eq(node, s->node);
-        return 0;
+        if (is_local_group(config_find(c->config, storage)))
+                background_task_schedule(c, &local_group_background_task, 0);
 }
 
-/* Returns 1 if this node has a local lease on the storage, and else 0. */
-static int has_leases(Core *c, void *storage, struct storaged_error *err)
-{
-        LeaseSearch s = { storage, c->node };
-
-        TRY(held_each_on(&c->paths, storage, true, note_holder, &s, err));
-        return s.is_found;
-}
-
-static int publish_if_used(Job *j, char *storage, struct storaged_error *err)
+static int publish_storage(Job *j, const char *storage, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        AUTO_JSON *use = NULL;
-        const StorageConfig *s;
+        const StorageConfig *s = config_find(c->config, storage);
+        AUTO_JSON *use = is_local_group(s) ? describe_use(c, s) : NULL;
 
-        if (TRY(job_in_io_thread(j, has_leases, storage, err)) == 0)
-                return 0;
-        s = config_find(c->config, storage);
-        if (is_local_group(s))
-                use = describe_use(c, s);
         return use ? publish_use(j, use, err) : 0;
 }
 
-/* A guest keeps running when its node loses the storage, so the record stays for as long as the node has a lease. */
-static int withdraw_if_unused(Job *j, const RecordEntry *use, struct storaged_error *err)
+static int publish_if_used(Job *j, const char *storage, struct storaged_error *err)
 {
-        AUTO(freep) char *storage = xstrdup(json_get_string(use->data, "storage"));
-        const Core *c = job_get_core(j);
-        const bool is_held = TRY(job_in_io_thread(j, has_leases, storage, err)) > 0;
-        const StorageConfig *s = config_find(c->config, storage);
+        AUTO(local_leases_deinit) LocalLeases leases = { storage };
 
-        if (is_local_group(s) && (is_held || storage_config_is_enabled_on(s, c->node)))
+        TRY(job_in_io_thread(j, list_leases, &leases, err));
+        return leases.volumes.n > 0 ? publish_storage(j, storage, err) : 0;
+}
+
+/* Lists the volumes with a local lease that may still be active here, and that no cluster-wide lease protects. */
+static int list_unprotected(Job *j, const LocalLeases *leases, const char *vg, StrList *ret, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        json_object *active;
+
+        if (leases->volumes.n == 0)
                 return 0;
-        if (!s && is_held)
+        TRY(job_group_ask_active(j, vg, (const char *const[]) { leases->node, NULL }, &answers, err));
+        active = json_get(answers.items[0].data, "active");
+        VEC_EACH (lv, &leases->volumes) {
+                AUTO(freep) char *volid = xasprintf("%s:%s", leases->storage, *lv);
+
+                if (active && !json_find_row(active, "lv", *lv))
+                        continue;
+                if (TRY(job_held_is_by(j, volid, leases->node, err)) == 0)
+                        strlist_append(ret, *lv);
+        }
+        return 0;
+}
+
+/* Shrinks the record of a storage that has become shared. Returns BACKGROUND_E_AGAIN until the record is gone. */
+static int retire_use(Job *j, const RecordEntry *use, const LocalLeases *leases, struct storaged_error *err)
+{
+        AUTO(freep) char *before = xstrdup(json_text(use->data));
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+
+        TRY(list_unprotected(j, leases, json_get_string(use->data, "vgname"), &volumes, err));
+        if (volumes.n == 0)
+                return job_record_remove(j, &group_use_record_kind, use->name, NULL, err);
+        set_volumes(use->data, &volumes);
+        if (!str_eq(before, json_text(use->data)))
+                TRY(job_record_write(j, &group_use_record_kind, use->name, use->data, NULL, err));
+        return BACKGROUND_E_AGAIN;
+}
+
+/* A guest keeps running when its node loses the storage, so the record stays for as long as the node has a lease. */
+static int update_use(Job *j, const RecordEntry *use, struct storaged_error *err)
+{
+        AUTO(local_leases_deinit) LocalLeases leases = { json_get_string(use->data, "storage") };
+        const Core *c = job_get_core(j);
+        const StorageConfig *s;
+
+        TRY(job_in_io_thread(j, list_leases, &leases, err));
+        s = config_find(c->config, leases.storage);
+        if (storage_get_volume_group(s) && s->is_shared)
+                return retire_use(j, use, &leases, err);
+        if (is_local_group(s) && (leases.volumes.n > 0 || storage_config_is_enabled_on(s, c->node)))
+                return publish_storage(j, leases.storage, err);
+        if (!s && leases.volumes.n > 0)
                 return 0;
         return job_record_remove(j, &group_use_record_kind, use->name, NULL, err);
 }
@@ -330,6 +535,7 @@ static int update_uses(Job *j, void *data, struct storaged_error *err)
         AUTO(record_list_deinit) RecordList uses = { 0 };
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         const Core *c = job_get_core(j);
+        bool is_unfinished = false;
 
         (void) data;
         if (c->is_config_unknown || !membership_is_cluster(c->members) || !membership_is_quorate(c->members))
@@ -342,8 +548,8 @@ static int update_uses(Job *j, void *data, struct storaged_error *err)
         TRY(job_record_list(j, &group_use_record_kind, &uses, err));
         VEC_EACH (use, &uses)
                 if (str_eq(json_get_string(use->data, "node"), c->node))
-                        TRY(withdraw_if_unused(j, use, err));
-        return 0;
+                        is_unfinished |= TRY(update_use(j, use, err)) == BACKGROUND_E_AGAIN;
+        return is_unfinished ? BACKGROUND_E_AGAIN : 0;
 }
 
 const BackgroundTask local_group_background_task = {

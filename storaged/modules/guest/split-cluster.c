@@ -81,12 +81,34 @@ static bool writes_at_start(const Guest *g, const char *volid)
         return false;
 }
 
-/* Refuses a disk that a guest of a missing node would write, also if that guest is defined here, too. */
-static int check_their_guests(const Core *c, const Inventory *guests, const StrList *missing, const char *volid,
+/*
+ * Whether a missing node's libvirt guest is defined here, too, and that node is known to leave it alone. If its
+ * storaged starts again during the split, its own record of the clean stop makes it refuse the guest's disks.
+ */
+static bool is_left_to_this_node(const Core *c, const Inventory *ours, const Guest *g)
+{
+        const Member *m = membership_find(c->members, g->node);
+
+        if (g->owner != GUEST_LIBVIRT || !m)
+                return false;
+        INVENTORY_EACH (other, ours)
+                if (str_eq(other->uuid, g->uuid))
+                        return !may_run_apart(c, m);
+        return false;
+}
+
+/* Refuses a disk that a guest of a missing node would write. */
+static int check_their_guests(Job *j, const Inventory *guests, const StrList *missing, const char *volid,
                               struct storaged_error *err)
 {
+        AUTO(strlist_deinit) StrList this_node = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory ours = { 0 };
+        const Core *c = job_get_core(j);
+
+        strlist_append(&this_node, c->node);
+        TRY(job_add_published_guests(j, &this_node, &ours, err));
         INVENTORY_EACH (g, guests)
-                if (strlist_has(missing, g->node) && writes_at_start(g, volid))
+                if (strlist_has(missing, g->node) && writes_at_start(g, volid) && !is_left_to_this_node(c, &ours, g))
                         return error_set(err, -EBUSY,
                                          "volume '%s' is a disk of guest %s on node '%s', which may be running with a "
                                          "quorum of its own: make sure that the missing nodes are off, then run "
@@ -151,7 +173,7 @@ int job_check_split_activation(Job *j, const char *storage, const char *volid, b
                 return 0;
         TRY(job_inventory_of_configs(j, volid, &guests, err));
         TRY(job_add_published_guests(j, &missing, &guests, err));
-        TRY(check_their_guests(c, &guests, &missing, volid, err));
+        TRY(check_their_guests(j, &guests, &missing, volid, err));
         rival = is_disk ? find_rival(c, storage, &missing) : NULL;
         if (!rival)
                 return 0;

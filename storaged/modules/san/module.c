@@ -16,6 +16,7 @@
 #include "modules/san/record-kinds.h"
 #include "modules/san/vg-majority.h"
 #include "modules/san/vg-protect.h"
+#include "modules/san/vg-pvmove.h"
 #include "modules/san/vg-stray.h"
 #include "modules/san/vg-writers.h"
 #include "wire/json-literal.h"
@@ -45,6 +46,7 @@ static int open_module(Core *c)
 {
         san_module_state(c)->stray = json_empty_object();
         san_module_state(c)->published_stray = json_empty_object();
+        san_module_state(c)->interrupted_moves = json_empty_object();
         TRY(luns_new(&san_module_state(c)->luns, c));
         return multipath_config_new(&san_module_state(c)->multipath, c);
 }
@@ -61,10 +63,12 @@ static void close_module(Core *c)
 {
         json_object_put(TAKE(san_module_state(c)->stray));
         json_object_put(TAKE(san_module_state(c)->published_stray));
+        json_object_put(TAKE(san_module_state(c)->interrupted_moves));
 }
 
 static const ProblemCheck problem_checks[] = {
         { "stray devices", problems_of_stray_devices, .order = 115 },
+        { "pvmove", problems_of_pvmove, .order = 116 },
         { "arrays", problems_of_array_space, .order = 145 },
         { 0 },
 };
@@ -80,7 +84,8 @@ const Module san_module = {
         .routes = MODULE_ROUTES(lun_routes, vg_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&multipath_config_background_task, &recheck_background_task,
                                                     &lun_parked_background_task, &lun_remove_background_task,
-                                                    &vg_stray_background_task, &vg_writers_background_task),
+                                                    &vg_pvmove_background_task, &vg_stray_background_task,
+                                                    &vg_writers_background_task),
         .records = san_record_kinds,
         .problem_checks = problem_checks,
         .doctor_checks = doctor_checks,

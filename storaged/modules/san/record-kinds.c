@@ -56,10 +56,20 @@ const RecordKind lun_removal_record_kind = {
 
 const RecordKind stray_devices_record_kind = {
         .path = OURS "vg-stray/*.json",
-        ABOUT("0.6.0", "The node's open devices that map extents which are not their volume's, named GROUP@NODE. No "
+        ABOUT("0.6.0", "The volumes whose data a node has written to extents that are not theirs, named GROUP@NODE. No "
                        "node allocates in that group meanwhile."),
         .decision = "0123",
         FATE(DROPPED, REPLACED),
+};
+
+const RecordKind stray_extents_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "vg-stray/*.json",
+        ABOUT("0.6.0", "The extents that this node's stray devices in a volume group have mapped. Written by the "
+                       "storage's worker, and kept until the repair."),
+        .decision = "0123",
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
 };
 
 const RecordKind array_warnings_record_kind = {
@@ -109,6 +119,7 @@ const RecordKind *const san_record_kinds[] = {
         &setup_record_kind,
         &lun_removal_record_kind,
         &stray_devices_record_kind,
+        &stray_extents_record_kind,
         &array_warnings_record_kind,
         &activation_skip_record_kind,
         &multipath_applied_record_kind,

@@ -6,6 +6,7 @@
 extern const RecordKind setup_record_kind;
 extern const RecordKind lun_removal_record_kind;
 extern const RecordKind stray_devices_record_kind;
+extern const RecordKind stray_extents_record_kind;
 extern const RecordKind array_warnings_record_kind;
 extern const RecordKind activation_skip_record_kind;
 extern const RecordKind multipath_applied_record_kind;

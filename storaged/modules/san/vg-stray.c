@@ -12,7 +12,9 @@
 #include "base/try.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
+#include "core/storage/action.h"
 #include "core/storage/storage.h"
+#include "core/volume/records.h"
 #include "modules/guest/inventory.h"
 #include "modules/san/module-state.h"
 #include "modules/san/record-kinds.h"
@@ -35,20 +37,22 @@ static void list_watched(const Core *c, StrList *ret)
                         strlist_append(ret, c->config->storages[i]->id);
 }
 
-static bool has_active_volumes(const StorageConfig *s)
+/* Whether this node has active volumes in the storage's group, or the record of a stray device there. */
+static bool may_have_stray(const Core *c, const StorageConfig *s)
 {
-        AUTO(freep) char *dir = xasprintf("/dev/%s", storage_get_volume_group(s));
+        const char *vg = storage_get_volume_group(s);
+        AUTO(freep) char *dir = xasprintf("/dev/%s", vg);
 
-        return access(dir, F_OK) == 0;
+        return access(dir, F_OK) == 0 || record_exists(&c->paths, &stray_extents_record_kind, vg) != 0;
 }
 
-/* Answers with {"stray": [{"lv"}]}. Leaves *ret NULL if the storage can't be asked now. */
+/* Answers with {"stray": [{"lv", "closed"?}]}. Leaves *ret NULL if the storage can't be asked now. */
 static int ask_plugin(Job *j, const StorageConfig *s, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = JSON_OBJECT(J_STRING("action", "stray-list"), J_VALUE("params", json_empty_object()));
         const StorageCall call = { .op = "act", .args = args, .fd = -1, .timeout_usec = TIMEOUT_USEC };
 
-        if (!has_active_volumes(s)) {
+        if (!may_have_stray(job_get_core(j), s)) {
                 *ret = JSON_OBJECT(J_VALUE("stray", json_array()));
                 return 0;
         }
@@ -70,6 +74,20 @@ static int publish(Job *j, const char *name, json_object *answer, struct storage
         return 0;
 }
 
+/* A move of the guest's disk to another storage is a repair, although the old volume stays as it is. */
+static int dismiss_if_moved(Job *j, const char *storage, const char *lv, struct storaged_error *err)
+{
+        const ActionCall call = { VOLUME_GROUP_PLUGIN, "stray-dismiss", storage,
+                                  &(struct storaged_pair) { "volume", lv }, 1 };
+        AUTO(freep) char *volid = xasprintf("%s:%s", storage, lv);
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+
+        if (job_read_move_state(j, volid, &records, &ignored) < 0 || records->move_state.state != MOVE_PHASE_MOVED)
+                return 0;
+        return job_act_here(j, &call, NULL, err);
+}
+
 /* Updates what is known and published about one storage. Returns 1 if it has to be examined again later. */
 static int examine(Job *j, const char *id, struct storaged_error *err)
 {
@@ -81,7 +99,7 @@ static int examine(Job *j, const char *id, struct storaged_error *err)
 
         if (!is_watched(c, s))
                 return 0;
-        is_in_use = has_active_volumes(s);
+        is_in_use = may_have_stray(c, s);
         if (s->is_shared)
                 name = xasprintf("%s@%s", storage_get_volume_group(s), c->node);
         TRY(ask_plugin(j, s, &answer, err));
@@ -90,7 +108,10 @@ static int examine(Job *j, const char *id, struct storaged_error *err)
         JSON_SET(san_module_state(c)->stray, J_VALUE(id, json_object_get(answer)));
         if (name)
                 TRY(publish(j, name, answer, err));
-        return is_in_use;
+        JSON_EACH (row, json_get(answer, "stray"))
+                if (json_get_bool(row, "closed", false))
+                        TRY(dismiss_if_moved(j, id, json_get_string(row, "lv"), err));
+        return is_in_use || json_count_rows(json_get(answer, "stray")) > 0;
 }
 
 static int examine_all(Job *j, void *data, struct storaged_error *err)
@@ -132,23 +153,54 @@ const BackgroundTask vg_stray_background_task = {
         .failure = "can't look for %s",
 };
 
-static void report(Problems *list, const char *storage, const char *lv)
+/* Returns "guest ID" for a guest of this node that has the volume, or else "a process". */
+static const char *name_user(Problems *list, const char *volid, enum inventory_depth depth)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        const char *volid = problem_text(list, "%s:%s", storage, lv), *user = "a process";
-        Problem p = { "VOLUME_STRAY", SEVERITY_ERROR, storage,
-                      .alarm = { .name = ALARM, .detail = lv, .is_immediate = true } };
 
-        (void) job_inventory_here(list->job, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = volid }, &guests,
-                                  &ignored);
+        (void) job_inventory_here(list->job, &(InventoryQuery) { depth, .volid = volid }, &guests, &ignored);
         INVENTORY_EACH (g, &guests)
                 if (guest_find_disk_ref(g, volid))
-                        user = problem_text(list, "guest %s", g->id);
+                        return problem_text(list, "guest %s", g->id);
+        return "a process";
+}
+
+static Problem make_problem(Problems *list, const char *storage, const char *lv)
+{
+        return (Problem) { "VOLUME_STRAY", SEVERITY_ERROR, problem_text(list, "%s", storage),
+                           .alarm = { .name = ALARM, .detail = problem_text(list, "%s", lv), .is_immediate = true } };
+}
+
+static void report_closed(Problems *list, const char *storage, const char *lv)
+{
+        const char *volid = problem_text(list, "%s:%s", storage, lv), *node = list->core->node;
+        const char *summary =
+                problem_text(list,
+                             "%s on node '%s' has left data of volume %s in space that LVM no longer gives to it, so "
+                             "the volume is not activated, and nothing is allocated in the group",
+                             name_user(list, volid, INVENTORY_VISIBLE), node, volid);
+        Problem p = make_problem(list, storage, lv);
+
         p.remedy = problem_text(list,
-                                "don't stop the guest, or it loses the data in that space: copy the disk to another "
-                                "storage with `pvesm move %s STORAGE`, or see storaged-lvm(7) to undo a vgcfgrestore",
-                                volid);
+                                "restore the metadata from before the vgcfgrestore or pvmove (see storaged-lvm(7)), or "
+                                "give that data up with `pvesm vg abandon %s %s --node %s`",
+                                storage, lv, node);
+        p.alarm.text = problem_text(list, "%s; %s", summary, p.remedy);
+        problem_add(list, &p, "%s", summary);
+}
+
+static void report_open(Problems *list, const char *storage, const char *lv)
+{
+        const char *volid = problem_text(list, "%s:%s", storage, lv);
+        const char *user = name_user(list, volid, INVENTORY_PROCESSES);
+        Problem p = make_problem(list, storage, lv);
+
+        p.remedy = problem_text(
+                list,
+                "don't stop the guest, because only its device leads to its data: copy the disk to another "
+                "storage with `pvesm move %s STORAGE`, or see storaged-lvm(7) to undo a vgcfgrestore",
+                volid);
         p.alarm.text = problem_text(list,
                                     "%s on node '%s' has volume %s open on space that LVM no longer gives to it, as "
                                     "after pvmove or vgcfgrestore, so nothing is allocated in the group; %s",
@@ -178,7 +230,10 @@ void problems_of_stray_devices(Problems *list)
                 if (!answer)
                         problem_undecided(list, ALARM, *id);
                 JSON_EACH (row, json_get(answer, "stray"))
-                        report(list, *id, json_get_string(row, "lv"));
+                        if (json_get_bool(row, "closed", false))
+                                report_closed(list, *id, json_get_string(row, "lv"));
+                        else
+                                report_open(list, *id, json_get_string(row, "lv"));
         }
         if (ids.n > 0) /* a volume may have been activated by hand */
                 background_task_schedule(c, &vg_stray_background_task, INTERVAL_USEC);

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Fencing where a quorum proves nothing: daemons that hang, and splits with a quorum on both sides."""
+import json
 import os
 import re
 import signal
@@ -179,6 +180,29 @@ class TwoNodes(Split):
         for words in ("activate", unused), ("move", disk, "other"):
             self.denied("`pvecm expected 1`", *words, on=n2)
             n1.d.pvesm(*words)
+
+    def test_after_a_clean_stop_only_the_survivor_starts_a_guest_that_both_define(self):
+        n1, n2 = self.nodes
+        self.hold_volume(n1)
+        both, theirs = (n1.d.alloc("plain", vmid) for vmid in (101, 102))
+
+        def activate(n, volume):
+            """These nodes have no libvirt, so the test publishes their guests. A daemon withdraws its own record after a split."""
+            for node, disks in ("n1", [both]), ("n2", [both, theirs]):
+                guests = [{"id": "web", "uuid": disk, "needs": [{"role": "disk", "volume": disk, "configured": 1}]} for disk in disks]
+                record = Path(n.pve, f"priv/storaged/definitions/{node}.json")
+                record.parent.mkdir(exist_ok=True)
+                record.write_text(json.dumps({"version": 1, "guests": guests}))
+            return n.d.pvesm("activate", volume, check=False)
+        n1.wait_unlocked()
+        n2.d.stop()
+        self.split(n1, n2)
+        n2.start(*self.arguments)
+        for n in self.nodes:
+            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+        self.cli_refused(activate(n2, both), text="is a disk of guest web on node 'n1'")
+        self.cli_refused(activate(n1, theirs), text="is a disk of guest web on node 'n2'")
+        wait_until(lambda: activate(n1, both).rc == 0, "n1 activates the disk")
 
     def test_no_side_switches_a_guest_to_another_volume(self):
         """The other side's cluster directory may be the one that is kept, and has the old volume."""

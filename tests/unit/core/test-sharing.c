@@ -112,6 +112,25 @@ static void users_of_a_local_group_are_matched_by_its_luns(void **state)
         assert_int_equal(compare_with("{'uuid': 'b', 'luns': ['31']}"), GROUP_DIFFERENT);
 }
 
+static bool claims(const char *record, const char *lv)
+{
+        json_object *use = json_tokener_parse(record);
+        const bool is_claimed = local_group_claims(use, lv);
+
+        json_object_put(use);
+        return is_claimed;
+}
+
+static void a_record_claims_its_volumes_or_else_the_whole_group(void **state)
+{
+        (void) state;
+        assert_true(claims("{'volumes': ['a', 'b']}", "b"));
+        assert_false(claims("{'volumes': ['a', 'b']}", "c"));
+        assert_false(claims("{'volumes': []}", "a"));
+        assert_true(claims("{}", "a"));
+        assert_true(claims("{'volumes': 'b'}", "a"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -122,6 +141,7 @@ int main(void)
                 cmocka_unit_test(the_clone_of_a_node_has_a_group_of_its_own),
                 cmocka_unit_test(one_uuid_without_wwids_is_only_a_warning),
                 cmocka_unit_test(users_of_a_local_group_are_matched_by_its_luns),
+                cmocka_unit_test(a_record_claims_its_volumes_or_else_the_whole_group),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,6 +12,7 @@
 #include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/releases.h"
+#include "core/storage/declared-local.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
 #include "core/storage/sharing.h"
@@ -188,7 +189,7 @@ void check_unshared(Doctor *d, bool is_declared)
 
                 if (s->is_shared || s->is_disabled || s->nodes.n == 1)
                         continue;
-                if (is_declared != (storage_config_get(s, "shared") != NULL))
+                if (is_declared != storage_is_declared_local(d->core, s))
                         continue;
                 (void) snprintf(id, sizeof(id), "%s", s->id);
                 if (job_ask_sharing(d->job, s, &sharing, &err) < 0)
