@@ -18,6 +18,8 @@ enum proof proof_judge(const Evidence *e)
                 return PROOF_WATCHDOG;
         if (e->is_fenced)
                 return PROOF_FENCE;
+        if (e->has_stopped && !e->may_restart_unseen)
+                return PROOF_CLEAN_STOP;
         /*
          * The proof here is the administrator's word. The time only protects against a command that is typed during a
          * short outage.
@@ -29,7 +31,7 @@ enum proof proof_judge(const Evidence *e)
 
 bool proof_shows_end(enum proof proof)
 {
-        return proof != PROOF_NONE && proof != PROOF_FENCE && proof != PROOF_VOUCHED_FOR;
+        return proof != PROOF_NONE && proof != PROOF_FENCE && proof != PROOF_VOUCHED_FOR && proof != PROOF_CLEAN_STOP;
 }
 
 const char *proof_describe(enum proof proof)
@@ -43,6 +45,7 @@ const char *proof_describe(enum proof proof)
                 [PROOF_WATCHDOG] = "its watchdog has reset it",
                 [PROOF_FENCE] = "it is fenced",
                 [PROOF_VOUCHED_FOR] = "it is gone, and the administrator has asked for its disk",
+                [PROOF_CLEAN_STOP] = "its storaged has stopped cleanly",
         };
 
         return clauses[proof];

@@ -20,6 +20,9 @@ typedef struct Evidence {
         bool is_vouched_for;
         bool is_long_gone; /* the majority has not seen the node for the time of --gone-after */
         bool is_spared;    /* storaged's HA is known not to reset the node, so it probably runs */
+        /* Its storaged has recorded a clean stop. Collect this only for a change that no guest can make by itself. */
+        bool has_stopped;
+        bool may_restart_unseen; /* its storaged could start again and write while that record is still visible here */
 } Evidence;
 
 enum proof {
@@ -31,6 +34,7 @@ enum proof {
         PROOF_WATCHDOG,
         PROOF_FENCE,
         PROOF_VOUCHED_FOR,
+        PROOF_CLEAN_STOP,
         PROOF_MAX,
 };
 

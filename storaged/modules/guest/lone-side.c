@@ -3,13 +3,17 @@
 
 #include "base/log.h"
 #include "base/try.h"
+#include "core/nodes/proof-rules.h"
 #include "modules/guest/record-kinds.h"
 
 bool lone_side_excludes(const MissingNode *node, const LoneSide *side)
 {
-        if (!node->has_access || node->is_fenced || node->is_declared_off)
-                return true;
-        return node->has_stopped && !side->has_own_stop_record && !side->may_be_outvoted;
+        const Evidence evidence = { .is_fenced = node->is_fenced,
+                                    .is_declared_off = node->is_declared_off,
+                                    .has_stopped = node->has_stopped,
+                                    .may_restart_unseen = side->has_own_stop_record || side->may_be_outvoted };
+
+        return !node->has_access || proof_judge(&evidence) != PROOF_NONE;
 }
 
 /* Returns 1 if the node has recorded a clean stop, else 0; or a negative errno. */

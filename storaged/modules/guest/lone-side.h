@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The rule by which a side of the cluster that has quorum, but no majority, decides whether a missing node can change
- * the same thing: a volume group, the cluster directory, or a volume that no guest has. See decision 0090.
+ * The evidence with which a side of the cluster that has quorum, but no majority, asks proof_judge() whether a missing
+ * node can change the same thing: a volume group, the cluster directory, or a volume that no guest has. See decision
+ * 0090.
  */
 #include "cluster/membership.h"
 #include "core/job/background-task.h"
@@ -10,7 +11,8 @@
 /* What a side without a majority knows about a node that it can't reach. */
 typedef struct MissingNode {
         bool has_access; /* the node is configured to use what this side is about to change */
-        bool is_fenced;  /* a storage has confirmed that it rejects the node's writes to that */
+        /* A storage has confirmed that it rejects the node's writes to that. No fence covers the cluster directory. */
+        bool is_fenced;
         /* The administrator has declared the node off, with `pvecm expected` or `ha-manager confirm-off`. */
         bool is_declared_off;
         bool has_stopped; /* its storaged has recorded a clean stop */

@@ -9,12 +9,12 @@
 #include "core/nodes/proof-rules.h"
 
 #define JUDGE(...) proof_judge(&(Evidence) { __VA_ARGS__ })
-#define N_FACTS 10
+#define N_FACTS 12
 
 static Evidence make_evidence(unsigned bits)
 {
-        return (Evidence) { bits & 1,  bits & 2,  bits & 4,   bits & 8,   bits & 16,
-                            bits & 32, bits & 64, bits & 128, bits & 256, bits & 512 };
+        return (Evidence) { bits & 1,  bits & 2,   bits & 4,   bits & 8,   bits & 16,   bits & 32,
+                            bits & 64, bits & 128, bits & 256, bits & 512, bits & 1024, bits & 2048 };
 }
 
 static void each_proof_suffices(void **state)
@@ -70,6 +70,15 @@ static void a_fence_does_not_hide_that_the_guests_have_ended(void **state)
         assert_true(proof_shows_end(JUDGE(.is_fenced = true, .was_reset = true)));
 }
 
+static void a_clean_stop_of_storaged_counts_only_while_a_restart_would_be_seen(void **state)
+{
+        (void) state;
+        assert_int_equal(JUDGE(.has_stopped = true), PROOF_CLEAN_STOP);
+        assert_int_equal(JUDGE(.has_stopped = true, .may_restart_unseen = true), PROOF_NONE);
+        assert_int_equal(JUDGE(.is_fenced = true, .may_restart_unseen = true), PROOF_FENCE);
+        assert_false(proof_shows_end(PROOF_CLEAN_STOP)); /* guests run on without storaged */
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -78,6 +87,7 @@ int main(void)
                 cmocka_unit_test(time_changes_no_verdict_without_that_word),
                 cmocka_unit_test(a_member_of_corosync_is_never_taken_for_off),
                 cmocka_unit_test(a_fence_does_not_hide_that_the_guests_have_ended),
+                cmocka_unit_test(a_clean_stop_of_storaged_counts_only_while_a_restart_would_be_seen),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
