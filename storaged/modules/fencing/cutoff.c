@@ -23,6 +23,7 @@
 #include "core/storage/vg-nodes.h"
 #include "core/volume/held.h"
 #include "modules/fencing/rules.h"
+#include "modules/fencing/silent-nodes.h"
 #include "modules/fencing/step.h"
 #include "wire/guest.h"
 #include "wire/json-literal.h"
@@ -44,18 +45,25 @@ static bool stays(const Cutoff *x, const char *node)
         return !str_eq(node, x->node) && !fencing_state_is_out(x->fencing_state, node, x->storage);
 }
 
-/* Picks the node that sends the fencing actions to the storage. That is the local node if it has the storage. */
+/*
+ * Picks the node that sends the fencing actions to the storage. That is the local node if it has the storage. A node
+ * whose storaged was silent is the last choice.
+ */
 static const char *pick_agent(const Cutoff *x)
 {
         const Core *c = job_get_core(x->job);
+        const char *last_choice = c->node;
 
         for (size_t i = 0; !is_user(x, c->node) && i < x->fencing_state->nodes.n; i++) {
                 const char *node = x->fencing_state->nodes.items[i];
 
-                if (stays(x, node) && is_user(x, node) && fencing_state_is_online(c, node))
+                if (!stays(x, node) || !is_user(x, node) || !fencing_state_is_online(c, node))
+                        continue;
+                if (!silent_nodes_has(c, node))
                         return node;
+                last_choice = node;
         }
-        return c->node;
+        return last_choice;
 }
 
 static bool may_offer(const Cutoff *x, const char *action)

@@ -16,6 +16,7 @@
 #include "core/storage/action.h"
 #include "modules/fencing/cutoff-parts.h"
 #include "modules/fencing/rules.h"
+#include "modules/fencing/silent-nodes.h"
 #include "modules/fencing/step.h"
 #include "modules/ha-state/store.h"
 #include "wire/json-rows.h"
@@ -83,6 +84,7 @@ bool follow_up_is_keeper(const Core *c, const FencingState *fencing_state, const
 
                 members[i] = (KeeperFacts) { .is_online = fencing_state_is_online(c, node),
                                              .is_fenced = fenced_has(fencing_state->fenced, node),
+                                             .is_silent = silent_nodes_has(c, node),
                                              .has_watchdog = fencing_state_has_watchdog(fencing_state, node),
                                              .is_author = str_eq(json_get_string(entry, "by"), node) };
         }

@@ -3,6 +3,7 @@
  * One node, the fence's keeper, asks the storages regularly. It does so without the cluster's fencing lock, so that a
  * storage that hangs delays no other fence. It takes the lock only to record a difference: a storage that no longer
  * confirms the fence becomes "lapsed", and a storage that the fence lacks becomes "added". Neither counts as proof.
+ * If the keeper's storaged does not answer, the next node becomes the keeper.
  *
  * A second task fences the node on those storages. It does so even for an online node with manual fencing, because
  * that node is meant to be fenced already.
@@ -20,12 +21,14 @@
 #include "modules/fencing/fence-node.h"
 #include "modules/fencing/follow-up.h"
 #include "modules/fencing/rules.h"
+#include "modules/fencing/silent-nodes.h"
 #include "modules/fencing/step.h"
+#include "modules/fencing/upkeep.h"
 #include "wire/json-literal.h"
 
 #define SOON_USEC (2 * USEC_PER_SEC)
 
-static const BackgroundTask recheck_background_task, repair_background_task;
+static const BackgroundTask recheck_background_task, repair_background_task, roll_call_background_task;
 
 static const char *get_state(const FencingState *fencing_state, const char *node)
 {
@@ -215,6 +218,7 @@ static int recheck(Job *j, void *data, struct storaged_error *err)
         if (fault_point("fencing.recheck") < 0)
                 return 0;
         TRY(list_kept(j, &round.fencing_state, &kept, err));
+        background_task_schedule(c, &roll_call_background_task, 0);
         /* Every node keeps looking, because it may become the keeper. */
         if (json_object_object_length(round.fencing_state.fenced) > 0)
                 recheck_schedule(c, false);
@@ -258,6 +262,20 @@ static int repair(Job *j, void *data, struct storaged_error *err)
         return left.n > 0 ? BACKGROUND_E_AGAIN : 0;
 }
 
+/* --- following a change of the keeper */
+
+static int call_roll(Job *j, void *data, struct storaged_error *err)
+{
+        const int r = TRY(job_silent_nodes_update(j, err));
+
+        (void) data;
+        if (r != SILENT_NODES_E_CHANGED)
+                return 0;
+        recheck_schedule(job_get_core(j), true);
+        background_task_schedule(job_get_core(j), &fencing_background_task, 0); /* plans the retries of failed fences */
+        return 0;
+}
+
 void recheck_schedule(Core *c, bool is_urgent)
 {
         background_task_schedule(c, &recheck_background_task, is_urgent ? SOON_USEC : fencing_get_recheck_usec(0, 0));
@@ -270,6 +288,15 @@ static const BackgroundTask recheck_background_task = {
         .retry_first_usec = 5 * USEC_PER_SEC,
         .retry_max_usec = 30 * USEC_PER_SEC,
         .failure = "can't check the fences",
+};
+
+static const BackgroundTask roll_call_background_task = {
+        .name = "fencing",
+        .id = "roll-call",
+        .run = call_roll,
+        .retry_first_usec = 5 * USEC_PER_SEC,
+        .retry_max_usec = 30 * USEC_PER_SEC,
+        .failure = "can't tell which nodes look after the fences",
 };
 
 static const BackgroundTask repair_background_task = {

@@ -130,7 +130,7 @@ enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f)
  */
 static int rank_keeper(const KeeperFacts *m)
 {
-        if (!m->is_online || m->is_fenced)
+        if (!m->is_online || m->is_fenced || m->is_silent)
                 return 0;
         if (m->has_watchdog)
                 return m->is_author ? 4 : 3;

@@ -62,9 +62,10 @@ enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f);
 typedef struct KeeperFacts {
         bool is_online, is_fenced, has_watchdog;
         bool is_author; /* this member has made the fence */
+        bool is_silent; /* its storaged does not answer */
 } KeeperFacts;
 
-/* Which of the members, sorted by id, repeats a fence that has failed. Returns `n` if none does. */
+/* Which of the members, sorted by id, checks a fence and repeats it. Returns `n` if none does. */
 size_t fencing_pick_keeper(const KeeperFacts *members, size_t n);
 
 typedef struct RetryFacts {

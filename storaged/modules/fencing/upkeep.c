@@ -745,6 +745,7 @@ void fencing_close(Core *c)
         AUTO_JSON *record = NULL;
 
         json_object_put(TAKE(fencing_module_state(c)->obstacles));
+        strlist_deinit(&fencing_module_state(c)->silent_nodes);
         if (!f)
                 return;
         (void) follow_guard(f, NULL);

@@ -43,6 +43,32 @@ class Recheck(FenceCase):
         self.n1.d.pvesm("fence", "n3")
         self.assertNotIn("FENCE_RESTORED", self.problems(self.n2))
 
+    def test_another_node_restores_the_fence_while_the_storaged_of_its_author_is_down(self):
+        def row():
+            return self.node_state(on=self.n2)["storages"][0]
+
+        def is_refused(n):
+            return n.d.post(f"/nodes/{n.name}/fence-step", storage="sx", action="fence-try", params="{}")["refused"]
+        for n in self.n1, self.n2:
+            self.hook(on=n)
+        self.n1.d.pvesm("fence", "n3")
+        self.n1.d.stop()
+        run(*self.real_hook().split(), "unfence-export", "n3", self.n3.ip, "/x")
+        self.assertFalse(is_refused(self.n3))
+        wait_until(lambda: row().get("restored") and row()["fenced"], "n2 restores the fence", 180, 1)
+        self.assertEqual((is_refused(self.n2), is_refused(self.n3)), (0, 1))
+        self.assertIn("n1", self.n2.online(), "Corosync has noticed nothing")
+
+    def test_another_node_repeats_a_failed_fence_while_the_storaged_of_its_author_is_down(self):
+        self.hook("echo Connection refused >&2; exit 1")
+        self.hook(on=self.n2)
+        self.n1.wait_unlocked()
+        self.n3.lose_power()
+        wait_until(lambda: "n3" not in self.n1.online() and self.n1.is_writable(), "n3 is lost", 60)
+        self.denied("Connection refused", "fence", "n3")
+        self.n1.d.stop()
+        wait_until(lambda: self.node_state(on=self.n2)["state"] == "fenced", "n2 repeats the fence", 180, 1)
+
     def test_a_later_storage_is_covered_unless_the_fence_is_limited(self):
         self.hook()
         self.n1.d.pvesm("fence", "n3")

@@ -118,12 +118,13 @@ static void one_node_repeats_a_fence_that_can_still_succeed(void **state)
 {
         const KeeperFacts offline = { false, false, true, true }, fenced = { true, true, true, true };
         const KeeperFacts plain = { true, false, false, false }, author = { true, false, false, true };
-        const KeeperFacts armed = { true, false, true, false };
+        const KeeperFacts armed = { true, false, true, false }, silent = { true, false, true, true, true };
 
         (void) state;
         assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { offline, fenced }, 2), 2);
         assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { offline, plain, plain }, 3), 1);
         assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { plain, author }, 2), 1);
+        assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { silent, plain }, 2), 1);
         assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { author, armed, armed }, 3), 1);
         assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { armed, { true, false, true, true } }, 2), 1);
 
