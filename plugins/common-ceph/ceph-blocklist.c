@@ -196,6 +196,14 @@ static int check_duration(CephCluster *c, const char *address, const BlocklistEn
                          c->storage, address, entry->until, address);
 }
 
+int blocklist_check_fence(CephCluster *c, const char *address, STORAGED_ERR)
+{
+        BlocklistEntry entry = { 0 };
+
+        TRY(blocklist_find(c, address, &entry, err));
+        return entry.owner == BLOCKLIST_ABSENT ? 0 : check_duration(c, address, &entry, err);
+}
+
 static int rely_on_foreign_entry(CephCluster *c, const char *address, const BlocklistEntry *entry, STORAGED_ERR)
 {
         TRY(check_duration(c, address, entry, err));

@@ -62,6 +62,8 @@ int blocklist_command(CephCluster *c, const char *operation, const char *address
  * BlocklistRecord.boot.
  */
 int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const char *boot, STORAGED_ERR);
+/* Fails as blocklist_add() would for a fence, if the list can't be read or has a short entry. Changes nothing. */
+int blocklist_check_fence(CephCluster *c, const char *address, STORAGED_ERR);
 /* Removes an entry of storaged's, and its record. Returns 0 only if the list lacks the address afterwards. */
 int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR);
 

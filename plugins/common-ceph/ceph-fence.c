@@ -497,21 +497,30 @@ static int probe_undo(CephCluster *c, const FencingCall *f, STORAGED_ERR)
 }
 
 /* Whether the addresses of the node that is to be fenced are all listed already, so that no right is needed. */
-static bool is_listed_already(CephCluster *c, const FencingCall *f)
+static bool is_listed_already(CephCluster *c, const StrList *addresses)
 {
-        AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
-
-        if (!c->rados || fencing_get_addresses(f, "addresses", &addresses, NULL) < 0)
+        if (!c->rados)
                 return false;
-        for (size_t i = 0; i < addresses.n; i++) {
+        for (size_t i = 0; i < addresses->n; i++) {
                 char address[CEPH_ENTRY_MAX];
                 BlocklistEntry entry;
 
-                entry_of_address(addresses.items[i], address);
+                entry_of_address(addresses->items[i], address);
                 if (blocklist_find(c, address, &entry, NULL) < 0 || entry.owner == BLOCKLIST_ABSENT)
                         return false;
         }
         return true;
+}
+
+static int check_entries(CephCluster *c, const StrList *addresses, STORAGED_ERR)
+{
+        for (size_t i = 0; i < addresses->n; i++) {
+                char address[CEPH_ENTRY_MAX];
+
+                entry_of_address(addresses->items[i], address);
+                TRY(blocklist_check_fence(c, address, err));
+        }
+        return 0;
 }
 
 static int change_blocklist(CephCluster *c, const FencingCall *f, STORAGED_ERR)
@@ -519,20 +528,19 @@ static int change_blocklist(CephCluster *c, const FencingCall *f, STORAGED_ERR)
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
         bool is_probe = str_eq(f->action, "fence-probe"), is_undo = str_eq(f->action, "unfence");
-        int r = is_probe ? 0 : fencing_get_addresses(f, "addresses", &addresses, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(fencing_get_addresses(f, "addresses", &addresses, err));
         CEPH_WATCH(&c->watch, CEPH_LONG_MS, "use the blocklist");
         r = connect_and_change(c, f->action, &addresses, &why);
-        if (is_denied(r) && is_probe && is_listed_already(c, f))
-                return 0;
+        if (is_denied(r) && is_probe && is_listed_already(c, &addresses))
+                r = 0;
         if (is_denied(r) && (c->rados || is_undo) && change_as_other(c, f->action, &addresses))
                 r = 0;
         if (r < 0)
                 return error_set(err, r, "%s", why.text);
         if (is_probe)
-                return 0;
+                return check_entries(c, &addresses, err);
         return is_undo ? answer_unfence(c, f, &addresses) : confirm_all(c, f, &addresses, err);
 }
 

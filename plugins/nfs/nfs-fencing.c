@@ -20,11 +20,14 @@
 #define HOOKS "/etc/storaged/export-hooks"
 #define HOOK_MS 60000
 #define HOOK_USAGE 2 /* the hook's exit status for unknown arguments */
+/* What "list-verbs" gets in place of a node. The address is reserved for examples (RFC 5737). */
+#define NO_NODE "none"
+#define NO_ADDRESS "192.0.2.1"
 #define TRIAL "create a directory on the export"
 
 const struct storaged_action nfs_fencing_actions[] = {
         FENCING_ACTIONS,
-        FENCING_ACTION("fence-probe", "Check that this node has an export hook."),
+        FENCING_ACTION("fence-probe", "Check that the export hook could fence a node."),
         FENCING_ACTION("fence-unlock", "Release the file locks of a fenced node."),
         { 0 },
 };
@@ -51,20 +54,25 @@ static int find_hook(const FencingCall *f, const char *storage, char **ret, STOR
 }
 
 enum {
-        HOOK_E_REFUSES_DIRS = 1, /* the hook does not accept the directories as arguments */
+        HOOK_E_USAGE = 1, /* the hook does not know the verb, or does not accept the directories as arguments */
 };
+
+typedef struct Hook {
+        const char *path;
+        const char *node, *addresses; /* of the node in question */
+} Hook;
 
 /*
  * Runs the export hook, and copies the first line of its output to `ret_line`. `dirs` has two further arguments, or is
- * NULL. Only with `dirs` can the result be HOOK_E_REFUSES_DIRS.
+ * NULL. Only with `dirs`, or for "list-verbs", can the result be HOOK_E_USAGE.
  */
-static int run_hook(const Link *l, const FencingCall *f, const char *hook, const char *verb, char *const *dirs,
+static int run_hook(const Link *l, const FencingCall *f, const Hook *hook, const char *verb, char *const *dirs,
                     char ret_line[static 256], STORAGED_ERR)
 {
-        const char *argv[] = { hook,
+        const char *argv[] = { hook->path,
                                verb,
-                               fencing_get(f, "member"),
-                               fencing_get(f, "addresses"),
+                               hook->node,
+                               hook->addresses,
                                l->export_path,
                                l->server->remote.name,
                                dirs ? dirs[0] : NULL,
@@ -78,13 +86,13 @@ static int run_hook(const Link *l, const FencingCall *f, const char *hook, const
         if (r < 0)
                 return r;
         if (result.timed_out)
-                return error_set(err, -EIO, "%s %s did not finish within %d s", hook, verb, HOOK_MS / 1000);
+                return error_set(err, -EIO, "%s %s did not finish within %d s", hook->path, verb, HOOK_MS / 1000);
         if (result.status == EX_TEMPFAIL && str_eq(verb, "expire-client"))
                 return error_set(err, -EAGAIN, "%s", result.last_error);
-        if (dirs && result.status == HOOK_USAGE)
-                return HOOK_E_REFUSES_DIRS;
+        if ((dirs || str_eq(verb, "list-verbs")) && result.status == HOOK_USAGE)
+                return HOOK_E_USAGE;
         if (result.status != 0)
-                return error_set(err, -EIO, "%s %s failed with status %d: %s", hook, verb, result.status,
+                return error_set(err, -EIO, "%s %s failed with status %d: %s", hook->path, verb, result.status,
                                  result.last_error);
         (void) str_show(out ? out : "", out ? strcspn(out, "\n") : 0, ret_line, 256);
         return 0;
@@ -92,9 +100,9 @@ static int run_hook(const Link *l, const FencingCall *f, const char *hook, const
 
 /*
  * Lets the hook check the export and the directories for disks, which may be exports of their own. An older hook that
- * refuses the directories is asked again without them.
+ * refuses the directories is asked again without them. `verb` is "check-export" or "probe-export".
  */
-static int check_export(const Link *l, const FileStore *fs, const FencingCall *f, const char *hook,
+static int check_export(const Link *l, const FileStore *fs, const FencingCall *f, const Hook *hook, const char *verb,
                         char ret_line[static 256], STORAGED_ERR)
 {
         AUTO(freep) char *images = NULL, *rootdirs = NULL;
@@ -105,10 +113,10 @@ static int check_export(const Link *l, const FileStore *fs, const FencingCall *f
         images = xasprintf("./%s", layout_dir(fs, STORAGED_CONTENT_IMAGES));
         rootdirs = xasprintf("./%s", layout_dir(fs, STORAGED_CONTENT_ROOTDIR));
         if (str_eq(images, "./images") && str_eq(rootdirs, "./private"))
-                return run_hook(l, f, hook, "check-export", NULL, ret_line, err);
-        r = run_hook(l, f, hook, "check-export", (char *[]) { images, rootdirs }, ret_line, &why);
-        if (r == HOOK_E_REFUSES_DIRS)
-                return run_hook(l, f, hook, "check-export", NULL, ret_line, err);
+                return run_hook(l, f, hook, verb, NULL, ret_line, err);
+        r = run_hook(l, f, hook, verb, (char *[]) { images, rootdirs }, ret_line, &why);
+        if (r == HOOK_E_USAGE)
+                return run_hook(l, f, hook, verb, NULL, ret_line, err);
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
@@ -258,24 +266,51 @@ int nfs_fencing_try(Link *l, FileStore *fs, NfsMountFn mount, const FencingCall 
         return fencing_answer(f, true, TRIAL, "the server does not let it mount %s", l->export_path);
 }
 
+/*
+ * Has the hook check that it could fence this node. A hook that was written before "probe-export" existed might take
+ * that verb for a fence. So the hook is first asked for its verbs, with an address that no node has.
+ */
+static int probe_export(const Link *l, const FileStore *fs, const FencingCall *f, const char *path, STORAGED_ERR)
+{
+        const Hook nobody = { path, NO_NODE, NO_ADDRESS }, self = { path, f->host->node, fencing_get(f, "addresses") };
+        AUTO(strlist_deinit) StrList verbs = STRLIST_INIT;
+        char line[256] = "";
+
+        TRY(run_hook(l, f, &nobody, "list-verbs", NULL, line, err));
+        if (strlist_split(&verbs, line, " ") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!strlist_has(&verbs, "probe-export"))
+                return error_set(err, -EOPNOTSUPP,
+                                 "the export hook %s has no dry run: copy this release's hook to the server, or add "
+                                 "the verbs list-verbs and probe-export to your own",
+                                 path);
+        return check_export(l, fs, f, &self, "probe-export", line, err);
+}
+
 int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
-        AUTO(freep) char *hook = NULL;
+        Hook hook = { .node = fencing_get(f, "member"), .addresses = fencing_get(f, "addresses") };
+        AUTO(freep) char *path = NULL;
         char line[256] = "";
 
-        TRY(find_hook(f, fs->storage, &hook, err));
-        if (str_eq(f->action, "fence-probe"))
-                return 0;
+        TRY(find_hook(f, fs->storage, &path, err));
         TRY(fencing_get_addresses(f, "addresses", &addresses, err));
+        hook.path = path;
+        /*
+         * The hook's dry run must not hold up a fence that is due. A hook may lack it, and of two exports of one
+         * directory, neither passes before the other is fenced.
+         */
+        if (str_eq(f->action, "fence-probe"))
+                return *hook.node ? 0 : probe_export(l, fs, f, path, err);
         if (str_eq(f->action, "unfence"))
-                return run_hook(l, f, hook, "unfence-export", NULL, line, err);
+                return run_hook(l, f, &hook, "unfence-export", NULL, line, err);
         if (str_eq(f->action, "fence-unlock"))
-                return run_hook(l, f, hook, "expire-client", NULL, line, err);
+                return run_hook(l, f, &hook, "expire-client", NULL, line, err);
         if (str_eq(f->action, "fence"))
-                TRY(run_hook(l, f, hook, "fence-export", NULL, line, err));
-        TRY(check_export(l, fs, f, hook, line, err));
+                TRY(run_hook(l, f, &hook, "fence-export", NULL, line, err));
+        TRY(check_export(l, fs, f, &hook, "check-export", line, err));
         if (!line[0])
-                return error_set(err, -EIO, "%s check-export printed no proof", hook);
+                return error_set(err, -EIO, "%s check-export printed no proof", path);
         return fencing_answer(f, true, "export hook", "%s", line);
 }

@@ -285,6 +285,12 @@ static int act_fence(Lvm *l, Walk *w, STORAGED_ERR)
         return act_check(l, w, err);
 }
 
+static int act_probe(Walk *w, STORAGED_ERR)
+{
+        TRY(each_lun(w, probe, err));
+        return fencing_answer(w->call, false, w->protocol->method, "nothing was changed");
+}
+
 static int act_try(Walk *w, STORAGED_ERR)
 {
         TRY(each_lun(w, try_write, err));
@@ -361,7 +367,7 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
         if (str_eq(f->action, "fence-register"))
                 return each_lun(&w, register_key, err);
         if (str_eq(f->action, "fence-probe"))
-                return each_lun(&w, probe, err);
+                return act_probe(&w, err);
         w.is_undo = !str_eq(f->action, "fence");
         if (str_eq(f->action, "fence-withdraw"))
                 return each_lun(&w, withdraw_key, err);

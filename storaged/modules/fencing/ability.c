@@ -4,7 +4,8 @@
  * itself. A wrong "no" only makes a lost node reset itself.
  *
  * A fence needs all nodes that stay, and each node sees only its own paths and hooks. So each node publishes the
- * obstacles that it finds in its record, and one node's "no" decides for all.
+ * obstacles that it finds in its record, and one node's "no" decides for all. A dry run without a clear
+ * result counts as "no".
  */
 #include "modules/fencing/ability.h"
 
@@ -13,8 +14,10 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/try.h"
+#include "cluster/membership.h"
 #include "core/job/each.h"
 #include "core/nodes/releases.h"
+#include "core/storage/storage.h"
 #include "modules/fencing/cutoff-parts.h"
 #include "modules/fencing/module-state.h"
 #include "modules/fencing/rules.h"
@@ -88,6 +91,37 @@ int job_fencing_list_blocked(Job *j, StrList *ret, struct storaged_error *err)
 
 /* --- the dry run of a fence */
 
+/* Notes the result of the dry run for any node. */
+static void note_result(Core *c, const char *storage, int result, const char *reason)
+{
+        AUTO(freep) char *unclear = NULL;
+
+        if (result >= 0 || fencing_is_refusal(result)) {
+                note_obstacle(c, storage, result >= 0 ? "" : reason);
+                return;
+        }
+        /* A node without a majority fences nobody, and its result would be outdated by the time it has rejoined. */
+        if (result == -ECANCELED || !membership_is_majority(c->members))
+                return;
+        /* The text is always the same, because each change of the record wakes all nodes. */
+        unclear = xasprintf("the dry run on node '%s' had no clear result: run `pvesm doctor` there", c->node);
+        note_obstacle(c, storage, unclear);
+}
+
+static int run_dry(const Cutoff *x, struct storaged_error *err)
+{
+        Core *c = job_get_core(x->job);
+        const StorageConfig *s = config_find(c->config, x->storage);
+        const int fault = fault_point("fencing.probe");
+
+        if (fault < 0)
+                return error_set(err, fault, "%s: %s", "fencing.probe", strerror(-fault));
+        /* Another worker would only hang as well, and delay the results of the other storages. */
+        if (!*x->node && s && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE)
+                return error_set(err, -ETIMEDOUT, "%s", storage_get_status(c, s)->reason);
+        return cutoff_dry_run(x, err);
+}
+
 int job_fencing_probe(Job *j, FencingState *fencing_state, const char *node, const char *storage,
                       struct storaged_error *err)
 {
@@ -97,13 +131,9 @@ int job_fencing_probe(Job *j, FencingState *fencing_state, const char *node, con
 
         if (fencing_state_is_out(fencing_state, c->node, storage))
                 return 0;
-        r = fault_point("fencing.probe");
-        if (r == 0)
-                r = cutoff_dry_run(&(Cutoff) { j, fencing_state, node ?: "", storage, 0 }, &why);
-        if (r == -ESHUTDOWN) /* the LUN is reserved, and this node's key is yet to be registered */
-                r = 0;
-        if (!node && (r >= 0 || fencing_is_refusal(r)))
-                note_obstacle(c, storage, r >= 0 ? "" : why.text);
+        r = run_dry(&(Cutoff) { j, fencing_state, node ?: "", storage, 0 }, &why);
+        if (!node)
+                note_result(c, storage, r, why.text);
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 

@@ -6,7 +6,7 @@
 
 /*
  * Runs the dry run of a fence of `node` on one storage. If `node` is NULL, the fence may be that of any node, and this
- * node publishes the result. fencing_is_refusal() tells from the error whether the storage can't fence.
+ * node publishes the result. fencing_is_refusal() tells from the error whether the failure is likely to last.
  */
 int job_fencing_probe(Job *j, FencingState *fencing_state, const char *node, const char *storage,
                       struct storaged_error *err);

@@ -30,8 +30,9 @@ int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err);
  */
 int cutoff_is_refused(const Cutoff *x);
 /*
- * Checks all that cutoff_run() needs of the storage, with the same code, and shuts nobody out. If `x->node` is "", the
- * result holds for each node that may use the storage. -ENOKEY: a node has no reservation key on a LUN.
+ * Checks all that cutoff_run() needs of the storage, with the same code, and shuts nobody out. If `x->node` is "", it
+ * checks this node's part in any fence: that it could fence another node, and could be fenced itself. The storage can
+ * fence only if that succeeds on all nodes. -ENOKEY: a node has no reservation key on a LUN.
  */
 int cutoff_dry_run(const Cutoff *x, struct storaged_error *err);
 /*

@@ -40,6 +40,12 @@ static bool is_user(const Cutoff *x, const char *node)
         return s && (s->nodes.n == 0 || strlist_has(&s->nodes, node));
 }
 
+/* Whether no particular node is to be fenced; see cutoff_dry_run(). */
+static bool is_for_any_node(const Cutoff *x)
+{
+        return x->node[0] == '\0';
+}
+
 static bool stays(const Cutoff *x, const char *node)
 {
         return !str_eq(node, x->node) && !fencing_state_is_out(x->fencing_state, node, x->storage);
@@ -138,27 +144,37 @@ static int add_list(json_object *to, const char *key, const StrList *list)
         return text ? json_add_string(to, key, text) : -ENOMEM;
 }
 
+/* Returns the addresses of the node that is to be fenced. In a dry run, the record of fences may lack the node. */
+static const char *get_addresses(const Cutoff *x)
+{
+        const char *noted = json_get_string(json_get(x->fencing_state->fenced, x->node), "addresses");
+
+        return noted ?: fencing_state_get_text(x->fencing_state, x->node, "addresses");
+}
+
 /*
  * Adds the addresses to block. An address that another node also has is left out: it belongs to a local bridge, or has
- * moved there.
+ * moved there. The dry run for any node uses this node's addresses, so that all nodes together cover each of them.
  */
 static int add_addresses(const Cutoff *x, json_object *to)
 {
         AUTO(strlist_deinit) StrList own = STRLIST_INIT, others = STRLIST_INIT;
+        const char *self = job_get_core(x->job)->node, *target = is_for_any_node(x) ? self : x->node;
         AUTO_JSON *here = NULL;
         bool is_complete = true;
+
         TRY(fencing_state_make_record(false, &here));
-        if (!str_eq(x->node, job_get_core(x->job)->node))
+        if (!str_eq(target, self))
                 TRY(merge(&others, json_get_string(here, "addresses"), NULL));
         VEC_EACH (node, &x->fencing_state->nodes) {
                 const char *list = fencing_state_get_text(x->fencing_state, *node, "addresses");
 
-                if (!stays(x, *node))
+                if (!stays(x, *node) || str_eq(*node, target))
                         continue;
                 is_complete &= *list != '\0';
                 TRY(merge(&others, list, NULL));
         }
-        TRY(merge(&own, json_get_string(json_get(x->fencing_state->fenced, x->node), "addresses"), &others));
+        TRY(merge(&own, is_for_any_node(x) ? json_get_string(here, "addresses") : get_addresses(x), &others));
         if (is_complete && (x->flags & CUTOFF_KEEP_CEPH))
                 TRY(add_list(to, "other-addresses", &others));
         return add_list(to, "addresses", &own);
@@ -285,20 +301,38 @@ static bool is_bystander(const Cutoff *x, const char *node)
         return true;
 }
 
+typedef struct Registration {
+        const Cutoff *cutoff;
+        /* A node that makes dry runs of its own, and so publishes whether it can register, only has to answer. */
+        bool trusts_dry_runs;
+} Registration;
+
 static int register_other(Job *j, size_t i, void *data, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        Cutoff x = *(const Cutoff *) data;
+        const Registration *registration = data;
+        Cutoff x = *registration->cutoff;
         const char *node = x.fencing_state->nodes.items[i];
+        int r;
 
         x.job = j;
         if (!stays(&x, node) || !fencing_state_is_online(job_get_core(j), node))
                 return 0;
-        if (act(&x, node, "fence-register", NULL, NULL, &why) >= 0 || is_bystander(&x, node))
+        if (registration->trusts_dry_runs && release_is_current(job_get_core(j), node))
+                r = job_release_check(j, node, &why);
+        else
+                r = act(&x, node, "fence-register", NULL, NULL, &why);
+        if (r >= 0 || is_bystander(&x, node))
                 return 0;
         return error_set(err, why.code, "a reservation would also lock out node '%s', which can't register%s: %.700s",
                          node, *fencing_state_get_text(x.fencing_state, node, "boot") ? "" : " (upgrade it first)",
                          why.text);
+}
+
+static int run_registration(Registration *r, struct storaged_error *err)
+{
+        return job_each(r->cutoff->job, r->cutoff->fencing_state->nodes.n, FENCING_STEPS_AT_ONCE, register_other, r,
+                        err);
 }
 
 /*
@@ -307,7 +341,7 @@ static int register_other(Job *j, size_t i, void *data, struct storaged_error *e
  */
 static int register_others(const Cutoff *x, struct storaged_error *err)
 {
-        return job_each(x->job, x->fencing_state->nodes.n, FENCING_STEPS_AT_ONCE, register_other, (void *) x, err);
+        return run_registration(&(Registration) { x, .trusts_dry_runs = false }, err);
 }
 
 /* Returns whether a refused test write shows only that the storage is read-only. */
@@ -355,6 +389,23 @@ int cutoff_is_refused(const Cutoff *x)
 }
 
 /*
+ * Makes the trial write of the remaining cluster, without which no fence counts. Returns CUTOFF_E_WRITTEN, or
+ * CUTOFF_E_REFUSED for a storage that is meant to be read-only.
+ */
+static int try_own_side(const Cutoff *x, const char *agent, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        CutoffProof trial;
+        const int r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
+
+        if (r == CUTOFF_E_WRITTEN || (r == CUTOFF_E_REFUSED && is_read_only(x, &trial)))
+                return r;
+        TRY(job_check_stop(x->job, err));
+        return error_set(err, -EIO, "node '%s' can't write to the storage itself: %.800s", agent,
+                         r < 0 ? why.text : trial.text);
+}
+
+/*
  * Verifies the fence by test writes from the remaining cluster and from the fenced node. The fenced node need not
  * answer, but its write must not succeed.
  */
@@ -364,13 +415,9 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
         const char *agent = pick_agent(x);
         size_t len = strlen(proof->text);
         CutoffProof trial;
-        int r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
-        bool only_reads = r == CUTOFF_E_REFUSED && is_read_only(x, &trial);
+        int r = TRY(try_own_side(x, agent, err));
+        const bool only_reads = r == CUTOFF_E_REFUSED;
 
-        if (r < 0)
-                return error_set(err, r, "node '%s' can't write either: %.800s", agent, why.text);
-        if (r != CUTOFF_E_WRITTEN && !only_reads)
-                return error_set(err, -EIO, "node '%s' can't write either: %.800s", agent, trial.text);
         r = fencing_state_is_online(job_get_core(x->job), x->node)
                     ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
                     : -EHOSTDOWN;
@@ -401,25 +448,33 @@ static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_er
         return try_both_sides(x, ret, err);
 }
 
-/*
- * Fails if the fenced node has the same NVMe host identifier as a remaining node. An NVMe target treats such cloned
- * nodes as one host, so the key of either node lets both write.
- */
-static int check_own_identity(const Cutoff *x, const CutoffProof *proof, struct storaged_error *err)
+/* Fails if a remaining node has the same NVMe host identifier as `node`. */
+static int check_nvme_host(const Cutoff *x, const char *node, struct storaged_error *err)
 {
-        const char *id = fencing_state_get_text(x->fencing_state, x->node, "nvme-host");
+        const char *id = fencing_state_get_text(x->fencing_state, node, "nvme-host");
 
-        for (size_t i = 0; *id && str_skip(proof->method, "NVMe") && i < x->fencing_state->nodes.n; i++) {
-                const char *other = x->fencing_state->nodes.items[i];
+        VEC_EACH (other, &x->fencing_state->nodes) {
+                const char *other_id = fencing_state_get_text(x->fencing_state, *other, "nvme-host");
+                const bool has_same_id = *id && strcasecmp(id, other_id) == 0;
 
-                if (stays(x, other) &&
-                    strcasecmp(id, fencing_state_get_text(x->fencing_state, other, "nvme-host")) == 0)
+                if (has_same_id && !str_eq(*other, node) && stays(x, *other))
                         return error_set(err, -EBUSY,
                                          "nodes '%s' and '%s' have the same /etc/nvme/hostid, so the array can't tell "
                                          "them apart",
-                                         x->node, other);
+                                         node, *other);
         }
         return 0;
+}
+
+/*
+ * Fails if the storage can't tell the fenced node from a remaining one. An NVMe target treats cloned nodes as one host,
+ * so the key of either node lets both write. `answer` is the plugin's, and names the method of the fence.
+ */
+static int check_identity(const Cutoff *x, json_object *answer, struct storaged_error *err)
+{
+        if (!str_skip(json_get_string(answer, "method") ?: "", "NVMe"))
+                return 0;
+        return check_nvme_host(x, is_for_any_node(x) ? job_get_core(x->job)->node : x->node, err);
 }
 
 static int pass(const char *point, struct storaged_error *err)
@@ -433,30 +488,54 @@ static int pass(const char *point, struct storaged_error *err)
 static int probe(const Cutoff *x, struct storaged_error *err)
 {
         const char *agent = pick_agent(x);
-        AUTO_JSON *params = NULL;
+        AUTO_JSON *params = NULL, *answer = NULL;
 
-        if (!offers_group_step(x, "fence-probe") || !release_is_current(job_get_core(x->job), agent))
+        if ((x->flags & CUTOFF_KEEP_CEPH) || !offers_group_step(x, "fence-probe") ||
+            !release_is_current(job_get_core(x->job), agent))
                 return 0;
         TRY(make_params(x, &params, err));
-        return act(x, agent, "fence-probe", params, NULL, err);
+        TRY(act(x, agent, "fence-probe", params, &answer, err));
+        return check_identity(x, answer, err);
 }
 
-int cutoff_dry_run(const Cutoff *x, struct storaged_error *err)
+static int prepare_luns(const Cutoff *x, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r;
+        /* Each node makes the dry run for any node often, so that run starts no workers on the other nodes. */
+        const bool trusts_dry_runs = is_for_any_node(x) && offers_group_step(x, "fence-probe");
+        const int r = probe(x, &why);
 
-        if (uses_keys(x) && !offers_group_step(x, "fence-probe"))
-                return act(x, pick_agent(x), "fence-register", NULL, NULL, err);
-        r = probe(x, &why);
+        if (r >= 0)
+                return run_registration(&(Registration) { x, trusts_dry_runs }, err);
         if (r != -ENOKEY)
-                return r < 0 ? error_set(err, r, "%s", why.text) : 0;
-        /* A fence always begins with this step. Here it is taken only when needed, because each node probes often. */
+                return error_set(err, r, "%s", why.text);
         why = (struct storaged_error) STORAGED_ERROR_INIT;
         if (register_others(x, &why) >= 0)
                 return probe(x, err);
         TRY(job_check_stop(x->job, err));
         return error_set(err, -ENOKEY, "%s", why.text);
+}
+
+/*
+ * Does all that a fence does before it shuts the node out. If this fails, even by a timeout, the storage is certainly
+ * unchanged, and `unfence` need not reach it.
+ */
+static int prepare(const Cutoff *x, struct storaged_error *err)
+{
+        if (uses_keys(x))
+                return prepare_luns(x, err);
+        if (!is_for_any_node(x))
+                TRY(cutoff_check_own_access(x, err));
+        return probe(x, err);
+}
+
+int cutoff_dry_run(const Cutoff *x, struct storaged_error *err)
+{
+        TRY(prepare(x, err));
+        /* Until a lost node is fenced, a trial write may wait for that node's locks. */
+        if (is_for_any_node(x))
+                TRY(try_own_side(x, pick_agent(x), err));
+        return 0;
 }
 
 bool cutoff_can_confirm(const Cutoff *x)
@@ -500,10 +579,6 @@ static int change_storage(const Cutoff *x, json_object **params, json_object **r
         AUTO_JSON *ours = NULL;
         int r;
 
-        /* If the probe fails, even by a timeout, the storage is certainly unchanged, and `unfence` need not reach it.
-         */
-        if (!(x->flags & CUTOFF_KEEP_CEPH))
-                TRY(probe(x, err));
         TRY(make_params(x, &ours, err));
         TRY(save_row(x, NULL, "not finished", ours, err));
         TRY(pass("cutoff.noted", err));
@@ -523,13 +598,10 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
 {
         bool has_keys = uses_keys(x);
         AUTO_JSON *answer = NULL;
-        int r;
+        int r = prepare(x, err);
 
-        if (has_keys)
-                TRY(register_others(x, err));
-        else
-                TRY(cutoff_check_own_access(x, err));
-        r = change_storage(x, params, &answer, err);
+        if (r >= 0)
+                r = change_storage(x, params, &answer, err);
         if (r == -EOPNOTSUPP && !has_keys &&
             /*
              * A read-only export is enough only for a fence. A node that is being separated from the cluster must lose
@@ -542,7 +614,7 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
         if (r < 0)
                 return r;
         take_proof(answer, ret);
-        TRY(check_own_identity(x, ret, err));
+        TRY(check_identity(x, answer, err)); /* a node of the previous release has made no probe */
         return try_both_sides(x, ret, err);
 }
 

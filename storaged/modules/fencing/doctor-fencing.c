@@ -24,25 +24,26 @@ static void examination_deinit(Examination *e)
         strlist_deinit(&e->storages);
 }
 
-static bool has_luns_to_fence(const Core *c, const StorageConfig *s)
+/* LUNs are always checked. Other storages are checked only with HA, because many sites have no use for a hook. */
+static bool needs_dry_run(const Core *c, const StorageConfig *s)
 {
-        return fencing_step_is_offered(s, "fence-register") && s->is_shared && s->nodes.n != 1 &&
-               membership_is_cluster(c->members);
+        return fencing_step_is_offered(s, ha_is_used(c) ? "fence" : "fence-register") && s->is_shared &&
+               s->nodes.n != 1 && membership_is_cluster(c->members);
 }
 
-static void check_luns(Job *j, Examination *e, const char *storage)
+static void check_fence(Job *j, Examination *e, const char *storage)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const int r = job_fencing_probe(j, &e->fencing_state, NULL, storage, &why);
-        /* A LUN without any reservations is a choice of hardware, and not a fault that could be repaired. */
-        const bool has_no_reservations = r == -EOPNOTSUPP || r == -ENOTBLK || r == -ENOTTY;
-        const char *reason = fencing_is_refusal(r) ? why.text : NULL;
+        /* A LUN without any reservations, or an export without a hook, is the site's choice and not a fault. */
+        const bool is_by_choice = r == -EOPNOTSUPP || r == -ENOTBLK || r == -ENOTTY;
+        const char *reason = r < 0 ? why.text : NULL;
 
         /* Only HA makes the nodes probe regularly. Without it, what the others have published may be old. */
         if (!reason && ha_is_used(job_get_core(j)))
                 reason = ability_find_obstacle(job_get_core(j), &e->fencing_state, storage);
         if (reason)
-                doctor_row(e->doctor, has_no_reservations ? "info" : "warning", "STORAGE_CANNOT_FENCE", storage,
+                doctor_row(e->doctor, is_by_choice ? "info" : "warning", "STORAGE_CANNOT_FENCE", storage,
                            "until that changes, only a watchdog or a power-off stops a lost node's writes there",
                            "storage '%s' can't fence a node: %s", storage, reason);
 }
@@ -62,11 +63,19 @@ static int check_storage(Job *j, size_t i, void *data, struct storaged_error *er
         Examination *e = data;
         const char *id = e->storages.items[i];
 
-        if (has_luns_to_fence(c, config_find(c->config, id)))
-                check_luns(j, e, id);
+        if (needs_dry_run(c, config_find(c->config, id)))
+                check_fence(j, e, id);
         if (ability_can_probe_undo(config_find(c->config, id)))
                 check_undo(j, e, id);
         return job_check_stop(j, err);
+}
+
+/* Other checks report a storage that does not work. With HA, an inactive one still takes part in fences. */
+static bool is_worth_asking(Core *c, const StorageConfig *s)
+{
+        const enum storage_state state = storage_get_status(c, s)->state;
+
+        return state == STORAGE_ACTIVE || (state == STORAGE_INACTIVE && ha_is_used(c));
 }
 
 void check_fencing(Doctor *d)
@@ -78,12 +87,12 @@ void check_fencing(Doctor *d)
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if (!has_luns_to_fence(c, s) && !ability_can_probe_undo(s))
+                if (!needs_dry_run(c, s) && !ability_can_probe_undo(s))
                         continue;
-                /* Other checks report a storage that does not answer, and a record that can't be read. */
-                if (storage_config_is_enabled_on(s, c->node) && storage_get_status(c, s)->state == STORAGE_ACTIVE)
+                if (storage_config_is_enabled_on(s, c->node) && is_worth_asking(c, s))
                         strlist_append(&e.storages, s->id);
         }
+        /* Another check reports a record that can't be read. */
         if (e.storages.n > 0 && job_fencing_state_load(d->job, &e.fencing_state, &ignored) >= 0)
                 (void) job_each(d->job, e.storages.n, FENCING_STEPS_AT_ONCE, check_storage, &e, &ignored);
 }

@@ -9,9 +9,9 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
+#include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/nodes/guard-client.h"
-#include "core/storage/storage.h"
 #include "core/volume/held.h"
 #include "modules/fencing/ability.h"
 #include "modules/fencing/step.h"
@@ -26,41 +26,26 @@
 #define DELAY_USEC USEC_PER_SEC
 
 /*
- * Lists the storages that can fence this node. An inactive or silent storage stays listed if it is in `before`, and
- * makes the result BACKGROUND_E_AGAIN.
+ * Lists the storages that can fence this node. A storage without a clear answer is left out, because the node gives up
+ * its reset for the listed ones, and makes the result BACKGROUND_E_AGAIN.
  */
-static int ask_storages(Job *j, const StrList *before, StrList *ret, struct storaged_error *err)
+static int ask_storages(Job *j, StrList *ret, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList active = STRLIST_INIT, silent = STRLIST_INIT;
-        Core *c = job_get_core(j);
-        int r, result = 0;
+        AUTO(strlist_deinit) StrList used = STRLIST_INIT, silent = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r;
 
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
-                bool is_active;
 
-                if (!s->is_shared || !fencing_step_is_offered(s, "fence") || !storage_config_is_enabled_on(s, c->node))
-                        continue;
-                is_active = storage_get_status(c, s)->state == STORAGE_ACTIVE;
-                if (!is_active)
-                        result = BACKGROUND_E_AGAIN;
-                if (is_active || strlist_has(before, s->id))
-                        strlist_append(is_active ? &active : ret, s->id);
+                if (s->is_shared && fencing_step_is_offered(s, "fence") && storage_config_is_enabled_on(s, c->node))
+                        strlist_append(&used, s->id);
         }
-        r = job_fencing_list_able(j, NULL, &active, ret, &silent, err);
-        if (r == ABILITY_E_KEY_MISSING) { /* a node that has just got the storage is about to register its key */
-                result = BACKGROUND_E_AGAIN;
-                r = 0;
-        }
-        VEC_EACH (id, &silent) {
+        r = TRY(job_fencing_list_able(j, NULL, &used, ret, &silent, err));
+        VEC_EACH (id, &silent)
                 log_info("storage '%s' has not said whether it can fence this node, and will be asked again", *id);
-                if (strlist_has(before, *id))
-                        strlist_append(ret, *id);
-                result = BACKGROUND_E_AGAIN;
-        }
-        if (r != 0)
-                return r;
-        return result;
+        /* If a key is missing, a node that has just got the storage is about to register it. */
+        return r == ABILITY_E_KEY_MISSING || silent.n > 0 ? BACKGROUND_E_AGAIN : 0;
 }
 
 static bool has_all(const StrList *list, const StrList *wanted)
@@ -118,7 +103,7 @@ static int keep_list(Job *j, bool asks, struct storaged_error *err)
         if (!is_up(job_get_core(j), &s))
                 return 0;
         if (asks)
-                asked = TRY(ask_storages(j, &s.can_fence[s.self], &list, err));
+                asked = TRY(ask_storages(j, &list, err));
         for (size_t i = 0; !asks && i < s.can_fence[s.self].n; i++)
                 strlist_append(&list, s.can_fence[s.self].items[i]);
         TRY(job_fencing_list_blocked(j, &blocked, err));
@@ -126,6 +111,9 @@ static int keep_list(Job *j, bool asks, struct storaged_error *err)
                 asked = BACKGROUND_E_AGAIN;
         if (list.n == s.can_fence[s.self].n && has_all(&list, &s.can_fence[s.self]))
                 return asked;
+        /* A node that has lost the cluster can't change its record. The others still go by it, so a reset is no use. */
+        if (!membership_is_majority(job_get_core(j)->members))
+                return BACKGROUND_E_AGAIN;
         if (!has_all(&list, &s.can_fence[s.self]))
                 TRY(job_guard_set_fenceable(j, false, err));
         TRY(write_list(j, &list, err));

@@ -13,7 +13,7 @@ from harness import main, wait_until
 from labcase import LabCase
 from labfence import ALL, LUN
 from labha import HaWords
-from labkit import san
+from labkit import cluster, san
 
 ARRAY = "iscsiadm -m node -T iqn.2026-01.lab:array -p 10.77.2.201:3260 -I other"
 # Another machine is one more initiator name, which logs in, runs sg_persist, and leaves.
@@ -46,6 +46,10 @@ class Luns(HaWords, LabCase):
         self.assertIsNone(self.finding("STORAGE_CANNOT_FENCE"))
         self.clear_lun()
         self.assertIsNone(self.finding("STORAGE_CANNOT_FENCE"), "a fence would have the nodes register again")
+        self.must(2, "f=/run/storaged.pid; kill $(cat $f); pidwait -F $f || true", timeout=120)
+        self.assertIn("would also lock out node 'n2'", self.finding("STORAGE_CANNOT_FENCE"))
+        cluster.start_storaged(self.lab, 2)
+        wait_until(lambda: self.finding("STORAGE_CANNOT_FENCE") is None, "n2 can register again", 180, 2)
 
     def test_2_a_reservation_that_has_gone_is_restored(self):
         self.must(1, "pvesm fence n3", timeout=240)

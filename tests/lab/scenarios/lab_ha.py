@@ -88,10 +88,15 @@ class Dlm(HaWords, LabCase):
         self.bring_back(3)
 
     def test_3_cable(self):
-        """Also after its storages were too slow to confirm that they can fence."""
-        wait_until(lambda: json.loads(self.must(3, "cat /run/storaged-guard/state.json"))["fenceable"], "the guard would only pause", 60, 1)
+        """The node relies on its watchdog only while its storages are too slow to confirm that they can fence."""
+        def would_only_pause():
+            return json.loads(self.must(3, "cat /run/storaged-guard/state.json")).get("fenceable")
+        wait_until(would_only_pause, "the guard would only pause", 60, 1)
         cluster.restart_storaged(self.lab, 3, faults=f"fencing.probe=error:{errno.ETIMEDOUT}")
         wait_until(lambda: self.must(3, "cat /run/storaged.log").count("'pool' has not said") > 1, "n3 asks again", 120, 2)
+        self.assertFalse(would_only_pause())
+        cluster.restart_storaged(self.lab, 3)
+        wait_until(would_only_pause, "the guard would only pause again", 180, 1)
         self.fail_over(3, lambda: self.fault("split", "1,2", "3"))
         self.assertTrue(self.lab.is_running("node3"), "n3 pauses, and reboots only when it learns that it is fenced")
         self.fault("heal")

@@ -212,6 +212,7 @@ class Cluster(ArrayStory, LabCase):
         self.set_identifier(3, 2)
         rows = json.loads(self.on(1, "pvesm doctor --all --output-format json", timeout=SLOW)[1])
         self.assertEqual([row["object"] for row in rows if row["code"] == "INITIATOR_NAME_SHARED"], [f"{UUID}2"])
+        self.assertIn("same /etc/nvme/hostid", str([row["summary"] for row in rows if row["code"] == "STORAGE_CANNOT_FENCE"]))
         node.power_cut(self.lab, 2)
         cluster.wait_quorum(self.lab, 1, True, [1, 3])
         self.refused("pvesm fence n2", "NOT FENCED.*same /etc/nvme/hostid")

@@ -84,6 +84,8 @@ class Pool(Base):
         self.wait_recorded()
         with self.subTest("the administrator's earlier entry stays, and is too short if it ends within a day"):
             add(0.1)
+            with self.assertRaisesRegex(AssertionError, "Ceph does not prolong an entry"):
+                self.step(self.n1, "fence-probe", addresses="10.77.1.2")
             refusal = self.n1.pvesm("fence", "n2", check=False)
             self.assertIn("Ceph does not prolong an entry", refusal.out + refusal.err)
             for days in 3650, 7:  # the first is as long as a fence
@@ -226,10 +228,11 @@ class FileSystem(Base):
             f"cephfs: files\n\tpath /mnt/pve/files\n\tmonhost {self.ADDRESSES[0]}\n\tusername files\n\tdisable\n")
         self.wait_recorded()
         self.assertEqual(self.trial(self.n2, "files"), "accepted")
-        probe = self.n1.request("POST", "/nodes/localhost/fence-step", dict(storage="files", action="fence-probe", params="{}"))
+        probe = self.n1.request("POST", "/nodes/localhost/fence-step",
+                                dict(storage="files", action="fence-probe", params='{"addresses": "10.77.1.2"}'))
         self.assertIn("client.files may not add to Ceph's blocklist", self.fails(probe))
         self.add_rbd(username="kube", keyring=self.new_key("kube", mon="profile rbd", osd="profile rbd"))
-        self.step(self.n1, "fence-probe", "files")
+        self.step(self.n1, "fence-probe", "files", addresses="10.77.1.2")
         self.assertEqual(self.mon("osd dump")["blocklist"], {})
         self.assertIn("files: fenced by Ceph blocklist", self.n1.pvesm("fence", "n2").out)
         self.assertIn(self.trial(self.n2, "files"), ("blocklisted", "permission denied"))

@@ -28,7 +28,11 @@ if grep -q '^# hung' /etc/exports; then
     mkdir /srv/hung; exec 9<> /dev/fuse; mount -cin -t fuse -o fd=9,rootmode=40000,user_id=0,group_id=0 none /srv/hung
     set -- timeout -s KILL 20 "$@"
 fi
-PATH=$PWD:$PATH; exportfs -r; "$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT" nas $FOLDERS
+PATH=$PWD:$PATH; exportfs -r
+state() { ls -R /etc; cat /etc/exports /var/lib/nfs/etab; }
+before=$(state); "$@" probe-export n3 10.0.0.3,10.9.9.3 "$EXPORT" nas $FOLDERS 2> probe.err && touch probe.ok
+[ "$(state)" = "$before" ] || echo the dry run has changed something > probe.err
+"$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT" nas $FOLDERS
 cat /etc/exports.d/*
 """
 EXPORTFS = r"""#!/bin/sh
@@ -50,6 +54,8 @@ class Hooks(unittest.TestCase):
         (top / "exportfs").chmod(0o755)
         r = run("env", f"EXPORT={export}", f"FOLDERS={folders}", "unshare", "-m", "sh", "-c", KNFSD, "sh", str(top),
                 f"{REPO}/dist/storaged-export-knfsd", check=False)
+        self.assertEqual(((top / "probe.ok").exists(), (top / "probe.err").read_text().strip()), (r.rc == 0, r.err.strip()),
+                         "the dry run predicts the fence")
         return r.rc == 0, r.out + r.err
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
@@ -114,7 +120,9 @@ class Hooks(unittest.TestCase):
             number = next(numbers)  # a reload can't change the path of an export
             return f"EXPORT {{ Export_Id = {number}; Path = {directory}; Pseudo = /e{number}; {access} FSAL {{ Name = VFS; }} }}\n"
 
-        for verb in ("fence-export", "check-export"):
+        self.assertEqual((hook("probe-export", "10.1.0.3,10.0.0.3").rc, conf.read_text()), (0, before))
+        self.assertIn("has no export /none", hook("probe-export", "10.0.0.3", "/none").err)
+        for verb in ("probe-export", "fence-export", "check-export"):
             self.assertIn("admits none of 10.1.0.3", hook(verb, "10.1.0.3").err)
         for verb in ("fence-export", "fence-export", "check-export"):
             self.assertEqual(hook(verb, "10.1.0.3,10.0.0.3").rc, 0)
@@ -128,6 +136,8 @@ class Hooks(unittest.TestCase):
                                        (path + "/images/100", "", True), (path + "/pool", "", True), (path + "/homes", "", False),
                                        (path + "/ssd", "", True), (path + "/nvme", "", True),
                                        (path, "Access_Type = None; CLIENT { Clients = 10.5.0.1, @all; Access_Type = RW; }", True)):
+            conf.write_text(before + export(other, access))
+            self.assertEqual(hook("probe-export", "10.1.0.3,10.0.0.3").rc != 0, is_open, (other, access))
             conf.write_text(fenced + export(other, access))
             self.assertEqual("through the export of" in hook("check-export", "10.1.0.3,10.0.0.3").err, is_open, (other, access))
         conf.write_text(before + export(path))
