@@ -309,7 +309,8 @@ static int check_name(const ParamSpec *spec, const char *value, struct storaged_
         if (str_eq(spec->name, "snapname"))
                 return volume_check_snapshot_name(value, err);
         return error_set_param(err, -EINVAL, spec->name,
-                               "invalid name '%s': use letters, digits, '_', '-' and '.', but not '-' or '.' first", value);
+                               "invalid name '%s': use letters, digits, '_', '-' and '.', but not '-' or '.' first",
+                               value);
 }
 
 int param_check(const ParamSpec *spec, const char *value, struct storaged_error *err)

@@ -243,7 +243,7 @@ typedef struct SubKey {
 } SubKey;
 
 static const char *check_property_string(const char *s, const SubKey *keys, size_t n_keys, const char *wrong_value,
- char (*ret_values)[24])
+                                         char (*ret_values)[24])
 {
         bool seen[8] = { false };
 
@@ -308,7 +308,8 @@ static const char *check_prune_backups(const char *s)
                 { "keep-yearly", is_count },
         };
         char values[LENGTH(keys)][24] = { { 0 } };
-        const char *wrong = check_property_string(s, keys, LENGTH(keys), "each value must be a whole number, as in keep-last=3", values);
+        const char *wrong = check_property_string(s, keys, LENGTH(keys),
+                                                  "each value must be a whole number, as in keep-last=3", values);
         bool keep_all = false;
 
         if (wrong)
@@ -329,7 +330,8 @@ static const char *check_bwlimit(const char *s)
         };
         char values[LENGTH(keys)][24] = { { 0 } };
 
-        return check_property_string(s, keys, LENGTH(keys), "each value must be a number of KiB/s, as in move=51200", values);
+        return check_property_string(s, keys, LENGTH(keys), "each value must be a number of KiB/s, as in move=51200",
+                                     values);
 }
 
 static const struct {

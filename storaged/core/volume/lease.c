@@ -173,7 +173,8 @@ int lease_refuse(const Lease *l, struct storaged_error *err)
                 (void) strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &tm);
         return error_set_param(err, -EBUSY, "volume",
                                "volume '%s' is active on node '%s'%s%s%s since %s: to change it, run the command "
-                               "there; otherwise deactivate it there, or migrate it with `pvesm migrate`; if that node is dead, fence it and use "
+                               "there; otherwise deactivate it there, or migrate it with `pvesm migrate`; if that node "
+                               "is dead, fence it and use "
                                "`pvesm activate --force`",
                                l->volume, l->node, lease_is_shared(l) ? " and, under a migration ticket, on '" : "",
                                l->partner, lease_is_shared(l) ? "'" : "", when);

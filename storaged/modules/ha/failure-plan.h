@@ -8,4 +8,3 @@
  * of modules/ha/ha.answers.
  */
 int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct storaged_error *err);
-

@@ -66,8 +66,9 @@ static enum lost_peer_step next_on_source(const LostPeerFacts *f)
 {
         const bool may_give_up = f->has_proof || f->is_long_gone;
         const bool has_left = f->copy == MIGRATING_COPY_NONE || f->copy == MIGRATING_COPY_SENT;
+        const bool has_switched = f->has_target_joined && has_left && f->config == CONFIG_ON_TARGET;
 
-        if (f->ticket == TICKET_PREPARED && f->has_target_joined && has_left && f->config == CONFIG_ON_TARGET)
+        if (f->ticket == TICKET_PREPARED && has_switched)
                 return LOST_PEER_COMMIT;
         if (f->copy == MIGRATING_COPY_SENT)
                 return next_if_sent(f);

@@ -296,8 +296,11 @@ static int settle_tickets(Job *j, const Settling *s, struct storaged_error *err)
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         SettleResults results = { 0 };
 
-        if (s->volid)
-                return TRY(settle_own_ticket(j, s, s->volid, err)) ?: await_other_node(j, s->volid, err);
+        if (s->volid) {
+                const int r = TRY(settle_own_ticket(j, s, s->volid, err));
+
+                return r > 0 ? r : await_other_node(j, s->volid, err);
+        }
         TRY(job_in_io_thread(j, list_tickets, &volumes, err));
         VEC_EACH (volid, &volumes) {
                 struct storaged_error why = STORAGED_ERROR_INIT;

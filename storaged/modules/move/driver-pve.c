@@ -384,10 +384,10 @@ static int switch_disk(Job *j, Move *m, MoveDisk *d, QmJob *q, struct storaged_e
 static int follow_handshake(Job *j, Move *m, MoveDisk *d, QmJob *q, struct storaged_error *err)
 {
         const enum handshake_step step = handshake_read(job_get_core(j), d);
+        const bool may_switch_unasked = step < HANDSHAKE_GUARDED && (q || step == HANDSHAKE_UNGUARDED);
 
         d->notes.is_guarded = step >= HANDSHAKE_GUARDED;
-        /* Such a qm may switch at any moment. */
-        if (!d->notes.is_guarded && !d->notes.is_announced && (q || step == HANDSHAKE_UNGUARDED))
+        if (may_switch_unasked && !d->notes.is_announced)
                 TRY(announce(j, m, d, err));
         if (!d->notes.is_guarded || !q || block_job_has_ended(&q->status))
                 return 0;

@@ -132,12 +132,13 @@ static bool may_undo_switch(const Core *c, const LostMove *l)
 static int settle_source(Job *j, LostMove *l, const VolumeMoveState *source, struct storaged_error *err)
 {
         MoveDisk *d = &l->disk;
+        bool is_switch_open;
 
         TRY(lost_find_live(j, source, &d->live, err));
         if (!TRY(has_proof(j, l, d->from, err)) && (d->live != SIDE_TO || !TRY(has_proof(j, l, d->to, err))))
                 return SETTLE_E_PENDING;
-        if (source->state == MOVE_PHASE_SWITCHING && d->live != SIDE_TO &&
-            (d->live == SIDE_UNKNOWN || !may_undo_switch(job_get_core(j), l))) {
+        is_switch_open = source->state == MOVE_PHASE_SWITCHING && d->live != SIDE_TO;
+        if (is_switch_open && (d->live == SIDE_UNKNOWN || !may_undo_switch(job_get_core(j), l))) {
                 if (d->live == SIDE_UNKNOWN || !membership_find(job_get_core(j)->members, l->node))
                         log_warning("the lost node '%s' was switching '%s' to its copy: unmark the one to keep",
                                     l->node, d->from);

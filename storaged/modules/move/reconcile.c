@@ -298,8 +298,9 @@ static enum move_side read_settled_side(Job *j, const Move *m, const MoveDisk *d
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(volume_move_state_deinit) VolumeMoveState source = { 0 }, target = { 0 };
+        const bool are_both_marked = d->has_target_state && d->to && !path_is_local(d->from);
 
-        if (!m->was_announced || !d->has_target_state || !d->to || path_is_local(d->from))
+        if (!m->was_announced || !are_both_marked)
                 return SIDE_UNKNOWN;
         if (m->method == METHOD_MIRROR && !guest_process_has_ended(d->source.use.json, 0))
                 return SIDE_UNKNOWN;

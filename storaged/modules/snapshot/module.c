@@ -12,7 +12,8 @@ const Module snapshot_module = {
         .name = "snapshot",
         .needs = MODULE_NEEDS("guest", "thin"),
         .routes = MODULE_ROUTES(snapshot_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&snapshot_background_task, &rollback_background_task, &merge_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&snapshot_background_task, &rollback_background_task,
+                                                    &merge_background_task),
         .settlers = snapshot_settlers,
         .records = snapshot_record_kinds,
         .hooks = {

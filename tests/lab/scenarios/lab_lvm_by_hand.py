@@ -48,7 +48,7 @@ class ByHand(ThinCase):
                        "until dmsetup info ibm-pvmove0 > /dev/null 2>&1; do sleep 1; done; sleep 3; pkill -F /run/pvmove.pid")
         self.refused(2, f"pvesm activate {volume}", "pvmove is moving")
         self.run_on(1, f"dmsetup info ibm-pvmove0; pvesm activate {volume}; pvesm deactivate {volume}; pvesm activate {volume}")
-        self.run_on(1, f"sleep 3; lvs -a ibm | grep pvmove0; pvmove -i1")
+        self.run_on(1, "sleep 3; lvs -a ibm | grep pvmove0; pvmove -i1")
         wait_until(lambda: self.on(1, f"pvesm deactivate {volume}")[0] == 0, "the storage answers after the move", PATIENCE, 2)
         self.run_on(2, f"pvesm activate {volume}; pvesm deactivate {volume}")
 

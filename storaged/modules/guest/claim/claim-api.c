@@ -53,7 +53,9 @@ static int find_holder(Job *j, void *request, json_object **ret, struct storaged
         TRY(job_read_lease(j, volid, &v, err));
         holder = membership_find(job_get_core(j)->members, volume_get_holder(v) ?: "");
         *ret = json_empty_object();
-        if (holder && holder->is_online && !holder->is_local && !volume_get_target(v))
+        if (volume_get_target(v))
+                return 0;
+        if (holder && holder->is_online && !holder->is_local)
                 JSON_SET(*ret, J_STRING("node", holder->name));
         return 0;
 }

@@ -109,8 +109,10 @@ static json_object *find_service(const HaFacts *f, const char *type, const char 
 /* The manager takes the lost node's agent lock before it recovers a guest. An older lock is the agent's own. */
 bool claim_is_recovered(const HaFacts *f, const char *vmid, const char *node)
 {
-        json_object *service = find_service(f, "vm", vmid) ?: find_service(f, "ct", vmid);
+        json_object *service = find_service(f, "vm", vmid);
 
+        if (!service)
+                service = find_service(f, "ct", vmid);
         if (!str_eq(json_get_string(service, "node"), node) || !str_eq(json_get_string(service, "state"), "started"))
                 return false;
         return is_given_up(f) && f->lock_s > 0 && f->lock_s >= f->loss.earliest_s;
