@@ -228,6 +228,13 @@ class TwoNodes(Split):
             self.assertIn(refusal, n1.d.wait_task(upid)["exitstatus"])
         for words in ("move", stopped, "other"), ("move", running, "other"), ("rename", stopped, "--name", "vm-101-disk-7.raw"):
             self.denied(refusal, *words, on=n1)
+        with self.subTest("a fenced node can still win the merge of the cluster directory"):
+            record = Path(n1.pve, "priv/storaged/fencing/state.json")
+            rows = {storage: {"fenced": 1, "method": "export hook", "proof": "refused", "params": {}} for storage in ("plain", "other")}
+            record.write_text(json.dumps({"version": 1, "nodes": {"n2": {"state": "fenced", "boot": "b", "storages": rows}}}))
+            self.assertEqual(n1.d.get("/cluster/fence")["nodes"][1]["state"], "fenced")
+            self.denied(refusal, "move", stopped, "other", on=n1)
+            record.unlink()
         for volume, conf in confs.items():
             self.assertIn(volume, conf.read_text())
         n1.d.pvesm("cluster", "expected", 1)
