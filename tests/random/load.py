@@ -10,7 +10,7 @@ from pathlib import Path
 
 PROCESSORS = len(os.sched_getaffinity(0))
 MOST_WORLDS = 6 * PROCESSORS
-RUNNABLE_PER_PROCESSOR = 2  # with fewer, processors are often idle; many more delay the daemons until their timeouts expire
+RUNNABLE_PER_PROCESSOR = 3  # with fewer, processors are often idle; many more delay the daemons until their timeouts expire
 FREE_KIB = 1 << 20  # a world needs about half of that
 
 
