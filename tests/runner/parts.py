@@ -31,7 +31,7 @@ COMMANDS = {  # parts that are no file
     "random/deaths-sample": "tests/random/run --jobs 3 --deaths move.at=.*pivot;.split|merge.at=qm.switched-a;.power|qm.waiting;.power-cut;",
     "random/lab-deaths": "tests/random/run --deaths --lab",
     "random/known": "tests/random/run --known",
-    "random/mended": "tests/random/run --mended --jobs 4",
+    "random/mended": "tests/random/run --mended --jobs 2 --scale 5 --shrink-minutes 0",
     "random/lab": "tests/random/run --lab --seed 1 --operations 25",
     "random/lab-year": "tests/random/run --year --lab",
     "random/lab-model": "tests/random/run --model nfs nfs-chain thin lvmthin --tours",
