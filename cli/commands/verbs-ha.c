@@ -145,19 +145,39 @@ static void show_plan(Cli *c, json_object *data)
                 }
 }
 
-static int run_maintenance(Cli *c)
+/* Sends a change, and prints a warning for each failover that it ends. `maintenance` is a parameter's value, or NULL.
+ */
+static int send_change(Cli *c, const char *maintenance, Answer *ret)
 {
-        AUTO(answer_deinit) Answer a = ANSWER_INIT;
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
         AUTO(strbuf_deinit) StrBuf params = STRBUF_INIT;
         int r = cli_build(c, &path, &params);
 
-        client_add_param(&params, "maintenance", str_ends_with(c->verb->name, "enable") ? "1" : "0");
         if (r != 0)
                 return r;
-        r = cli_call(c, c->verb->method, path.data, &params, &a);
-        run_print_warnings(a.data);
+        if (maintenance)
+                client_add_param(&params, "maintenance", maintenance);
+        client_add_param(&params, "warn", "1");
+        r = cli_call(c, c->verb->method, path.data, &params, ret);
+        run_print_warnings(ret->data);
         return r;
+}
+
+static int run_change(Cli *c)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        int r = send_change(c, NULL, &a);
+
+        if (r != 0)
+                return r;
+        return cli_show(c, args_get_bool(&c->args, "dry-run") ? a.data : NULL);
+}
+
+static int run_maintenance(Cli *c)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+
+        return send_change(c, str_ends_with(c->verb->name, "enable") ? "1" : "0", &a);
 }
 
 #define P_DRY_RUN { "dry-run", PARAM_BOOLEAN, .text = "Only check it, and warn if a failover would end." }
@@ -234,8 +254,8 @@ static const Param rule_set_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, 
             .show = show_ha_status, .run = run_status)                                                                 \
         ROW("plan", "Show what would happen if a node failed now.", plan_params, "GET", "/plan", .show = show_plan)    \
         ROW("config", "List the resources.", config_params, "GET", "/resources", .show = show_sections)                \
-        ROW("add", "Put a guest under HA.", add_params, "POST", "/resources", .run = run_warned)                       \
-        ROW("set", "Change a resource, or request a state.", set_params, "PUT", "/resources/{sid}", .run = run_warned) \
+        ROW("add", "Put a guest under HA.", add_params, "POST", "/resources", .run = run_change)                       \
+        ROW("set", "Change a resource, or request a state.", set_params, "PUT", "/resources/{sid}", .run = run_change) \
         ROW("remove", "Remove a resource. The guest stays as it is.", remove_params, "DELETE", "/resources/{sid}")     \
         ROW("crm-command migrate", "Migrate it live.", move_params, "POST", "/resources/{sid}/migrate",                \
             .show = show_move)                                                                                         \
@@ -253,12 +273,12 @@ static const Param rule_set_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, 
             "corrupted.",                                                                                              \
             member_params, "POST", "/nodes/{member}/confirm-off")                                                      \
         ROW("groupconfig", "List the groups.", no_params, "GET", "/groups", .show = show_sections)                     \
-        ROW("groupadd", "Add a group of nodes.", group_add_params, "POST", "/groups", .run = run_warned)               \
-        ROW("groupset", "Change a group.", group_set_params, "PUT", "/groups/{group}", .run = run_warned)              \
+        ROW("groupadd", "Add a group of nodes.", group_add_params, "POST", "/groups", .run = run_change)               \
+        ROW("groupset", "Change a group.", group_set_params, "PUT", "/groups/{group}", .run = run_change)              \
         ROW("groupremove", "Remove a group.", group_params, "DELETE", "/groups/{group}")                               \
         ROW("rules list", "List the rules.", rule_list_params, "GET", "/rules", .show = show_rules)                    \
-        ROW("rules add", "Add a rule.", rule_add_params, "POST", "/rules", .run = run_warned)                          \
-        ROW("rules set", "Change a rule.", rule_set_params, "PUT", "/rules/{rule}", .run = run_warned)                 \
+        ROW("rules add", "Add a rule.", rule_add_params, "POST", "/rules", .run = run_change)                          \
+        ROW("rules set", "Change a rule.", rule_set_params, "PUT", "/rules/{rule}", .run = run_change)                 \
         ROW("rules remove", "Remove a rule.", rule_params, "DELETE", "/rules/{rule}")
 
 #define IN_PVESM(name, text, params, method, path, ...) \

@@ -126,10 +126,10 @@ static int resolve_resources(const Request *r, char **ret, struct storaged_error
         return *ret ? 0 : error_oom(err);
 }
 
-/* Answers with the warnings. Without any, the answer of a real change is null, as in Proxmox VE. */
+/* Answers with the warnings if the caller has asked for them. Otherwise the answer is null, as in Proxmox VE. */
 static void set_warnings(const Request *r, const StrList *warnings, json_object **ret)
 {
-        if (warnings->n == 0 && !params_get_bool(&r->params, "dry-run", false))
+        if (!params_get_bool(&r->params, "warn", false) && !params_get_bool(&r->params, "dry-run", false))
                 return;
         *ret = JSON_OBJECT(J_VALUE("warnings", json_array()));
         VEC_EACH (text, warnings)
@@ -277,6 +277,7 @@ static void list_index(Request *r)
 #define NODES LIST("nodes", "Nodes, each with an optional priority: n1:2,n2. The highest wins.")
 #define ID(name_, text) { .name = name_, .flags = PARAM_REQUIRED, .max_length = 260, .description = text }
 #define TYPE(flags_, ...) { "type", PARAM_ENUM, flags_, .values = WORDS(__VA_ARGS__), .description = "Type." }
+#define WARN { "warn", PARAM_BOOLEAN, .description = "Answer with a warning for each failover that the change ends." }
 #define DRY_RUN { "dry-run", PARAM_BOOLEAN, .description = "Only check it, and warn if a failover would end." }
 #define CHANGE                                                                                     \
         { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Keys to delete." }, \
@@ -307,24 +308,25 @@ static const ParamSpec resource_add[] = {
         ID("sid", "vm:ID or unit:NAME; the default type is vm. The ID may be any name of libvirt."),
         RESOURCE_KEYS,
         DRY_RUN,
+        WARN,
         { 0 }
 };
-static const ParamSpec resource_set[] = { RESOURCE_KEYS, CHANGE, DRY_RUN, { 0 } };
+static const ParamSpec resource_set[] = { RESOURCE_KEYS, CHANGE, DRY_RUN, WARN, { 0 } };
 static const ParamSpec resource_remove[] = {
         { "purge", PARAM_BOOLEAN, .description = "Also remove it from the rules; default: 1." },
         { 0 },
 };
-static const ParamSpec group_add[] = { ID("group", "Name of the group."), GROUP_KEYS, DRY_RUN, { 0 } };
-static const ParamSpec group_set[] = { GROUP_KEYS, CHANGE, DRY_RUN, { 0 } };
+static const ParamSpec group_add[] = { ID("group", "Name of the group."), GROUP_KEYS, DRY_RUN, WARN, { 0 } };
+static const ParamSpec group_set[] = { GROUP_KEYS, CHANGE, DRY_RUN, WARN, { 0 } };
 static const ParamSpec rule_list[] = {
         RULE_TYPE(0),
         { .name = "resource", .description = "Only the rules of this resource." },
         { 0 },
 };
 static const ParamSpec rule_add[] = {
-        ID("rule", "Name of the rule."), RULE_TYPE(PARAM_REQUIRED), RULE_KEYS, DRY_RUN, { 0 }
+        ID("rule", "Name of the rule."), RULE_TYPE(PARAM_REQUIRED), RULE_KEYS, DRY_RUN, WARN, { 0 }
 };
-static const ParamSpec rule_set[] = { RULE_TYPE(0), RULE_KEYS, CHANGE, DRY_RUN, { 0 } };
+static const ParamSpec rule_set[] = { RULE_TYPE(0), RULE_KEYS, CHANGE, DRY_RUN, WARN, { 0 } };
 static const ParamSpec move_params[] = { ID("node", "Target node."), { 0 } };
 static const ParamSpec stop_params[] = {
         { "timeout", PARAM_INTEGER, PARAM_REQUIRED, 0, INT32_MAX, .description = "Seconds until it is killed." },
@@ -333,6 +335,7 @@ static const ParamSpec stop_params[] = {
 static const ParamSpec node_params[] = {
         { "maintenance", PARAM_BOOLEAN, PARAM_REQUIRED, .description = "Move its resources away, and keep them away." },
         DRY_RUN,
+        WARN,
         { 0 },
 };
 static const ParamSpec disarm_params[] = {

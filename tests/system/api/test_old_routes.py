@@ -17,6 +17,11 @@ from samples import DATA
 # The document of 0.2.0 called this field a boolean, but its daemon sent 0 or 1, as today's does.
 MISTAKES = {"0.2.0": [f"{route}: answer.data[].repairable has another type"
                       for route in ("GET /nodes/{node}/storage/{storage}/health", "POST /nodes/{node}/storage/{storage}/repair")]}
+# These give another answer only if the request has the parameter dry-run or warn, which no client of an earlier release sends.
+ON_REQUEST = {f"{route}: answer.data has another type" for route in (
+    "DELETE /cluster/config/nodes/{member}", "DELETE /cluster/config/qdevice", "POST /cluster/ha/groups", "PUT /cluster/ha/groups/{group}",
+    "POST /cluster/ha/resources", "PUT /cluster/ha/resources/{sid}", "POST /cluster/ha/rules", "PUT /cluster/ha/rules/{rule}",
+    "PUT /cluster/ha/nodes/{member}")}
 
 
 def alternatives(document, schema, outer=()):
@@ -119,7 +124,8 @@ class OldRoutes(unittest.TestCase):
         for folder in sorted(set(DATA.iterdir()) - {DATA / "0.1.0"}):  # that release had no OpenAPI document
             with self.subTest(folder.name):
                 released = json.loads(lzma.decompress((folder / "openapi.json.xz").read_bytes()))
-                self.assertEqual(breaks(released, self.today), MISTAKES.get(folder.name, []))
+                found = [sentence for sentence in breaks(released, self.today) if sentence not in ON_REQUEST]
+                self.assertEqual(found, MISTAKES.get(folder.name, []))
 
     def test_each_kind_of_break_is_noticed(self):
         changed, content = copy.deepcopy(self.today), "/nodes/{node}/storage/{storage}/content"

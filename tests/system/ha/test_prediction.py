@@ -76,6 +76,8 @@ class Prediction(Case):
         self.ha("groupadd", "home", "--nodes", "n1", "--restricted", "1")
         self.assertIn(lost, self.ha("set", "vm:web", "--group", "home").err)
         self.ha("set", "vm:web", "--delete", "group")
+        self.assertIsNone(d.put("/cluster/ha/resources/vm:web", group="home"), "older clients expect no answer")
+        self.ha("set", "vm:web", "--delete", "group")
 
         d.post("/storage", type="dir", storage="own", path=self.tmp + "/own", content="images")
         d.post("/storage", type="dir", storage="pair", path=self.tmp + "/pair", content="images", shared=1, nodes="n1,n2")
