@@ -58,6 +58,7 @@ static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
  */
 static int list_missing_nodes(Job *j, const char *storage, StrList *ret, struct storaged_error *err)
 {
+        const LoneSide side = { 0 };
         AUTO_JSON *fenced = NULL;
         const Member *members;
         size_t n = 0;
@@ -65,9 +66,11 @@ static int list_missing_nodes(Job *j, const char *storage, StrList *ret, struct 
         TRY(job_in_io_thread(j, read_fenced, &fenced, err));
         members = membership_get_members(job_get_core(j)->members, &n);
         for (const Member *m = members; m < members + n; m++) {
-                const bool may_be_on = !m->is_online && !m->is_confirmed_off && !m->is_unexpected;
+                const MissingNode node = { .has_access = true,
+                                           .is_fenced = fenced_is_proven(fenced, m->name, storage),
+                                           .is_declared_off = m->is_confirmed_off || m->is_unexpected };
 
-                if (may_be_on && !fenced_is_proven(fenced, m->name, storage))
+                if (!m->is_online && !lone_side_excludes(&node, &side))
                         strlist_append(ret, m->name);
         }
         return 0;
