@@ -336,7 +336,7 @@ bool lock_dir_is_ours(const LockDir *d)
         if (!d->is_held || fileid_look(d->path, &now) < 0 || !fileid_equal(&now, &d->id))
                 return false;
         /* Checked last: without quorum, this thread may have waited for minutes. */
-        return !d->is_shared || clock_usec(CLOCK_BOOTTIME) < d->alive_usec + d->life_sec * USEC_PER_SEC;
+        return !d->is_shared || clock_usec(CLOCK_BOOTTIME) < d->alive_usec + LOCK_HELD_USEC(d->life_sec);
 }
 
 /*

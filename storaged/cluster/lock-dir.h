@@ -3,6 +3,7 @@
 /* The directory of one lock in the cluster file system: takes, renews, recognises and removes it. For lock*.c. */
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/param.h>
 #include <sys/types.h>
 #include <time.h>
 
@@ -10,6 +11,8 @@
 #include "base/str.h"
 
 #define LOCK_LIFE_SEC 120 /* others may take over a lock that was not renewed for this long */
+/* The time on which a holder relies. A cluster file system keeps LOCK_LIFE_SEC, even if this node was given more. */
+#define LOCK_HELD_USEC(life_sec) (MIN(life_sec, (unsigned) LOCK_LIFE_SEC) * USEC_PER_SEC)
 
 typedef struct LockDir {
         char *parent, *path; /* priv/lock, priv/lock/<name> */

@@ -187,12 +187,12 @@ static void renew_after(LockQueue *q, uint64_t usec)
 
 static uint64_t renew_usec(const LockQueue *q)
 {
-        return q->locks->life_sec * USEC_PER_SEC / RENEWALS_PER_LIFE;
+        return LOCK_HELD_USEC(q->locks->life_sec) / RENEWALS_PER_LIFE;
 }
 
 uint64_t lock_queue_get_end_usec(const LockQueue *q)
 {
-        return q->alive_usec + q->locks->life_sec * USEC_PER_SEC;
+        return q->alive_usec + LOCK_HELD_USEC(q->locks->life_sec);
 }
 
 /* After the lock has expired, others may have taken it. So it is neither renewed nor removed any more. */
