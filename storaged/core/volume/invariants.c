@@ -6,7 +6,7 @@
 
 LeaseHolders lease_get_holders(const Lease *l)
 {
-        LeaseHolders h = { .generation = l->generation };
+        LeaseHolders h = { .generation = l->generation, .is_split = l->is_split };
 
         (void) memcpy(h.node, l->node, sizeof(h.node));
         (void) memcpy(h.partner, l->partner, sizeof(h.partner));
@@ -52,6 +52,14 @@ static bool admits(const Ticket *t, const LeaseHolders *stored, const char *node
         return str_eq(t->source, stored->node) && str_eq(t->target, node);
 }
 
+/* Whether the node has the guest, or will get it, according to the ticket under which it shares the lease. */
+static bool has_to_stay(const Ticket *t, const LeaseHolders *stored, const char *node)
+{
+        if (t->state == TICKET_NONE || t->generation != stored->generation || stored->is_split)
+                return false;
+        return str_eq(node, t->state == TICKET_COMMITTING ? t->target : t->source);
+}
+
 const char *invariant_of_lease(const LeaseHolders *stored, const LeaseHolders *next, const Ticket *ticket,
                                const char *here)
 {
@@ -67,6 +75,8 @@ const char *invariant_of_lease(const LeaseHolders *stored, const LeaseHolders *n
                 return "the generation of another node's lease changes";
         if (has_holder(next, here) && !has_holder(stored, here) && !admits(ticket, stored, here))
                 return "a second node joins a lease without a prepared ticket";
+        if (has_holder(stored, here) && !has_holder(next, here) && has_to_stay(ticket, stored, here))
+                return "the wrong node leaves the lease of a migration";
         return NULL;
 }
 

@@ -10,6 +10,7 @@
 typedef struct LeaseHolders {
         char node[NODE_NAME_MAX], partner[NODE_NAME_MAX];
         uint64_t generation;
+        bool is_split;
 } LeaseHolders;
 
 LeaseHolders lease_get_holders(const Lease *l);

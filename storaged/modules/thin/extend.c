@@ -212,7 +212,7 @@ static int is_guest_staying(Job *j, VolumeRecords *v, const ClusterLock *lock, s
                 return 0;
         log_warning("guest %s: cancelled its migration to the lost node '%s', because volume '%s' has to grow",
                     copy.guest->id, target, v->volid);
-        if (v->ticket.state == TICKET_PREPARED) {
+        if (v->ticket.state == TICKET_PREPARED && volume_is_migrating(v)) {
                 v->ticket.state = TICKET_ABORTING;
                 TRY(job_store_records(j, v, RECORDS_TICKET, lock, err));
         }

@@ -52,6 +52,16 @@ static void a_node_changes_only_its_own_part_of_a_lease(void **state)
         assert_broken(invariant_of_lease(&both, HOLDERS("n1", "n2", 8), NO_TICKET, "n2"), "generation");
 }
 
+static void the_node_that_keeps_the_guest_keeps_the_lease(void **state)
+{
+        (void) state;
+        assert_broken(invariant_of_lease(&both, &target, TICKET(ABORTING, "n2"), "n1"), "wrong node");
+        assert_broken(invariant_of_lease(&both, &target, TICKET(PREPARED, "n2"), "n1"), "wrong node");
+        assert_broken(invariant_of_lease(&both, &source, TICKET(COMMITTING, "n2"), "n2"), "wrong node");
+        assert_null(invariant_of_lease(&both, &source, TICKET(PREPARED, "n2"), "n2"));
+        assert_null(invariant_of_lease(HOLDERS("n1", "n2", 7, true), &target, TICKET(PREPARED, "n2"), "n1"));
+}
+
 static void a_second_holder_needs_its_own_prepared_ticket(void **state)
 {
         const Ticket outdated = { .source = "n1", .target = "n2", .generation = 6, .state = TICKET_PREPARED };
@@ -140,6 +150,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_life_of_a_lease_breaks_no_rule),
                 cmocka_unit_test(a_node_changes_only_its_own_part_of_a_lease),
+                cmocka_unit_test(the_node_that_keeps_the_guest_keeps_the_lease),
                 cmocka_unit_test(a_second_holder_needs_its_own_prepared_ticket),
                 cmocka_unit_test(a_lease_that_could_not_be_read_is_refused),
                 cmocka_unit_test(a_takeover_leaves_one_holder_and_no_valid_ticket),
