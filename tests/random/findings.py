@@ -19,7 +19,10 @@ REPLAYS_FOR_SAFETY = 3
 def confirmed(suspect: "Outcome", play: Callable[[History], "Outcome"]) -> "Outcome | None":
     """The failure of the same history under `play`, which has the real timeouts.
 
-    Short timeouts on a busy machine explain a late guest, but hardly a broken promise of safety. So that gets more tries."""
+    Short timeouts on a busy machine explain a late guest, but hardly a broken promise of safety. So that gets more tries.
+    They never excuse a crash or a broken invariant."""
+    if suspect.check == "no-crash":
+        return suspect
     for _ in range(1 if suspect.check in (*ALIVE, "harness") else REPLAYS_FOR_SAFETY):
         if (outcome := play(suspect.played)).failure:
             return outcome

@@ -185,7 +185,7 @@ class Namespaces:
     def environment(self, n):
         storaged = f"--gone-after {self.gone_after}" + " --https-listen 8006" * ("growing" in self.options)
         found = {"PATH": f"{self.builds[n]}:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "KIT": self.kit, "STORAGED_OPTIONS": storaged,
-                 "ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
+                 "ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1", "STORAGED_ABORT_ON_BUG": "1"}
         if self.timeouts.is_scaled:
             found |= {"THRIFT": f"{self.kit}/thrift.so", "LIBVIRT_DRIVER_DIR": f"{self.kit}/drivers"}
             found["STORAGED_OPTIONS"] += f" --lock-life {self.timeouts.lock_life}"

@@ -241,8 +241,16 @@ class Player:
         """After two faults the guest may wait for the administrator, so the history can't go on. Its data must be safe all the same."""
         w = self.w
         w.tell(f"## the end: only safety is promised, after {self.outage}")
-        with contextlib.suppress(Violation):
+        try:
             self.end_faults()
+        except Violation as e:
+            if e.check not in checks.ALIVE:
+                raise
+        else:
+            checks.insist(w.patience, checks.healthy_nodes_stay_up, w)
+        if self.held and self.held.ends_within(0):
+            if (error := self.held.future.exception()) and getattr(error, "check", "") not in checks.ALIVE:
+                raise error
         checks.insist(20, checks.no_write_is_lost, w)
         checks.witness_is_content(w)
         if not w.held:

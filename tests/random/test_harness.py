@@ -143,6 +143,7 @@ class Findings(unittest.TestCase):
         self.assertIsNone(confirmed("quorum: scaled", "", "quorum: real"))
         self.assertEqual(confirmed("one-writer: scaled", "", "", "one-writer: real"), "one-writer: real")
         self.assertIsNone(confirmed("one-writer: scaled", "", "", ""))
+        self.assertEqual(confirmed("no-crash: scaled"), "no-crash: scaled")
 
     def test_the_file_of_failures_can_be_played(self):
         with tempfile.TemporaryDirectory() as top:
@@ -153,7 +154,7 @@ class Findings(unittest.TestCase):
         self.assertEqual(findings.summary(400, 60, 3, 0), "400 histories in 60.0 minutes: 3 faults, 7.5 per thousand histories")
 
     def test_timeouts_are_real_unless_scaled(self):
-        for scale, expected in (1, [120, 15, 3, 15, 20, 150]), (5, [24, 7, 1, 3, 4, 54]):
+        for scale, expected in (1, [120, 15, 3, 15, 20, 150]), (5, [24, 7, 1, 15, 20, 54]):
             t = Timeouts(scale)
             self.assertEqual([t.lock_life, t.watchdog, t.fence_delay, t.stall, t.pause, t.patience], expected)
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The timeouts of a world, in seconds. `run --scale` divides them all by one factor."""
+"""The timeouts of a world, in seconds. `run --scale` divides them by one factor."""
 import dataclasses
 import math
+from typing import ClassVar
 
 LEAST_WATCHDOG = 7  # storaged refuses less, because Corosync may need 3 s to drop a node, and the guard acts before the watchdog
 
@@ -9,6 +10,9 @@ LEAST_WATCHDOG = 7  # storaged refuses less, because Corosync may need 3 s to dr
 @dataclasses.dataclass(frozen=True)
 class Timeouts:
     scale: float = 1
+    # These two are not scaled, because their checks would then demand less of storaged.
+    stall: ClassVar[int] = 15  # as long as multipath may need to change the path
+    pause: ClassVar[int] = 20  # the silence after which a guest counts as paused
 
     @property
     def is_scaled(self) -> bool:
@@ -29,16 +33,6 @@ class Timeouts:
     @property
     def fence_delay(self) -> int:
         return self.scaled(3)
-
-    @property
-    def stall(self) -> int:
-        """As long as multipath may need to change the path."""
-        return self.scaled(15)
-
-    @property
-    def pause(self) -> int:
-        """The silence after which a guest counts as paused."""
-        return self.scaled(20)
 
     @property
     def patience(self) -> int:

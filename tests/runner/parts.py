@@ -30,7 +30,7 @@ COMMANDS = {  # parts that are no file
     "random/deaths": "tests/random/run --deaths --jobs 4",
     "random/deaths-sample": "tests/random/run --jobs 3 --deaths move.at=.*pivot;.split|merge.at=qm.switched-a;.power|qm.waiting;.power-cut;",
     "random/lab-deaths": "tests/random/run --deaths --lab",
-    "random/known": "tests/random/run --known",
+    "random/known": "tests/random/run --known --mended --jobs 6",
     "random/mended": "tests/random/run --mended --jobs 2 --scale 5 --shrink-minutes 0",
     "random/lab": "tests/random/run --lab --seed 1 --operations 25",
     "random/lab-year": "tests/random/run --year --lab",
