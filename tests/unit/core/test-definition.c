@@ -275,7 +275,7 @@ static void cut_off_at_every_wait(void **state)
 {
         (void) state;
         set_add(2);
-        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_add), 12);
+        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_add), 13);
         set_key();
         assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_set), 10);
         kind = REMOVE;

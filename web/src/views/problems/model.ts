@@ -183,7 +183,9 @@ function troubleOfCluster(group: [string, Reports]): Trouble {
 /** An alarm outlasts its problem by a round, and the node that raised it may be gone. */
 const troubleOfAlarm = (alarm: Alarm): Trouble => ({
   key: alarm.id,
-  storage: /^(storage-|health-check|thin-disk|stray-disk|pvmove-)/.test(alarm.code) ? alarm.object : undefined,
+  storage: /^(storage-|health-check|thin-disk|stray-disk|pvmove-)/.test(alarm.code)
+    ? alarm.object
+    : undefined,
   state: alarm.severity === 'error' ? 'failed' : 'warning',
   title: t('alarm', { summary: reasonText(alarm.summary, alarm.summary_msg) }),
   detail: t('alarmEnds', { nodes: few(alarm.nodes) }),
