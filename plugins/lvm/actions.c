@@ -641,6 +641,11 @@ static int bypass_top(Act *a)
         return chain_bypass_top(a->l, arg(a, "volume"), arg(a, "paused-at"), a->err);
 }
 
+static int empty_merged(Act *a)
+{
+        return chain_empty_merged(a->l, arg(a, "volume"), arg(a, "snapshot"), a->err);
+}
+
 static int protect_layers(Act *a)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
@@ -865,6 +870,7 @@ static const struct {
         { "await-luns", await_luns },
         { "link-layers", link_layers },
         { "bypass-top", bypass_top },
+        { "empty-merged", empty_merged },
         { "protect-layers", protect_layers },
         { "check-merge", check_merge },
         { "wipe", wipe },
@@ -930,6 +936,7 @@ const struct storaged_action lvm_actions[] = {
         { "link-layers", "Give the images of an active volume paths that survive a rename.", STORAGE, p_volume },
         { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE,
           free_space_trim_params },
+        { "empty-merged", "Empty the layer that a guest had merged before it died.", STORAGE, p_snapshot },
         { "protect-layers", "Make the snapshots of an active volume read-only.", STORAGE, p_volume },
         { "check-merge", "Check that a running guest could merge a snapshot.", STORAGE, p_snapshot },
         GROUP_ACTIONS,

@@ -502,6 +502,23 @@ int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, struct s
         return layer_empty(l, vol.name, err);
 }
 
+int chain_empty_merged(Lvm *l, const char *volume, const char *snap, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        AUTO(freep) Links *all = NULL;
+        const Link *newest;
+
+        TRY(l->host->parse_volname(l->host->handle, volume ?: "", &vol, err));
+        TRY(begin(l, &vol, err));
+        TRY(links_read(l, &vol, &all, err));
+        TRY(links_need_sound(l, &vol, all, err));
+        newest = links_of(all, all->on);
+        if (!newest || !newest->is_deleting || !str_eq(newest->snap, snap))
+                return error_set(err, -EBUSY, "volume %s:%s: no guest writes to its newest snapshot", l->storage,
+                                 vol.name);
+        return layer_empty(l, vol.name, err);
+}
+
 int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, struct storaged_error *err)
 {
         Lvm *l = self;

@@ -42,6 +42,9 @@ int chain_reconcile_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
  * With `paused_at`, which may be NULL, the snapshot also gives up the room that the merge has not needed.
  */
 int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, STORAGED_ERR);
+/* The action empty-merged: the same for an active volume whose guest has died. The caller knows that it had switched.
+ */
+int chain_empty_merged(Lvm *l, const char *volume, const char *snap, STORAGED_ERR);
 /* Removes what an interrupted snapshot left of a volume that is being removed. */
 void chain_drop_unused(Lvm *l, const char *volume);
 /* The action check-merge: what lvm_prepare_merge() would refuse, whatever room there is. */

@@ -22,6 +22,8 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "core/config/traits.h"
+#include "core/storage/action.h"
+#include "core/volume/access.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
@@ -245,14 +247,84 @@ static int check_stopped(Job *j, const char *volid, struct storaged_error *err)
         return 0;
 }
 
+/* Returns the volume's storage if that can empty a merged top image, and else NULL. */
+static const StorageConfig *find_emptier(Core *c, const char *volid, const char **ret_volname)
+{
+        char storage[STORAGE_ID_MAX];
+        const StorageConfig *s;
+
+        if (volid_split(volid, storage, ret_volname, NULL) < 0)
+                return NULL;
+        s = core_find_usable(c, storage, NULL);
+        return s && type_find_action(s->type, "empty-merged") ? s : NULL;
+}
+
+/* Empties the top image of an active volume. Returns 1, or 0 if somebody else has finished the merge meanwhile. */
+static int empty_top(Job *j, const VolumeMoveState *m, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) VolumeRecords *v = NULL;
+        struct storaged_pair args[] = { { "volume" }, { "snapshot", m->id } };
+        Core *c = job_get_core(j);
+        const StorageConfig *s;
+
+        TRY(job_lock_volume(j, m->volume, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err));
+        TRY(job_read_records(j, m->volume, &v, err));
+        if (v->move_state.state != m->state || !str_eq(v->move_state.node, m->node))
+                return 0;
+        TRY(volume_access_next(v, &(VolumeAccess) { TO_CHANGE_LIVE, c->node, .is_move = true }, err));
+        s = find_emptier(c, m->volume, &args[0].value);
+        if (!s)
+                return -EAGAIN; /* storage.cfg has changed meanwhile */
+        TRY(job_act_here(j, &(ActionCall) { s->type_name, "empty-merged", s->id, args, 2 }, NULL, err));
+        return 1;
+}
+
+/*
+ * Thin LVM refuses a rollback to a snapshot that is being deleted. An empty top image gives the same data. The move
+ * state is removed last, because a guest may start from then on.
+ */
+static int finish_by_emptying(Job *j, const VolumeMoveState *m, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_ACTIVATE, .is_move = true }, m->volume, json_empty_object(), NULL,
+                             err));
+        r = empty_top(j, m, err);
+        if (r == 0)
+                return 0;
+        if (job_volume_by_id(j, (VolumeCall) { VOLUME_DEACTIVATE, .is_move = true }, m->volume, json_empty_object(),
+                             NULL, &why) < 0)
+                log_warning("%s", why.text);
+        if (r < 0)
+                return r;
+        TRY(end_state(j, m, false, err));
+        log_warning("finished the interrupted merge of '%s'; delete its snapshot '%s' again", m->volume, m->id);
+        return 0;
+}
+
+/* Whether the rollback was refused because of its snapshot, and not because of the volume's lease or a task. */
+static bool has_refused_snapshot(int r, const struct storaged_error *why)
+{
+        return r == -EBUSY && str_eq(why->param, "snapshot");
+}
+
 static int finish_disk(Job *j, const VolumeMoveState *m, struct storaged_error *err)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *volname;
+        int r;
+
         if (m->state != MOVE_PHASE_MERGED)
                 return end_state(j, m, true, err);
         if (!TRY(has_snapshot(j, m, err)))
                 return end_state(j, m, false, err);
         TRY(check_stopped(j, m->volume, err));
-        return end_state(j, m, true, err);
+        r = end_state(j, m, true, &why);
+        if (has_refused_snapshot(r, &why) && find_emptier(job_get_core(j), m->volume, &volname))
+                return finish_by_emptying(j, m, err);
+        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
 /*
