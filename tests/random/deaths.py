@@ -73,7 +73,7 @@ ON_DIRECTORIES = (
 # What only a thin disk on shared LVM has: it grows, and storaged itself changes its layers under a running guest.
 ON_LVM = (
     Row("snapshot", "libvirt chain ha", "", "guest-snapshot", phases("snap.named snap.switched")),
-    Row("merge", "libvirt chain ha", "guest-snapshot", "guest-merge", phases("merge.pending merge.bypassed lvm.chain.removed")),
+    Row("merge", "libvirt chain ha", "guest-snapshot", "guest-merge", phases("merge.pending merge.bypassed lvm.replace.decided")),
     Row("extension", "libvirt chain ha", "", "grow", phases("lvm.thin.locked lvm.thin.extended")),
     Row("merge", "pve chain pve-ha", WRITES_AFTER_A_SNAPSHOT, "qm-merge", phases("qm.switched-a lvm.chain.removed")),
     Row("extension", "pve chain pve-ha", "start", "grow", phases("lvm.thin.locked lvm.thin.extended")),

@@ -27,10 +27,12 @@ SPARE = "vm-200-disk-0"
 METADATA_AREA = 4096
 WATCHDOG_SECONDS = 30  # a busy host stops a whole node for seconds
 BOOT_NOTE = "/var/lib/storaged/locks/.boot"
+INSTALL_QM = "ln -sf /bin/false /usr/sbin/qm"
 
 
 class LabSite:
     is_lab = True
+    has_qm = False
     spacing, first_rounds = 32, 16  # a guest takes 0.2 MiB of new room a second on each disk
     slowness, timeouts = 3, Timeouts()
     step, extent = 16 << 20, 4 << 20
@@ -81,8 +83,12 @@ class LabSite:
         self.must(n, f"mkdir -p /run/lock/qemu-server /run/qemu-server; cat /proc/sys/kernel/random/boot_id > /share/boot-n{n}")
         if "ha" in self.options:
             self.must(n, "ln -sf /build/ha-manager /usr/local/bin/")
-        if "pve-ha" in self.options:
-            self.must(n, "ln -sf /bin/false /usr/sbin/qm")
+
+    def install_qm(self):
+        """Only after the storages were added: storaged refuses a thin one where Proxmox VE can't load its plugin."""
+        self.has_qm = True
+        for n in NODES:
+            self.must(n, INSTALL_QM)
 
     def down(self):
         assert libc.setns(self.outside, 0) == 0
@@ -111,6 +117,8 @@ class LabSite:
         node.boot(self.lab, n)
         node.wait_ready(self.lab, n)
         self.must(n, f"install -D -m 600 /share/boot-n{n} {BOOT_NOTE}")
+        if self.has_qm:
+            self.must(n, INSTALL_QM)
         cluster.start_node(self.lab, n)
         cluster.start_storaged(self.lab, n)
         self.prepare(n)

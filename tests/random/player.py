@@ -140,7 +140,8 @@ class Player:
         self.held = Client(w, step, AtPhase(w, w.held_on, step) if step.at else VERBS[step.verb].hold(w, w.held_on))
         pause = 2 * w.site.slowness if step.at else min(w.site.timeouts.pause, self.overlap)  # a storaged that stays stopped is another fault
         end = time.monotonic() + max(30 * w.site.slowness, self.overlap)
-        while not self.held.ends_within(0.2) and time.monotonic() < end:
+        interval = 2 if w.site.is_lab else 0.2  # each look slows a node of the lab down
+        while not self.held.ends_within(interval) and time.monotonic() < end:
             if self.held.hold.is_reached():
                 w.tell("# it is held half-way")
                 self.were_held.append(step.verb)

@@ -9,6 +9,7 @@ import re
 import shlex
 import time
 
+import faults
 from harness import wait_until
 from model import Violation
 from operations import add_snapshots, all_have_snapshot, remove_snapshots, roll_back, running, stopped, verb
@@ -123,7 +124,7 @@ def qm_merge(w, step, hold):
         task, vmid = Task(w, "snapshot-delete"), w.guest.vmid
         for letter, volume in w.guest.volumes.items():
             task.call(("qemu_volume_snapshot_delete", volume, step.name),
-                      ("monitor", vmid, "block-commit", {"job-id": "commit", "device": drive_of(letter)}),
+                      ("monitor", vmid, "block-commit", {"job-id": "commit", "device": drive_of(letter), "top-node": f"image-{letter}"}),
                       ("await_job", vmid, "ready"), *hold.calls_for(f"qm.ready-{letter}"),
                       ("monitor", vmid, "job-complete", {"id": "commit"}),
                       ("await_job", vmid, ""), *hold.calls_for(f"qm.switched-{letter}"),
@@ -156,6 +157,11 @@ def ha(w, function, *args):
 
 
 def add_to_ha(w):
+    if w.site.is_lab:
+        w.site.install_qm()
+        for n in w.site.nodes:  # storaged looks for Proxmox VE when it starts
+            faults.restart_storaged(w, n)
+        w.wait_linked()
     ha(w, "write_resources", {w.guest.vmid: "started"})
 
 
