@@ -13,12 +13,10 @@
 
 #include "base/alloc.h"
 #include "base/fs.h"
-#include "base/invariant.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
-#include "core/volume/records.h"
 #include "wire/json-literal.h"
 
 void alias_files_deinit(AliasFiles *f)
@@ -249,7 +247,5 @@ int alias_write(const char *path, enum alias_naming naming, const char *id, json
         if (!record)
                 return fs_unlink_fenced(copy ?: path, fence);
         JSON_SET(record, J_STRING("volume", id));
-        if (!volume_record_is_valid(get_kind(naming), record))
-                return invariant_refuse(id, "the record could not be read again", NULL);
         return record_store_file(get_kind(naming), copy ?: path, record, fence);
 }

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
+#include "base/invariant.h"
 #include "core/record-kinds.h"
 #include "core/volume/alias.h"
 #include "wire/json.h"
@@ -359,6 +360,8 @@ static int write_file(const char *path, const char *id, const Lease *l, const Fe
                 r = json_add_bool01(o, "followed", true);
         if (r >= 0 && l->is_split)
                 r = json_add_bool01(o, "split", true);
+        if (r >= 0 && !lease_is_valid(o))
+                return invariant_refuse(id, "the record could not be read again", NULL);
         return r < 0 ? r : alias_write(path, ALIAS_BY_NAME, id, o, fence);
 }
 

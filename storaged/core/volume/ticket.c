@@ -15,6 +15,7 @@
 
 #include "base/fault.h"
 #include "base/fs.h"
+#include "base/invariant.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "core/volume/alias.h"
@@ -256,6 +257,8 @@ static int ticket_write(const char *path, const Ticket *t, const Fence *fence)
                 r = json_add_string(o, "state", ticket_state_to_string(t->state));
         if (r >= 0)
                 r = json_add_uint(o, "generation", t->generation);
+        if (r >= 0 && !ticket_is_valid(o))
+                return invariant_refuse(t->volume, "the record could not be read again", NULL);
         if (r >= 0)
                 r = store_files(path, t, o, fence);
         return r < 0 ? r : fault_point("ticket.after-write");
