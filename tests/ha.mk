@@ -1,6 +1,6 @@
 # The scenario player and the simulator of high availability (tests/ha/README.md). They link only the pure parts.
 HA_CORE_OBJ := $(patsubst %,$(B)/obj/storaged/modules/ha-state/rules/%.o,agent cluster command decide evidence guard nodes place policy round steer) \
-               $(patsubst %,$(B)/obj/storaged/%.o,base/ignored base/parse base/str base/textfile core/nodes/proof-rules wire/config/ha-config wire/json wire/config/section)
+               $(patsubst %,$(B)/obj/storaged/%.o,base/alloc base/ignored base/parse base/str base/textfile core/nodes/proof-rules wire/config/ha-config wire/json wire/config/section)
 HA_WORLD_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/ha/world*.c))
 
 $(B)/tests/ha/scenario: $(B)/obj/tests/ha/scenario-main.o $(B)/obj/tests/ha/play.o
