@@ -11,8 +11,8 @@
 #include <semaphore.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#if defined(__SANITIZE_ADDRESS__)
-#define RUNNING_ON_VALGRIND 1 /* treat ASan like valgrind, because gdb can't follow its swapcontext(3) either */
+#if defined(__SANITIZE_ADDRESS__) || !defined(__OPTIMIZE__)
+#define RUNNING_ON_VALGRIND 1 /* as under valgrind, gdb can't follow the fibers of a sanitized or unoptimized build */
 #elif __has_include(<valgrind/valgrind.h>)
 #include <valgrind/valgrind.h>
 #else
