@@ -145,8 +145,7 @@ static void show_plan(Cli *c, json_object *data)
                 }
 }
 
-/* Sends a change, and prints a warning for each failover that it ends. `maintenance` is a parameter's value, or NULL.
- */
+/* Sends a change, and prints a warning for each failover that it ends. `maintenance` may be NULL. */
 static int send_change(Cli *c, const char *maintenance, Answer *ret)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;

@@ -514,8 +514,9 @@ int chain_empty_merged(Lvm *l, const char *volume, const char *snap, struct stor
         TRY(links_need_sound(l, &vol, all, err));
         newest = links_of(all, all->on);
         if (!newest || !newest->is_deleting || !str_eq(newest->snap, snap))
-                return error_set(err, -EBUSY, "volume %s:%s: no guest writes to its newest snapshot", l->storage,
-                                 vol.name);
+                return error_set(err, -EBUSY,
+                                 "volume %s:%s: nothing was emptied, because no merge into snapshot \"%s\" has begun",
+                                 l->storage, vol.name, snap);
         return layer_empty(l, vol.name, err);
 }
 

@@ -42,7 +42,9 @@ int chain_reconcile_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
  * With `paused_at`, which may be NULL, the snapshot also gives up the room that the merge has not needed.
  */
 int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, STORAGED_ERR);
-/* The action empty-merged: the same for an active volume whose guest has died. The caller knows that it had switched.
+/*
+ * The action empty-merged: empties the top layer of an active volume whose guest has died. The caller must know that
+ * the guest had switched to the snapshot. Before that switch, only the top layer has the newest data.
  */
 int chain_empty_merged(Lvm *l, const char *volume, const char *snap, STORAGED_ERR);
 /* Removes what an interrupted snapshot left of a volume that is being removed. */

@@ -248,7 +248,7 @@ static int check_stopped(Job *j, const char *volid, struct storaged_error *err)
 }
 
 /* Returns the volume's storage if that can empty a merged top image, and else NULL. */
-static const StorageConfig *find_emptier(Core *c, const char *volid, const char **ret_volname)
+static const StorageConfig *find_storage_to_empty(Core *c, const char *volid, const char **ret_volname)
 {
         char storage[STORAGE_ID_MAX];
         const StorageConfig *s;
@@ -273,9 +273,9 @@ static int empty_top(Job *j, const VolumeMoveState *m, struct storaged_error *er
         if (v->move_state.state != m->state || !str_eq(v->move_state.node, m->node))
                 return 0;
         TRY(volume_access_next(v, &(VolumeAccess) { TO_CHANGE_LIVE, c->node, .is_move = true }, err));
-        s = find_emptier(c, m->volume, &args[0].value);
+        s = find_storage_to_empty(c, m->volume, &args[0].value);
         if (!s)
-                return -EAGAIN; /* storage.cfg has changed meanwhile */
+                return error_set(err, -EAGAIN, "%s: %s", m->volume, strerror(EAGAIN)); /* storage.cfg has changed */
         TRY(job_act_here(j, &(ActionCall) { s->type_name, "empty-merged", s->id, args, 2 }, NULL, err));
         return 1;
 }
@@ -322,7 +322,7 @@ static int finish_disk(Job *j, const VolumeMoveState *m, struct storaged_error *
                 return end_state(j, m, false, err);
         TRY(check_stopped(j, m->volume, err));
         r = end_state(j, m, true, &why);
-        if (has_refused_snapshot(r, &why) && find_emptier(job_get_core(j), m->volume, &volname))
+        if (has_refused_snapshot(r, &why) && find_storage_to_empty(job_get_core(j), m->volume, &volname))
                 return finish_by_emptying(j, m, err);
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
