@@ -22,8 +22,8 @@ import subprocess
 import sys
 import tempfile
 import time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import BUILD, REPO, Daemon, GiB, UnixConnection, wait_until
+
+from tests.lib.harness import BUILD, REPO, Daemon, GiB, UnixConnection, wait_until
 
 PVESM = os.path.join(BUILD, "pvesm")
 LIMIT = os.path.join(BUILD, "tests/bench/limit")
@@ -222,7 +222,7 @@ class Bench:
             return int(re.search(r"Pss:\s+(\d+)", f.read()).group(1)) / 1024
 
     def https(self):
-        import https_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import https_figures  # pylint: disable=import-outside-toplevel
         https_figures.figures(self, record)
 
     def memory(self):
@@ -329,51 +329,51 @@ class Bench:
             record(f"permission check of a {kind}, 1000 ACL lines", "µs", list(map(float, out.split())), 2)
 
     def login(self):
-        import login_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import login_figures  # pylint: disable=import-outside-toplevel
         login_figures.figures(self, record)
 
     def mirror(self):
-        import mirror_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import mirror_figures  # pylint: disable=import-outside-toplevel
         mirror_figures.figures(self, record)
 
     def guestmigrate(self):
-        import guest_migrate_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import guest_migrate_figures  # pylint: disable=import-outside-toplevel
         guest_migrate_figures.figures(self, record)
 
     def copy(self):
-        import copy_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import copy_figures  # pylint: disable=import-outside-toplevel
         copy_figures.figures(self, record)
 
     def copylab(self):
-        import copy_lab_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import copy_lab_figures  # pylint: disable=import-outside-toplevel
         copy_lab_figures.figures(self, record)
 
     def sharedlvm(self):
-        import shared_lvm_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import shared_lvm_figures  # pylint: disable=import-outside-toplevel
         shared_lvm_figures.figures(self, record)
 
     def plugin(self):
-        import plugin_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import plugin_figures  # pylint: disable=import-outside-toplevel
         plugin_figures.figures(self, record)
 
     def copyrbd(self):
-        import ceph_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.move_figures(self, record)
 
     def guestio(self):
-        import guest_io_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import guest_io_figures  # pylint: disable=import-outside-toplevel
         guest_io_figures.figures(self, record)
 
     def oldgroup(self):
-        import old_group_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import old_group_figures  # pylint: disable=import-outside-toplevel
         old_group_figures.figures(record)
 
     def thin(self):
-        import thin_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import thin_figures  # pylint: disable=import-outside-toplevel
         thin_figures.figures(self, record)
 
     def failover(self, name="defaults", **setup):
-        import failover_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import failover_figures  # pylint: disable=import-outside-toplevel
         failover_figures.figures(record, name, **setup)
 
     def failover20(self):
@@ -396,7 +396,7 @@ class Bench:
         self.scale("Failover")
 
     def rbd(self):
-        import ceph_figures  # pylint: disable=import-outside-toplevel
+        from tests.bench import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.figures(self, record)
 
 

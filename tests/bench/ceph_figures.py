@@ -9,15 +9,13 @@ import shutil
 import signal
 import statistics
 import subprocess
-import sys
 import time
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-import copy_figures
-from ceph import PRELUDE, ceph
-from harness import Daemon, MiB, wait_until
-from labkit.state import Lab
+from tests.bench import copy_figures
+from tests.lab.labkit.state import Lab
+from tests.lib.ceph import PRELUDE, ceph
+from tests.lib.harness import Daemon, MiB, wait_until
 
 IMAGES = 5000
 TOOK = PRELUDE + """

@@ -9,10 +9,10 @@ import shlex
 import shutil
 from typing import Any
 
-from copy_figures import Record, peer_commands, report
-from harness import MiB
-from labcase import LabCase
-from labkit import ceph, machine, nfs, san
+from tests.bench.copy_figures import Record, peer_commands, report
+from tests.lab.labkit import ceph, machine, nfs, san
+from tests.lib.harness import MiB
+from tests.lib.labcase import LabCase
 
 PATIENCE = 900
 NAMES = {"lvm": "lvm:vm-{0}-disk-0", "nfs": "nfs:{0}/vm-{0}-disk-0.raw", "rbd": "rbd:vm-{0}-disk-0"}

@@ -7,11 +7,11 @@ User-Mode Linux starts programs slowly, so hardware is faster in the last part.
 import concurrent.futures
 import time
 
-from copy_figures import Record
-from labcase import LabCase
-from labfence import ALL
-from labha import HaWords
-from labkit import cluster, machine, node
+from tests.bench.copy_figures import Record
+from tests.lab.labkit import cluster, machine, node
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL
+from tests.lib.labha import HaWords
 
 # What ends each part, in a log of either survivor: any node may be the manager.
 PARTS = (("Corosync drops the node", "/var/log/corosync.log", "Failed to receive the leave message"),

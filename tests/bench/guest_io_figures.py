@@ -15,9 +15,9 @@ import random
 import struct
 from typing import Any, Iterable, NamedTuple
 
-from copy_figures import Record
-from harness import GiB
-from virtioguest import LoopDevice, VirtioGuest
+from tests.bench.copy_figures import Record
+from tests.lib.harness import GiB
+from tests.lib.virtioguest import LoopDevice, VirtioGuest
 
 MIB = 1 << 20
 CLUSTER = 128 << 10

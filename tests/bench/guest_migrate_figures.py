@@ -9,10 +9,10 @@ import subprocess
 import sys
 from collections.abc import Callable
 from typing import Any
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from cluster import Node, timed
-from harness import main, run
-from migrating import Migrating
+
+from tests.lib.cluster import Node, timed
+from tests.lib.harness import main, run
+from tests.lib.migrating import Migrating
 
 ROUNDS = 3
 

@@ -11,9 +11,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from copy_figures import Record
-from harness import BUILD, REPO, GiB, MiB, run
-from lockd import Worker
+from tests.bench.copy_figures import Record
+from tests.lib.harness import BUILD, REPO, GiB, MiB, run
+from tests.lib.lockd import Worker
 
 DISKS, DATA, EXTENT = 300, 80 * GiB, 4 * MiB
 GROUP, SAMPLES = 36 << 40, 30  # it ends up 92% full

@@ -9,13 +9,13 @@ import shlex
 import shutil
 from typing import Any
 
-import pveplugin
-from copy_figures import Record
-from harness import REPO
-from labcase import LabCase
-from labfence import ALL
-from lablvm import LvmWords
-from labkit import machine, san
+from tests.bench.copy_figures import Record
+from tests.lab.labkit import machine, san
+from tests.lib import pveplugin
+from tests.lib.harness import REPO
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL
+from tests.lib.lablvm import LvmWords
 
 # PVE::Storage can limit a status only by the content type, so each storage has a type of its own.
 CONTENT = {"ibm": "images", "builtin": "rootdir"}

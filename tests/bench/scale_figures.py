@@ -9,16 +9,14 @@ import concurrent.futures
 import json
 import os
 import statistics
-import sys
 import time
 from collections.abc import Callable
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from hacase import HaCase
-from harness import main
-from populated import GuestNode, PmxcfsNode, Populated
-from qemuguest import BLOCKS, counts
+from tests.lib.hacase import HaCase
+from tests.lib.harness import main
+from tests.lib.populated import GuestNode, PmxcfsNode, Populated
+from tests.lib.qemuguest import BLOCKS, counts
 
 FEW, MANY = 30, int(os.environ.get("GUESTS", "3000"))
 TURNS, GUEST_TURNS = 5, 9

@@ -6,11 +6,11 @@ cluster lock nor a lease.
 """
 from typing import Any
 
-from copy_figures import Record
-from labcase import LabCase
-from labfence import ALL
-from lablvm import LvmWords
-from labkit import machine, san
+from tests.bench.copy_figures import Record
+from tests.lab.labkit import machine, san
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL
+from tests.lib.lablvm import LvmWords
 
 VOLUME, BARE_VOLUME = "ibm:vm-100-disk-0", "bare/disk"
 # The life of a volume. Each step has storaged's commands and LVM's commands, each with the node that runs it.

@@ -8,8 +8,8 @@ import shutil
 import sys
 import tempfile
 import time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import Daemon
+
+from tests.lib.harness import Daemon
 
 
 def usage(pid):

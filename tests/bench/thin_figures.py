@@ -13,10 +13,10 @@ import statistics
 import time
 from typing import Any
 
-from copy_figures import Record
-from harness import wait_until
-from labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
-from labkit import machine
+from tests.bench.copy_figures import Record
+from tests.lab.labkit import machine
+from tests.lib.harness import wait_until
+from tests.lib.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
 
 GIB = 1 << 30
 UNPACED = 0xffff

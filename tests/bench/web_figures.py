@@ -1,14 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The figures of the web interface: the first page, long lists, and uploads beside curl. Needs root and `make web`."""
-import os
-import sys
-
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", folder) for folder in ("lib", "web")]
-import test_content
-from bench import record
-from harness import main, needs_program
-from slowlink import SlowLink
+from tests.bench.bench import record
+from tests.lib.harness import main, needs_program
+from tests.lib.slowlink import SlowLink
+from tests.web import test_content
 
 
 class Figures(test_content.Stage):

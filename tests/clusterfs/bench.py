@@ -17,13 +17,11 @@ import time
 from dataclasses import dataclass
 from typing import Callable
 
+from tests.clusterfs.cluster import BUILD, Cluster, Process, run, wait_until
+from tests.clusterfs.clustercase import Writer, get, put
+from tests.clusterfs.test_local import Local
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, "..", "lib")]
-
-from cluster import BUILD, Cluster, Process, run, wait_until  # noqa: E402
-from clustercase import Writer, get, put  # noqa: E402
-from test_local import Local  # noqa: E402
-
 MODES = {mode: ["--sync", mode] for mode in ("log", "normal", "full")}
 MODES["log, cached"] = ["--sync", "log", "--cache-listings"]
 KIB = os.urandom(1024)

@@ -10,9 +10,9 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, is_errno, wait_until
-from harness import DEADLINE, KEPT
-from yardstick import OnTime
+from tests.clusterfs.cluster import Cluster, is_errno, wait_until
+from tests.lib.harness import DEADLINE, KEPT
+from tests.lib.yardstick import OnTime
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak` has 1
 

@@ -10,9 +10,9 @@ import random
 import threading
 import time
 
-from cluster import wait_until
-from history import Holding, Removal, two_holders
-from recorder import Recording
+from tests.clusterfs.cluster import wait_until
+from tests.clusterfs.history import Holding, Removal, two_holders
+from tests.clusterfs.recorder import Recording
 
 
 class LockClient(threading.Thread):

@@ -4,13 +4,10 @@
 
     posix_table.py          prints the document; make clusterfs-posix writes it
 """
-import os
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from test_local import Local, posix
+from tests.clusterfs.test_local import Local, posix
 
 HEAD = """# What file operations do on clusterfs
 

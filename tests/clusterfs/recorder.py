@@ -11,9 +11,9 @@ import random
 import threading
 import time
 
-from cluster import wait_until
-from clustercase import get, put
-from history import INITIAL, Operation, contradiction, goes_back, linearizable
+from tests.clusterfs.cluster import wait_until
+from tests.clusterfs.clustercase import get, put
+from tests.clusterfs.history import INITIAL, Operation, contradiction, goes_back, linearizable
 
 END = 60  # seconds within which any call must come back after the network is whole
 

@@ -11,15 +11,12 @@ import errno
 import itertools
 import os
 import signal
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import wait_until
-from clustercase import ClusterCase, get, put, scaled
-from harness import main
+from tests.clusterfs.cluster import wait_until
+from tests.clusterfs.clustercase import ClusterCase, get, put, scaled
+from tests.lib.harness import main
 
 ROUNDS = scaled(12, 6)
 BUSY = 8  # others who ask n3 meanwhile: they keep its daemon with the kernel's requests for a moment

@@ -6,17 +6,14 @@ import errno
 import fcntl
 import itertools
 import os
-import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import is_errno, run, wait_until
-from clustercase import ClusterCase, get, put, scaled
-from harness import main
-from history import Operation, contradiction, goes_back, linearizable
+from tests.clusterfs.cluster import is_errno, run, wait_until
+from tests.clusterfs.clustercase import ClusterCase, get, put, scaled
+from tests.clusterfs.history import Operation, contradiction, goes_back, linearizable
+from tests.lib.harness import main
 
 NUMBERS = itertools.count(1)
 

@@ -6,16 +6,13 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import PROGRAM, is_errno, wait_until
-from clustercase import ClusterCase, Writer, get, put, renewed_past_its_life, told
-from harness import main
-from yardstick import Yardstick
+from tests.clusterfs.cluster import PROGRAM, is_errno, wait_until
+from tests.clusterfs.clustercase import ClusterCase, Writer, get, put, renewed_past_its_life, told
+from tests.lib.harness import main
+from tests.lib.yardstick import Yardstick
 
 
 def percentile(values, p):

@@ -5,13 +5,10 @@ import errno
 import fcntl
 import os
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import is_errno, wait_until
-from clustercase import ClusterCase, get, put
-from harness import main
+from tests.clusterfs.cluster import is_errno, wait_until
+from tests.clusterfs.clustercase import ClusterCase, get, put
+from tests.lib.harness import main
 
 CREATE = os.O_CREAT | os.O_TRUNC | os.O_WRONLY
 

@@ -13,14 +13,11 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import is_errno, run, wait_until
-from clustercase import SCALE, ClusterCase, Writer, get, members, put, scaled
-from harness import is_stopped, main
+from tests.clusterfs.cluster import is_errno, run, wait_until
+from tests.clusterfs.clustercase import SCALE, ClusterCase, Writer, get, members, put, scaled
+from tests.lib.harness import is_stopped, main
 
 WRITER, VICTIM, HELPER = 1, 0, 2  # the victim has the lowest id: it answers for all where one has to
 BY_JOINING = ("state", "index", "data")  # types that who comes in gets

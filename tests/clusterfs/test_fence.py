@@ -11,13 +11,11 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import fence
-from cluster import is_errno, wait_until
-from clustercase import ClusterCase, get, put, scaled
-from harness import main
-from history import Operation, contradiction, linearizable
+from tests.clusterfs import fence
+from tests.clusterfs.cluster import is_errno, wait_until
+from tests.clusterfs.clustercase import ClusterCase, get, put, scaled
+from tests.clusterfs.history import Operation, contradiction, linearizable
+from tests.lib.harness import main
 
 LIFE = 2
 ROUNDS = scaled(12, 3)
@@ -95,9 +93,8 @@ class Fence(ClusterCase):
         one = self.c[0]
         lock = self.lock(one)
         put(one.path("one"), "first")
-        code = (f"import os, sys; sys.path.insert(0, {os.path.dirname(fence.__file__)!r}); import fence; os.setuid(65534); "
-                f"fence.fenced({lock}, {one.path('one')!r})")
-        got = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+        code = f"import os, fence; os.setuid(65534); fence.fenced({lock}, {one.path('one')!r})"
+        got = subprocess.run([sys.executable, "-c", code], cwd=os.path.dirname(fence.__file__), capture_output=True, text=True, check=False)
         assert got.returncode != 0 and ("PermissionError" in got.stderr), got.stderr
         self.everywhere("one", "first")
         self.free()

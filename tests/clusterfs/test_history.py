@@ -2,15 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The checker of histories: it must refuse what no register does, and accept what one did."""
 import itertools
-import os
 import random
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import main
-from history import INITIAL, Holding, Operation, Removal, contradiction, goes_back, linearizable, relevant, two_holders
+from tests.clusterfs.history import INITIAL, Holding, Operation, Removal, contradiction, goes_back, linearizable, relevant, two_holders
+from tests.lib.harness import main
 
 
 def w(value, begin, end, sure=True):

@@ -9,12 +9,11 @@ import os
 import shutil
 import sqlite3
 import subprocess
-import sys
 from unittest import mock
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from cluster import REPO, is_errno, run, wait_until
-from clustercase import ClusterCase, Writer, get, put
-from harness import main
+
+from tests.clusterfs.cluster import REPO, is_errno, run, wait_until
+from tests.clusterfs.clustercase import ClusterCase, Writer, get, put
+from tests.lib.harness import main
 
 ID = "priv/storaged/cluster.id"
 NUMBERS = itertools.count(1)
@@ -106,7 +105,7 @@ class Identity(ClusterCase):
         self.assertEqual(built.returncode, 0, built.stderr)
         folder = built.stdout.strip()
         self.c[1].stop_fs()
-        with mock.patch("cluster.PROGRAM", os.path.join(folder, "clusterfs")):
+        with mock.patch("tests.clusterfs.cluster.PROGRAM", os.path.join(folder, "clusterfs")):
             self.c[1].start_fs()
         self.whole()
         self.test_a_node_of_another_cluster_is_refused()

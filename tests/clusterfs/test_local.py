@@ -2,28 +2,20 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """One node in local mode: file operations, limits, damaged and full databases, kill -9, start and stop."""
 import errno
-import importlib.util
 import json
 import os
 import signal
 import socket
 import stat
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import PROGRAM, REPO, Process, is_errno, mark_as_test_cluster, wait_until
-from clustercase import cluster_why_not, get, put, renewed_past_its_life, told
-from harness import main
-
-# Python has a built-in module of that name.
-_spec = importlib.util.spec_from_file_location("posix_behaviour", os.path.join(os.path.dirname(__file__), "posix.py"))
-posix = importlib.util.module_from_spec(_spec)
-_spec.loader.exec_module(posix)
+from tests.clusterfs import posix
+from tests.clusterfs.cluster import PROGRAM, REPO, Process, is_errno, mark_as_test_cluster, wait_until
+from tests.clusterfs.clustercase import cluster_why_not, get, put, renewed_past_its_life, told
+from tests.lib.harness import main
 
 PACKAGE_CONF = """totem {
 	version: 2

@@ -10,15 +10,12 @@ import errno
 import os
 import random
 import signal
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import is_errno, wait_until
-from clustercase import SCALE, ClusterCase, scaled
-from harness import main, seed
-from locks import LockRecorder
+from tests.clusterfs.cluster import is_errno, wait_until
+from tests.clusterfs.clustercase import SCALE, ClusterCase, scaled
+from tests.clusterfs.locks import LockRecorder
+from tests.lib.harness import main, seed
 
 SEED = seed("LOCK_SEED")
 LIFE = 3

@@ -4,14 +4,11 @@
 import errno
 import os
 import signal
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import is_errno, wait_until
-from clustercase import ClusterCase, Writer, get, members, put
-from harness import main
+from tests.clusterfs.cluster import is_errno, wait_until
+from tests.clusterfs.clustercase import ClusterCase, Writer, get, members, put
+from tests.lib.harness import main
 
 
 class Members(ClusterCase):

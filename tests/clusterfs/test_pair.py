@@ -4,15 +4,14 @@
 import os
 import signal
 import stat
-import sys
 import unittest
 from pathlib import Path
 from unittest import mock
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from cluster import NODE, Witness
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import main, needs_program, run, wait_until
-from release import release
+
+from tests.lib.cluster import NODE, Witness
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import main, needs_program, run, wait_until
+from tests.lib.release import release
 
 
 def log_of(node):
@@ -122,7 +121,7 @@ class Pair(ClusterfsTest):
     def test_release_0_4_0_makes_no_promise(self):
         n1, n2 = self.nodes
         n2.stop_fs()
-        with mock.patch("clusterfs.BUILD", release("0.4.0")):
+        with mock.patch("tests.lib.clusterfs.BUILD", release("0.4.0")):
             n2.start_fs()
         self.wait_writable(n2, n1)
         n2.stop_fs(signal.SIGKILL)

@@ -9,18 +9,14 @@ least one of each kind), chosen by PARTITION_SEED=N; `make soak` runs all.
 import errno
 import itertools
 import json
-import os
 import random
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import is_errno, wait_until
-from clustercase import SCALE, ClusterCase, get, put, scaled
-from harness import main, seed
-from recorder import Recorder
-from yardstick import Yardstick
+from tests.clusterfs.cluster import is_errno, wait_until
+from tests.clusterfs.clustercase import SCALE, ClusterCase, get, put, scaled
+from tests.clusterfs.recorder import Recorder
+from tests.lib.harness import main, seed
+from tests.lib.yardstick import Yardstick
 
 SEED = seed("PARTITION_SEED")
 

@@ -2,15 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """storaged on clusterfs: what another node writes is acted upon without anybody asking."""
 import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import BUILD, Process, run, wait_until
-from clustercase import ClusterCase, put
-from harness import main
-from yardstick import Yardstick
+from tests.clusterfs.cluster import BUILD, Process, run, wait_until
+from tests.clusterfs.clustercase import ClusterCase, put
+from tests.lib.harness import main
+from tests.lib.yardstick import Yardstick
 
 
 class Storaged:

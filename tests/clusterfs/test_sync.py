@@ -4,14 +4,11 @@
 import errno
 import os
 import signal
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import is_errno, wait_until
-from clustercase import ClusterCase, get, put, scaled
-from harness import main
-from recorder import Recorder
+from tests.clusterfs.cluster import is_errno, wait_until
+from tests.clusterfs.clustercase import ClusterCase, get, put, scaled
+from tests.clusterfs.recorder import Recorder
+from tests.lib.harness import main
 
 
 class SyncLog(ClusterCase):

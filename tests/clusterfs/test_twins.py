@@ -8,16 +8,13 @@ import os
 import random
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from clustercase import SCALE, ClusterCase, cluster_why_not, get, put, scaled
-from harness import main, seed as seed_of
-from test_local import Local
-from twins import Twins
+from tests.clusterfs.clustercase import SCALE, ClusterCase, cluster_why_not, get, put, scaled
+from tests.clusterfs.test_local import Local
+from tests.clusterfs.twins import Twins
+from tests.lib.harness import main, seed as seed_of
 
 SEED = seed_of("TWINS_SEED")
 STEPS = 500  # on one pair of directories

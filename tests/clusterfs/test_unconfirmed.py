@@ -3,20 +3,17 @@
 """A change that no other daemon confirms, with Corosync's default timeout: clusterfs stops waiting before Corosync notices a split."""
 import os
 import signal
-import sys
 import threading
 from unittest import mock
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from clustercase import ClusterCase
-from harness import main
+from tests.clusterfs.clustercase import ClusterCase
+from tests.lib.harness import main
 
 
 class Unconfirmed(ClusterCase):
     @classmethod
     def setUpClass(cls):
-        with mock.patch("cluster.TOKEN", 3000):
+        with mock.patch("tests.clusterfs.cluster.TOKEN", 3000):
             super().setUpClass()
 
     def setUp(self):

@@ -3,9 +3,8 @@
 """A full storage or root file system: a clear error, no leftovers, and success once there is space again."""
 import os
 import struct
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import DaemonTest, KiB, MiB, main, needs_root, qemu_reads, qemu_write, tmpfs, tree
+
+from tests.lib.harness import DaemonTest, KiB, MiB, main, needs_root, qemu_reads, qemu_write, tmpfs, tree
 
 FAILED = tuple(range(400, 600))
 

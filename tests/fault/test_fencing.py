@@ -5,11 +5,10 @@ resumes. It must change nothing.
 """
 import os
 import signal
-import sys
 import threading
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import is_stopped, main, tree, wait_until
-from nodes import VOLUME, Nodes
+
+from tests.lib.harness import is_stopped, main, tree, wait_until
+from tests.lib.nodes import VOLUME, Nodes
 
 LIFE = 2
 NAME = VOLUME.split(":")[1]

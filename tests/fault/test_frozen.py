@@ -7,13 +7,11 @@ volume meanwhile; when the first goes on there is one owner or none, whoever tha
 """
 import os
 import signal
-import sys
 import threading
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import is_stopped, main, wait_until
-from nodes import Nodes
-from test_migrate import Kill, named_steps
+
+from tests.fault.test_migrate import Kill, named_steps
+from tests.lib.harness import is_stopped, main, wait_until
+from tests.lib.nodes import Nodes
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # `make soak` has 1
 LIFE = 2  # seconds, of a lock whose holder gives no sign of life

@@ -8,11 +8,10 @@ import pathlib
 import re
 import signal
 import socket
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import is_stopped, main, run, wait_until
-from libvirtd import PATIENCE
-from migrating import Migrating
+
+from tests.lib.harness import is_stopped, main, run, wait_until
+from tests.lib.libvirtd import PATIENCE
+from tests.lib.migrating import Migrating
 
 
 def around(*states):

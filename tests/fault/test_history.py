@@ -9,12 +9,11 @@ had the volume at a time, and the counter says whether any write was lost.
 import http.client
 import os
 import random
-import sys
 import threading
 import time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import main, wait_until
-from nodes import VOLUME, Nodes
+
+from tests.lib.harness import main, wait_until
+from tests.lib.nodes import VOLUME, Nodes
 
 SECONDS = float(os.environ.get("STORAGED_HISTORY_SECONDS", "12"))
 NAMES = ("n1", "n2", "n3")

@@ -5,13 +5,11 @@ import json
 import os
 import pathlib
 import re
-import sys
 import tarfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import REPO, main, wait_until
-from leaving import KEYS, OURS, LeavingTest, kill_at
-from separating import PATIENCE, SeparateTest
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.leaving import KEYS, OURS, LeavingTest, kill_at
+from tests.lib.separating import PATIENCE, SeparateTest
 
 CEPH_ADMIN = "etc/pve/priv/ceph.client.admin.keyring"
 WAY_OUT = re.findall(r'{ "(isolate\.[a-z-]+)"', pathlib.Path(REPO, "storaged/modules/separate/isolate/leave.c").read_text())

@@ -5,13 +5,11 @@ import os
 import pathlib
 import shutil
 import signal
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from clusterfs import clusterfs_is_possible
-from harness import main, wait_until
-from machines import DEBIAN_CONF, Machine, MachinesTest, writing
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import main, wait_until
+from tests.lib.machines import DEBIAN_CONF, Machine, MachinesTest, writing
 
 CREATE = [f"join.{step}" for step in ("adopt", "stop", "install", "start", "sync", "publish", "certify")]
 WITHOUT_VOTE = [f"join.{step}" for step in ("admitted", "adopt", "stop", "backup", "install", "start", "sync", "certify")]

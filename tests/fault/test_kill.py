@@ -12,10 +12,9 @@ import os
 import re
 import socket
 import struct
-import sys
 import threading
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import DaemonTest, MiB, REPO, is_stopped, main, qemu_write, run, start_time, wait_until
+
+from tests.lib.harness import DaemonTest, MiB, REPO, is_stopped, main, qemu_write, run, start_time, wait_until
 
 
 def named_steps():

@@ -12,14 +12,13 @@ import os
 import re
 import signal
 import socket
-import sys
 import threading
 import time
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import REPO, is_stopped, main, wait_until
-from yardstick import Yardstick
+
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import REPO, is_stopped, main, wait_until
+from tests.lib.yardstick import Yardstick
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # `make soak` has 1
 TOLD = 3.5         # 3 s are promised

@@ -9,11 +9,10 @@ import http.client
 import json
 import os
 import re
-import sys
 import time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import REPO, main, wait_until
-from nodes import SECOND, VOLUME, Nodes
+
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.nodes import SECOND, VOLUME, Nodes
 
 
 def named_steps():

@@ -7,14 +7,12 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import REPO, DaemonTest, children_of, main, wait_until
-from moving import Moving
-from qemuguest import PATIENCE
+from tests.lib.harness import REPO, DaemonTest, children_of, main, wait_until
+from tests.lib.moving import Moving
+from tests.lib.qemuguest import PATIENCE
 
 PREPARING = ["recorded", "allocated", "naming", "named", "activated"]
 LIVE = [*PREPARING, "started", "speed", "ready", "intended", "pending", "committed", "finalized", "dismissed", "closed", "settled", "released"]

@@ -8,12 +8,10 @@ import os
 import pathlib
 import shutil
 import signal
-import sys
 import tarfile
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import DaemonTest, is_stopped, main, wait_until  # noqa: E402
+from tests.lib.harness import DaemonTest, is_stopped, main, wait_until
 
 GUEST = "nodes/n1/qemu-server/100.conf"
 

@@ -3,14 +3,12 @@
 """A separation is interrupted before and after each step of its journal; then it is continued, or aborted."""
 import os
 import signal
-import sys
 import unittest
 import urllib.parse
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from clusterfs import clusterfs_is_possible
-from harness import is_stopped, main, needs_program, wait_until
-from separating import PATIENCE, PHASES, SeparateTest
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import is_stopped, main, needs_program, wait_until
+from tests.lib.separating import PATIENCE, PHASES, SeparateTest
 
 UNDONE = ("vote", "qdevice", "cut-off", "release", "nodes", "move", "storage")
 

@@ -6,10 +6,9 @@ So a hand-over that works here asks the plugin on the right node, in the right m
 taken over only when the dead node's client has been fenced.
 """
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import main
-from nodes import Nodes
+
+from tests.lib.harness import main
+from tests.lib.nodes import Nodes
 
 
 class Enforced(Nodes):

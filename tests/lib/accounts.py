@@ -2,8 +2,8 @@
 """Users with given roles, and HTTPS clients that act as them."""
 import os
 
-from harness import DaemonTest
-from https import HTTPS_ARGS, Https
+from tests.lib.harness import DaemonTest
+from tests.lib.https import HTTPS_ARGS, Https
 
 SECRET = "0f0e0d0c-1111-2222-3333-444455556666"
 PASSWORD = "correct horse"

@@ -3,7 +3,7 @@
 import subprocess
 from pathlib import Path
 
-from harness import run
+from tests.lib.harness import run
 
 ADDRESS = "10.77.0.250"
 PASSWORD = "s3cr=t;x"

@@ -15,7 +15,7 @@ import tempfile
 import traceback
 import unittest
 
-from harness import KEPT, REPO, die_with_parent
+from tests.lib.harness import KEPT, REPO, die_with_parent
 
 WEB = os.path.join(REPO, "web")
 BUILT = os.path.join(REPO, "build/web")

@@ -7,14 +7,11 @@ import os
 import signal
 import socket
 import subprocess
-import sys
 
-import harness
-from harness import REPO, DaemonTest, needs_program, needs_root
-
-sys.path.insert(0, os.path.join(REPO, "tests", "lab"))
-from labkit import ceph  # noqa: E402
-from labkit.state import Lab, LabError  # noqa: E402
+from tests.lab.labkit import ceph
+from tests.lab.labkit.state import Lab, LabError
+from tests.lib import harness
+from tests.lib.harness import REPO, DaemonTest, needs_program, needs_root
 
 MONITOR = "10.77.0.250"
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak-lab` has 1

@@ -13,7 +13,7 @@ import signal
 import subprocess
 import time
 
-from harness import Daemon, DaemonTest, die_with_parent, run, wait_until
+from tests.lib.harness import Daemon, DaemonTest, die_with_parent, run, wait_until
 
 # By default the token circles 30 times after each message, which would be most of what a test costs.
 CONF = """

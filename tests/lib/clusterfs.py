@@ -4,8 +4,8 @@ import os
 import signal
 import subprocess
 
-from cluster import ClusterTest, Node, cluster_is_possible
-from harness import BUILD, DEADLINE, IS_ASAN, Daemon, die_with_parent, run, wait_until
+from tests.lib.cluster import ClusterTest, Node, cluster_is_possible
+from tests.lib.harness import BUILD, DEADLINE, IS_ASAN, Daemon, die_with_parent, run, wait_until
 
 # What the nodes hand each other as corosync.conf: the real ones differ (each has a state folder of its own).
 HANDED = "totem {\n  version: 2\n  cluster_name: testbed\n  config_version: 7\n}\n"

@@ -11,7 +11,7 @@ import tempfile
 import time
 import unittest
 
-from harness import BUILD, REPO, run
+from tests.lib.harness import BUILD, REPO, run
 
 # Without debug packages and compression, which take most of the time.
 QUICK = {"DEB_BUILD_OPTIONS": "noautodbgsym", "DPKG_DEB_COMPRESSOR_LEVEL": "0"}

@@ -3,7 +3,7 @@
 import collections
 import threading
 
-from monitoring import replace
+from tests.lib.monitoring import replace
 
 DEVICES = ("dm-0", "dm-1", *("sd" + letter for letter in "abcdefgh"))
 

@@ -6,9 +6,9 @@ import re
 import subprocess
 import unittest
 
-from harness import KEPT
-from labcase import LAB, LabCase
-from labkit import fc
+from tests.lab.labkit import fc
+from tests.lib.harness import KEPT
+from tests.lib.labcase import LAB, LabCase
 
 BUILT_IN = 900  # seconds; the first time: root image and boot, measured 75 s and 65 s
 

@@ -7,8 +7,8 @@ import unittest
 import uuid
 from pathlib import Path
 
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import REPO, needs_program, run, wait_until
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import REPO, needs_program, run, wait_until
 
 SERVER = os.path.join(REPO, "tests/lib/nfs-server")
 

@@ -18,9 +18,9 @@ import urllib.parse
 import uuid
 from pathlib import Path
 
-from clusterfs import ClusterfsTest, FsNode, clusterfs_is_possible
-from harness import BUILD, REPO, die_with_parent, needs_program, run, wait_until
-from qemuguest import QEMU, counter_image, counts
+from tests.lib.clusterfs import ClusterfsTest, FsNode, clusterfs_is_possible
+from tests.lib.harness import BUILD, REPO, die_with_parent, needs_program, run, wait_until
+from tests.lib.qemuguest import QEMU, counter_image, counts
 
 PATIENCE = 90
 

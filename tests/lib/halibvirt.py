@@ -8,10 +8,10 @@ import signal
 import unittest
 from pathlib import Path
 
-from hacase import HaCase, HaNode, process_state
-from harness import wait_until
-from libvirtd import Libvirtd, has_libvirt
-from qemuguest import QEMU, counter_image
+from tests.lib.hacase import HaCase, HaNode, process_state
+from tests.lib.harness import wait_until
+from tests.lib.libvirtd import Libvirtd, has_libvirt
+from tests.lib.qemuguest import QEMU, counter_image
 
 DOMAIN = """<domain type='qemu'>
   <name>{name}</name>

@@ -34,7 +34,7 @@ import traceback
 import unittest
 import urllib.parse
 
-from yardstick import OnTime
+from tests.lib.yardstick import OnTime
 
 REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.join(REPO, os.environ.get("STORAGED_BUILD", "build"))

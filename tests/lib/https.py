@@ -6,7 +6,7 @@ import socket
 import ssl
 import uuid
 
-from harness import DEADLINE, Daemon, DaemonTest
+from tests.lib.harness import DEADLINE, Daemon, DaemonTest
 
 HTTPS_ARGS = ("--https-listen", "127.0.0.1:0")
 

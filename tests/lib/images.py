@@ -4,7 +4,7 @@ import ctypes
 import json
 import os
 import struct
-from harness import run
+from tests.lib.harness import run
 
 SECTOR = 512
 IN_OPEN = 0x20

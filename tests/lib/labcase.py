@@ -3,16 +3,13 @@
 import json
 import os
 import subprocess
-import sys
 import time
 import unittest
 
-from harness import KEPT, REPO, wait_until
-from yardstick import OnTime
-
-sys.path.insert(0, os.path.join(REPO, "tests", "lab"))
-from labkit import machine, node  # noqa: E402
-from labkit.state import Lab  # noqa: E402
+from tests.lab.labkit import machine, node
+from tests.lab.labkit.state import Lab
+from tests.lib.harness import KEPT, REPO, wait_until
+from tests.lib.yardstick import OnTime
 
 LAB = os.path.join(REPO, "tests", "lab", "lab")
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak-lab` has 1

@@ -2,8 +2,8 @@
 """The libvirt guest `web` on a thin disk. It counts on that disk, and reports each number to the host (tests/lab/witness.S)."""
 import time
 
-from harness import wait_until
-from labha import DOMAIN, HOST, PORT
+from tests.lib.harness import wait_until
+from tests.lib.labha import DOMAIN, HOST, PORT
 
 PATIENCE = 600
 # Without this capability, libvirt asks QEMU for all processor features at once, which saves half a minute at each start.

@@ -3,10 +3,10 @@
 import json
 import re
 
-from harness import wait_until
-from labkit import san
-from lablvm import LvmWords
-from laboracle import Oracle, finds
+from tests.lab.labkit import san
+from tests.lib.harness import wait_until
+from tests.lib.lablvm import LvmWords
+from tests.lib.laboracle import Oracle, finds
 
 ALL = (1, 2, 3)
 LUN = san.device(1)

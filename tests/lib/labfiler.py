@@ -3,10 +3,10 @@
 import itertools
 from pathlib import Path
 
-from harness import wait_until
-from labguest import Guest
-from labkit import libvirt
-from labtarget import SLOW, TargetStory
+from tests.lab.labkit import libvirt
+from tests.lib.harness import wait_until
+from tests.lib.labguest import Guest
+from tests.lib.labtarget import SLOW, TargetStory
 
 PATH = "/mnt/pve/nas"
 VOLUME, FILE = "nas:100/vm-100-disk-0.raw", f"{PATH}/images/100/vm-100-disk-0.raw"

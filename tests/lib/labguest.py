@@ -6,7 +6,7 @@ import pathlib
 import random
 import struct
 
-from labkit import node
+from tests.lab.labkit import node
 
 GUEST = "/share/node/guest"
 SIZE, BLOCK = 32 << 20, 512

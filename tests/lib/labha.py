@@ -9,9 +9,9 @@ import threading
 import time
 from pathlib import Path
 
-from harness import wait_until
-from labfence import ALL, DLM, FenceWords
-from labkit import cluster, net
+from tests.lab.labkit import cluster, net
+from tests.lib.harness import wait_until
+from tests.lib.labfence import ALL, DLM, FenceWords
 
 HOST, PORT = "10.77.0.254", 7100
 DOMAIN = "web"

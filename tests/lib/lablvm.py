@@ -5,9 +5,9 @@ import contextlib
 import json
 import re
 
-from harness import wait_until
-from labkit import node, san
-from laboracle import Oracle
+from tests.lab.labkit import node, san
+from tests.lib.harness import wait_until
+from tests.lib.laboracle import Oracle
 
 PATHS = "of 4 paths"  # in the refusal of what needs all of them
 

@@ -2,9 +2,9 @@
 """A guest on a shared volume group moves between nodes, with its volume, under a ticket: for scenarios of lab_lvm*.py."""
 import os
 
-from harness import wait_until
-from labcase import scaled
-from labguest import Counter
+from tests.lib.harness import wait_until
+from tests.lib.labcase import scaled
+from tests.lib.labguest import Counter
 
 
 def middle(figures):

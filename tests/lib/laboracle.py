@@ -4,8 +4,8 @@ import json
 import os
 import shutil
 
-from harness import wait_until
-from labkit import node
+from tests.lab.labkit import node
+from tests.lib.harness import wait_until
 
 ORACLE = "/share/bin/oracle"
 FINDS = ("errors", "lost", "torn", "stale", "corrupt", "misplaced")

@@ -4,8 +4,8 @@ import json
 import pathlib
 import threading
 
-from harness import wait_until
-from labkit import ceph, nfs
+from tests.lab.labkit import ceph, nfs
+from tests.lib.harness import wait_until
 
 PATIENCE = 900
 STOPPED = "grep -q '^State:.T' /proc/$(cat /run/storaged.pid)/status"

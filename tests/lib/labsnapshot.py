@@ -5,9 +5,9 @@ import os
 import random
 import struct
 
-from harness import seed, wait_until
-from labcase import scaled
-from labthin import CLUSTER, PATIENCE, Filler, ThinCase
+from tests.lib.harness import seed, wait_until
+from tests.lib.labcase import scaled
+from tests.lib.labthin import CLUSTER, PATIENCE, Filler, ThinCase
 
 ADDING = ["snap.parked", "lvm.snapshot.prepared", "lvm.snapshot.renamed", "snap.named", "snap.added", "snap.switched"]
 MERGING = ["merge.extended", "merge.started", "merge.pending", "merge.dismissed", "merge.bypassed", "lvm.replace.decided", "merge.removed"]

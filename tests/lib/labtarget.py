@@ -7,8 +7,8 @@ import re
 import shlex
 import shutil
 
-from harness import wait_until
-from labguest import Counter
+from tests.lib.harness import wait_until
+from tests.lib.labguest import Counter
 
 SLOW = 120
 # On Debian 13, it may exit before it has answered `multipathd shutdown`.

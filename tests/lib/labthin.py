@@ -5,11 +5,11 @@ import os
 import pathlib
 import struct
 
-from harness import wait_until
-from labcase import LabCase
-from labguest import GUEST
-from lablvm import LvmWords
-from labkit import cluster, node, san
+from tests.lab.labkit import cluster, node, san
+from tests.lib.harness import wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import GUEST
+from tests.lib.lablvm import LvmWords
 
 MIB = 1 << 20
 CLUSTER = 128 << 10

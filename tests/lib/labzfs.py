@@ -4,9 +4,9 @@ import pathlib
 import random
 import struct
 
-from labcase import scaled
-from labguest import Guest
-from labtarget import SLOW, TargetStory
+from tests.lib.labcase import scaled
+from tests.lib.labguest import Guest
+from tests.lib.labtarget import SLOW, TargetStory
 
 DISK = "tank:vm-100-disk-0"
 FAULTS = [f"zfs.{point}" for point in ("alloc.created", "rollback.withdrawn", "free.withdrawn")]

@@ -7,9 +7,9 @@ import threading
 import time
 import unittest
 
-from clusterfs import clusterfs_is_possible
-from harness import run, wait_until
-from machines import MachinesTest
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import run, wait_until
+from tests.lib.machines import MachinesTest
 
 OURS = "etc/pve/priv/storaged/"
 KEYS = ("etc/corosync/authkey", OURS + "ca.key", "var/lib/storaged/node.key")

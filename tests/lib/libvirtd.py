@@ -9,7 +9,7 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
-from harness import REPO, die_with_parent, run, wait_until
+from tests.lib.harness import REPO, die_with_parent, run, wait_until
 
 PATIENCE = 120.0  # QEMU by software emulation, on a machine that is busy
 # In a mount and UTS namespace of its own: the node's /etc/libvirt, /run and state; storaged's socket where the hook looks.

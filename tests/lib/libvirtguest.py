@@ -6,10 +6,10 @@ import pathlib
 import shutil
 import signal
 import xml.etree.ElementTree as ET
-from harness import start_time, wait_until
-from libvirtd import Libvirtd
-from moving import Moving, Writer, writer_image
-from qemuguest import PATIENCE, QEMU, format_of
+from tests.lib.harness import start_time, wait_until
+from tests.lib.libvirtd import Libvirtd
+from tests.lib.moving import Moving, Writer, writer_image
+from tests.lib.qemuguest import PATIENCE, QEMU, format_of
 
 DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
   <name>web</name>

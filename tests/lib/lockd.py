@@ -10,8 +10,8 @@ import shutil
 import subprocess
 import unittest
 
-from harness import BUILD, MiB, REPO, die_with_parent, wait_until
-from locklog import LockLog
+from tests.lib.harness import BUILD, MiB, REPO, die_with_parent, wait_until
+from tests.lib.locklog import LockLog
 
 _CONF = """global {{ activation = 0 use_lvmlockd = 1 }}
 devices {{ use_devicesfile = 0 global_filter = [ {}, "r|.*|" ] }}

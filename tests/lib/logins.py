@@ -7,8 +7,8 @@ import re
 import time
 from pathlib import Path
 
-from harness import IS_ASAN, IS_ROOT, DaemonTest, as_unit, children_of, run
-from https import HTTPS_ARGS
+from tests.lib.harness import IS_ASAN, IS_ROOT, DaemonTest, as_unit, children_of, run
+from tests.lib.https import HTTPS_ARGS
 
 SANDBOX = as_unit("storaged") if IS_ROOT and not IS_ASAN else []  # LeakSanitizer needs ptrace
 PASSWORD = "Hello world!"

@@ -4,11 +4,11 @@ import json
 import unittest
 from pathlib import Path
 
-import pveha
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import needs_program, wait_until
-from pveplugin import manage
-from qemuguest import QEMU, QemuGuest, counts, write_conf
+from tests.lib import pveha
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import needs_program, wait_until
+from tests.lib.pveplugin import manage
+from tests.lib.qemuguest import QEMU, QemuGuest, counts, write_conf
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

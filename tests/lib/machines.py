@@ -13,9 +13,9 @@ import socket
 import subprocess
 import threading
 
-from cluster import CONF, NODE, Witness
-from clusterfs import ClusterfsTest, FsNode
-from harness import BUILD, DEADLINE, Daemon, die_with_parent, run, wait_until
+from tests.lib.cluster import CONF, NODE, Witness
+from tests.lib.clusterfs import ClusterfsTest, FsNode
+from tests.lib.harness import BUILD, DEADLINE, Daemon, die_with_parent, run, wait_until
 
 SERVICES = ("corosync", "clusterfs", "corosync-qdevice")
 # The settings of the file in Debian's package.

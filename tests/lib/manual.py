@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from harness import REPO, run
+from tests.lib.harness import REPO, run
 
 CODE = re.compile(r"^ *```\w*\n(.*?)^ *```|^ {4}((?:[^\n]*\\\n)*[^\n]*)", re.M | re.S)
 

@@ -9,9 +9,9 @@ import re
 import signal
 import time
 import unittest
-from cluster import ClusterTest, cluster_is_possible
-from harness import IS_ASAN, MiB, wait_until
-from libvirtd import PATIENCE, Libvirtd, has_libvirt
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import IS_ASAN, MiB, wait_until
+from tests.lib.libvirtd import PATIENCE, Libvirtd, has_libvirt
 
 # QEMU logs each change of its run state, with the time. Random bytes in its memory make a migration last.
 DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>

@@ -4,8 +4,8 @@ import json
 import os
 import time
 
-from harness import REPO, run, wait_until
-from recorded import DATA, plant
+from tests.lib.harness import REPO, run, wait_until
+from tests.lib.recorded import DATA, plant
 
 SECRET = "6f1c1d0e-8a0b-4c57-9d53-2b1f6f0c7a11"
 

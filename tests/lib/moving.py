@@ -5,8 +5,8 @@ import os
 import pathlib
 import random
 import struct
-from harness import MiB, run, wait_until
-from qemuguest import PATIENCE, QemuGuest, counter_image, format_of, write_conf
+from tests.lib.harness import MiB, run, wait_until
+from tests.lib.qemuguest import PATIENCE, QemuGuest, counter_image, format_of, write_conf
 
 SIZE = 12 * MiB
 LOG = 4 * MiB  # the guest writes below this offset

@@ -7,7 +7,7 @@ import http.client
 import json
 import os
 
-from harness import Daemon, DaemonTest, wait_until
+from tests.lib.harness import Daemon, DaemonTest, wait_until
 
 VOLUME = "sh:100/vm-100-disk-0.raw"
 SECOND = "sh:100/vm-100-disk-1.raw"

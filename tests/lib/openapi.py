@@ -11,7 +11,7 @@ import re
 
 import jsonschema
 
-from harness import BUILD
+from tests.lib.harness import BUILD
 
 DOCUMENT = os.path.join(BUILD, "openapi.json")
 checked = set()  # (method, route) of each answer that has passed

@@ -17,10 +17,10 @@ import subprocess
 import threading
 import urllib.parse
 
-from cluster import timed
-from clusterfs import ClusterfsTest, FsNode
-from harness import die_with_parent, is_stopped, run, wait_until
-from qemuguest import QemuGuest
+from tests.lib.cluster import timed
+from tests.lib.clusterfs import ClusterfsTest, FsNode
+from tests.lib.harness import die_with_parent, is_stopped, run, wait_until
+from tests.lib.qemuguest import QemuGuest
 
 GUEST = "boot: order=scsi0\ncores: 4\nmemory: 8192\nname: guest{vmid}\nscsi0: {0},size=1M\nscsi1: {1},size=1M\n"
 # pmxcfs has its paths built in. Its /etc is a shared mount, so that /etc/pve appears below the node's root, too.

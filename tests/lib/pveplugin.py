@@ -6,7 +6,7 @@ import subprocess
 import unittest
 from types import SimpleNamespace
 
-from harness import REPO, run
+from tests.lib.harness import REPO, run
 
 
 def perl_loads(module):
@@ -29,8 +29,8 @@ def outcomes(text):
     return [SimpleNamespace(**json.loads(line)) for line in text.splitlines() if line.startswith("{")]
 
 
-def calls(root, *wanted, is_real=False, has_monitor=False, **env):
-    return outcomes(run(*command(*wanted, is_real=is_real, has_monitor=has_monitor),
+def calls(root, *wanted, top=REPO, is_real=False, has_monitor=False, **env):
+    return outcomes(run(*command(*wanted, top=top, is_real=is_real, has_monitor=has_monitor),
                         env=dict(os.environ, STORAGED_ROOT=root, **env), timeout=300).out)
 
 

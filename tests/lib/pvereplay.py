@@ -10,9 +10,9 @@ import re
 import shlex
 import subprocess
 
-import pveplugin
-from cluster import ClusterTest
-from harness import BUILD, REPO, die_with_parent, run, wait_until
+from tests.lib import pveplugin
+from tests.lib.cluster import ClusterTest
+from tests.lib.harness import BUILD, REPO, die_with_parent, run, wait_until
 
 NODES = ("n1", "n2", "n3")
 PATIENCE = 120

@@ -6,7 +6,7 @@ import signal
 import socket
 import struct
 import subprocess
-from harness import NODE, REPO, die_with_parent, run, wait_until
+from tests.lib.harness import NODE, REPO, die_with_parent, run, wait_until
 
 QEMU = os.environ.get("QEMU", "qemu-system-x86_64")
 PATIENCE = 120.0

@@ -2,7 +2,7 @@
 """The recorded /sys of a node with two LUNs."""
 import os
 
-from harness import REPO
+from tests.lib.harness import REPO
 
 DATA = os.path.join(REPO, "tests", "data", "san")
 FIRST = "36000000000000000000000000ab00001"

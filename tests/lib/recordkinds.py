@@ -4,7 +4,7 @@ import collections
 import fnmatch
 import os
 
-from harness import BUILD, run
+from tests.lib.harness import BUILD, run
 
 PROGRAM = os.path.join(BUILD, "record-kinds")
 Kind = collections.namedtuple("Kind", "number path about owner format since restored decision settled_by settlement")

@@ -4,8 +4,8 @@ import os
 import subprocess
 import unittest
 
-from clusterfs import FsNode
-from harness import BUILD, DEADLINE, REPO, Daemon, die_with_parent, wait_until
+from tests.lib.clusterfs import FsNode
+from tests.lib.harness import BUILD, DEADLINE, REPO, Daemon, die_with_parent, wait_until
 
 
 def first_release(*more):

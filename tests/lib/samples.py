@@ -10,7 +10,7 @@ import pathlib
 import re
 import time
 
-from harness import REPO, Daemon, run, tmpfs
+from tests.lib.harness import REPO, Daemon, run, tmpfs
 
 DATA = pathlib.Path(REPO, "tests/data/state")
 PLACE = "/var/tmp/storaged-samples"

@@ -7,10 +7,9 @@ import os
 import pathlib
 import re
 
-import openapi
-import qemuguest
-from harness import qemu_reads, qemu_write, run, wait_until
-from machines import MachinesTest
+from tests.lib import openapi, qemuguest
+from tests.lib.harness import qemu_reads, qemu_write, run, wait_until
+from tests.lib.machines import MachinesTest
 
 TARGET = {"storage": "solo", "type": "dir", "path": "/mnt/pve/solo"}
 PHASES = ("prepare", "move", "detach", "verify", "isolate")

@@ -5,13 +5,13 @@ import shlex
 import time
 from pathlib import Path
 
-import debs
-from harness import REPO, wait_until
-from labcase import LabCase
-from labdomain import PATIENCE, DomainWords
-from labha import HOST, PORT, Witness
-from labkit import cluster, net, san, systemd
-from manual import Manual
+from tests.lab.labkit import cluster, net, san, systemd
+from tests.lib import debs
+from tests.lib.harness import REPO, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labdomain import PATIENCE, DomainWords
+from tests.lib.labha import HOST, PORT, Witness
+from tests.lib.manual import Manual
 
 ALL = (1, 2, 3)
 KNOWN_FAILURES = Path(REPO, "tests/lab/site-known-failures")

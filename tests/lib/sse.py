@@ -4,7 +4,7 @@ import json
 import time
 import urllib.parse
 
-from harness import DEADLINE
+from tests.lib.harness import DEADLINE
 
 
 class Listener:

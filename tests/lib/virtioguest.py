@@ -10,8 +10,8 @@ import struct
 import subprocess
 import tempfile
 
-from harness import BUILD, REPO, GiB, die_with_parent, run, start_time
-from qemuguest import QEMU, Monitor
+from tests.lib.harness import BUILD, REPO, GiB, die_with_parent, run, start_time
+from tests.lib.qemuguest import QEMU, Monitor
 
 LAYER_OPTIONS = re.search(r'LAYER_OPTIONS "(.*)"', pathlib.Path(REPO, "plugins/lvm/layers/layer.h").read_text("utf-8"))[1]
 # What a driver does with the legacy virtio device in PCI slot 4.

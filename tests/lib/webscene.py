@@ -2,10 +2,10 @@
 """Users and disks for the scenarios of the web interface. For use under `main(namespace=True)`, where mounts are private."""
 import os
 
-from browser import BUILT, run_scenario
-from harness import REPO, run, tmpfs
-from https import Https
-from logins import PASSWORD, write_users
+from tests.lib.browser import BUILT, run_scenario
+from tests.lib.harness import REPO, run, tmpfs
+from tests.lib.https import Https
+from tests.lib.logins import PASSWORD, write_users
 
 DISKS = "/srv"
 WEB_ARGS = ("--https-listen", "127.0.0.1:8006", "--web-dir", BUILT)

@@ -3,10 +3,10 @@
 import contextlib
 from pathlib import Path
 
-from harness import run, wait_until
-from owners import Refused
-from qemuguest import Monitor
-from witness import LETTERS
+from tests.lib.harness import run, wait_until
+from tests.lib.qemuguest import Monitor
+from tests.random.owners import Refused
+from tests.random.witness import LETTERS
 
 BITMAP = "nightly"
 

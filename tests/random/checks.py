@@ -8,12 +8,11 @@ import tempfile
 import time
 from pathlib import Path
 
-import image_reader
-import model
-from harness import run, wait_until
-from model import Violation
-from owners import Refused, format_of
-from world import storage_of
+from tests.lib.harness import run, wait_until
+from tests.random import image_reader, model
+from tests.random.model import Violation
+from tests.random.owners import Refused, format_of
+from tests.random.world import storage_of
 
 CLUSTER = 128 << 10  # of a thin disk
 HA_MARGIN = 8  # seconds in which Corosync drops a node, and HA starts a guest after the watchdog's timeout

@@ -5,7 +5,7 @@ A cell is a history that holds the operation in the phase (phases.py), loses the
 """
 import dataclasses
 
-from history import History
+from tests.random.history import History
 
 COPYING = ""  # a phase without a fault point: the copy is held half-way by its bandwidth limit
 LOSSES = ("power-cut", "split")

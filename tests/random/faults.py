@@ -5,14 +5,14 @@ import re
 import threading
 from pathlib import Path
 
-import checks
-from harness import wait_until
-from history import TWO_SICK
-from kit import HERE
-from model import Violation
-from operations import LIBVIRT, VERBS, all_healthy, on_files, quiet, stopped, unlocked, verb, with_ha, without_ha
-from owners import Refused
-from world import storage_of
+from tests.lib.harness import wait_until
+from tests.random import checks
+from tests.random.history import TWO_SICK
+from tests.random.kit import HERE
+from tests.random.model import Violation
+from tests.random.operations import LIBVIRT, VERBS, all_healthy, on_files, quiet, stopped, unlocked, verb, with_ha, without_ha
+from tests.random.owners import Refused
+from tests.random.world import storage_of
 
 
 def victim(w, step):

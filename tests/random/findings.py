@@ -7,11 +7,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from checks import ALIVE
-from history import History
+from tests.random.checks import ALIVE
+from tests.random.history import History
 
 if TYPE_CHECKING:
-    from stage import Outcome
+    from tests.random.stage import Outcome
 
 REPLAYS_FOR_SAFETY = 3
 

@@ -5,11 +5,10 @@ import itertools
 import random
 from dataclasses import replace
 
-import faults
-import members  # noqa: F401 (it adds verbs)
-import operations as ops
-from history import FLAGS, LAYOUTS, OWNERS, TWO_SICK, History, Step, shapes_for
-from holds import ByTool
+from tests.random import faults, operations as ops
+from tests.random import members  # noqa: F401 (it adds verbs)
+from tests.random.history import FLAGS, LAYOUTS, OWNERS, TWO_SICK, History, Step, shapes_for
+from tests.random.holds import ByTool
 
 VERBS = {name: verb for name, verb in ops.VERBS.items() if verb.weight or verb.points or verb.is_fault}
 SERVICES = ("storaged", "storaged", "libvirtd", "libvirtd", "clusterfs", "corosync")

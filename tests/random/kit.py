@@ -3,7 +3,7 @@
 import glob
 import os
 
-from harness import REPO, run
+from tests.lib.harness import REPO, run
 
 SPACING = 6  # sectors from slot to slot. That makes a disk larger than the 16 MiB that a copy reads at once, whatever its limit.
 HERE = os.path.dirname(os.path.abspath(__file__))

@@ -5,7 +5,7 @@ import dataclasses
 import re
 from pathlib import Path
 
-from history import History
+from tests.random.history import History
 
 PATH = Path(__file__).with_name("known-failures")
 OLD_NODES = ("old1", "old2", "old3")

@@ -11,14 +11,14 @@ import struct
 import threading
 from pathlib import Path
 
-import kit
-from harness import libc, run
-from labcase import LAB
-from labkit import agent, cluster, libvirt, net, node, san
-from labkit.state import Lab
-from model import SECTOR
-from namespaces import NODES
-from timeouts import Timeouts
+from tests.lab.labkit import agent, cluster, libvirt, net, node, san
+from tests.lab.labkit.state import Lab
+from tests.lib.harness import libc, run
+from tests.lib.labcase import LAB
+from tests.random import kit
+from tests.random.model import SECTOR
+from tests.random.namespaces import NODES
+from tests.random.timeouts import Timeouts
 
 LUNS = {"one": 1, "two": 2}
 LOCKING = os.environ.get("LOCKING", "none")
@@ -60,7 +60,7 @@ class LabSite:
         with open(f"/run/netns/{self.lab.netns}", "rb") as network:  # for the witness and QEMU's monitors
             assert libc.setns(network.fileno(), 0) == 0
         kit.make_firmware(self.lab.share, self.spacing, ticks=3)  # a faster guest would leave its node no time
-        for folder in ("pve", "tests/pve", "tests/lib"):
+        for folder in ("pve", "tests/pve"):
             shutil.copytree(f"{self.build}/../{folder}", f"{self.lab.share}/plugin/{folder}")
         if self.owner == "libvirt":
             kit.make_library(self.lab.share, "random/no-locks")

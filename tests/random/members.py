@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Verbs that change the site itself: nodes join and leave, and a volume group gains a LUN. They are in the table of operations.py."""
-from model import Violation
-from operations import all_healthy, has_disk, quiet, verb
-from owners import Refused
-from world import storage_of
+from tests.random.model import Violation
+from tests.random.operations import all_healthy, has_disk, quiet, verb
+from tests.random.owners import Refused
+from tests.random.world import storage_of
 
 
 def has_spare_machine(w, step):

@@ -14,12 +14,11 @@ import threading
 import time
 from pathlib import Path
 
-import cluster
-import libvirtd
-from harness import children_of, run
-from kit import HERE, SPACING
-from model import LANES, SECTOR, SLOTS
-from timeouts import Timeouts
+from tests.lib import cluster, libvirtd
+from tests.lib.harness import REPO, children_of, run
+from tests.random.kit import HERE, SPACING
+from tests.random.model import LANES, SECTOR, SLOTS
+from tests.random.timeouts import Timeouts
 
 NODES = (1, 2, 3)
 VOTER = 3  # in a world with that shape, this node has neither storages nor libvirt
@@ -136,7 +135,7 @@ class Namespaces:
         hook, has_hook = Path(self.sources_of(n), "hooks/libvirt/qemu"), "libvirtd" in self.services_of(n)
         has_hook_server = has_hook and self.timeouts.is_scaled
         at_boot += [f"cp {hook} /run/hook", f"{HERE}/hook-server > /var/log/hook-server.log 2>&1 &"] * has_hook_server
-        files = {"qm": f'#!/bin/sh\nSTORAGED_ROOT= STORAGED_BUILD={self.builds[n]} exec {self.sources_of(n)}/tests/lib/qm "$@"\n',
+        files = {"qm": f'#!/bin/sh\nSTORAGED_ROOT= STORAGED_BUILD={self.builds[n]} exec {REPO}/tests/lib/qm "$@"\n',
                  "rc.local": "\n".join(at_boot), "disk/etc/storaged/service-control": service_control(home, self.environment(n))}
         if n in self.nodes:
             files |= self.corosync_files()

@@ -11,13 +11,12 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
-import checks
-import model
-from harness import wait_until
-from holds import ByLimit, ByManager, ByTool
-from owners import Refused, format_of
-from witness import LETTERS, OVERTAKEN
-from world import storage_of
+from tests.lib.harness import wait_until
+from tests.random import checks, model
+from tests.random.holds import ByLimit, ByManager, ByTool
+from tests.random.owners import Refused, format_of
+from tests.random.witness import LETTERS, OVERTAKEN
+from tests.random.world import storage_of
 
 VERBS = {}
 

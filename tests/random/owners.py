@@ -8,11 +8,11 @@ import shutil
 from pathlib import Path
 from xml.etree import ElementTree
 
-import pveplugin
-from harness import wait_until
-from model import Violation
-from qemuguest import QEMU, Monitor
-from witness import HOST, LETTERS
+from tests.lib import pveplugin
+from tests.lib.harness import wait_until
+from tests.lib.qemuguest import QEMU, Monitor
+from tests.random.model import Violation
+from tests.random.witness import HOST, LETTERS
 
 DOMAIN = """<domain type="qemu" xmlns:qemu="http://libvirt.org/schemas/domain/qemu/1.0">
   <name>{name}</name><uuid>{uuid}</uuid><memory unit="MiB">16</memory><features><acpi/></features>

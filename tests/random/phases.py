@@ -6,8 +6,8 @@ A phase is a fault point of storaged, at which the process stops itself, or a st
 """
 import threading
 
-import faults
-from holds import Unheld
+from tests.random import faults
+from tests.random.holds import Unheld
 
 # Only these are continued. The guard stops QEMUs on purpose.
 FIND_STOPPED = "pgrep --runstates T '^(storaged|perl)'"

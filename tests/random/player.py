@@ -6,16 +6,14 @@ import dataclasses
 import threading
 import time
 
-import checks
-import faults
-import members  # noqa: F401 (it adds verbs)
-import qm
-from history import SURVIVALS
-from holds import Unheld
-from model import Violation
-from operations import VERBS
-from owners import Refused
-from phases import AtPhase
+from tests.random import checks, faults, qm
+from tests.random import members  # noqa: F401 (it adds verbs)
+from tests.random.history import SURVIVALS
+from tests.random.holds import Unheld
+from tests.random.model import Violation
+from tests.random.operations import VERBS
+from tests.random.owners import Refused
+from tests.random.phases import AtPhase
 
 
 class Client:

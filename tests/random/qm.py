@@ -4,17 +4,18 @@
 `qm` runs on the guest's node, and dies with it: nobody cleans up after it. It reaches the other node over a network that does not fail.
 """
 import contextlib
-import json
+import inspect
 import re
 import shlex
 import time
 
-import faults
-from harness import wait_until
-from model import Violation
-from operations import add_snapshots, all_have_snapshot, remove_snapshots, roll_back, running, stopped, verb
-from owners import Refused
-from witness import LETTERS
+from tests.lib import pveha
+from tests.lib.harness import wait_until
+from tests.random import faults
+from tests.random.model import Violation
+from tests.random.operations import add_snapshots, all_have_snapshot, remove_snapshots, roll_back, running, stopped, verb
+from tests.random.owners import Refused
+from tests.random.witness import LETTERS
 
 START_TRIES = 2  # on one node, with HA's defaults
 RESET_SECONDS = 5  # so long a node without quorum goes on with its work
@@ -151,9 +152,8 @@ def qm_rollback(w, step, hold):
 def ha(w, function, *args):
     """Calls a function of tests/lib/pveha.py on a healthy node."""
     n = w.healthy()
-    program = f"import json, sys, pveha; pveha.{function}('/etc/pve', *json.loads(sys.argv[1]))"
-    w.sh(n, f"PYTHONPATH={w.site.sources_of(n)}/tests/lib python3 -B -c {shlex.quote(program)} {shlex.quote(json.dumps(args))}",
-         shown=f"# Proxmox VE's HA: {function} {' '.join(map(str, args))}")
+    program = f"{inspect.getsource(pveha)}\n{function}('/etc/pve', *{args!r})"  # a node of the lab has no checkout
+    w.sh(n, f"python3 -c {shlex.quote(program)}", shown=f"# Proxmox VE's HA: {function} {' '.join(map(str, args))}")
 
 
 def add_to_ha(w):

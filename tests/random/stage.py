@@ -10,20 +10,17 @@ import tempfile
 import time
 import traceback
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-import checks
-import kit
-import volume_sites
-from harness import REPO, die_with_parent, in_namespaces, make_mutable, run
-from history import History
-from labsite import LabSite
-from model import Violation
-from namespaces import Namespaces
-from player import Player
-from stopwatch import Stopwatch, Times
-from timeouts import Timeouts
-from volume_player import VolumePlayer
-from world import Cluster, World
+from tests.lib.harness import REPO, die_with_parent, in_namespaces, make_mutable, run
+from tests.random import checks, kit, volume_sites
+from tests.random.history import History
+from tests.random.labsite import LabSite
+from tests.random.model import Violation
+from tests.random.namespaces import Namespaces
+from tests.random.player import Player
+from tests.random.stopwatch import Stopwatch, Times
+from tests.random.timeouts import Timeouts
+from tests.random.volume_player import VolumePlayer
+from tests.random.world import Cluster, World
 
 OVERLAP = 4  # seconds, see Player
 

@@ -5,28 +5,20 @@ import contextlib
 import json
 import os
 import re
-import sys
 import tempfile
 import types
 import unittest
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-import deaths
-import findings
-import generate
-import image_reader
-import known
-import model
-import qm  # noqa: F401 (it adds verbs)
-import volumes
-from harness import BUILD, main, run
-from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, SURVIVALS, TWO_SICK, History, Step, shrink
-from model import Run, Violation, mismatch
-from operations import VERBS
-from player import Player
-from timeouts import Timeouts
+from tests.lib.harness import BUILD, main, run
+from tests.random import deaths, findings, generate, image_reader, known, model, volumes
+from tests.random import qm  # noqa: F401 (it adds verbs)
+from tests.random.history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, SURVIVALS, TWO_SICK, History, Step, shrink
+from tests.random.model import Run, Violation, mismatch
+from tests.random.operations import VERBS
+from tests.random.player import Player
+from tests.random.timeouts import Timeouts
 
 
 def written(*runs):

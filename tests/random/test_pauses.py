@@ -6,15 +6,12 @@ The device is a loop device that the test extends, so that `QEMU=` can choose an
 """
 import os
 import random
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-import kit
-import model
-from harness import DaemonTest, MiB, main, needs_root, run, seed
-from qemuguest import QemuGuest
-from witness import REPORT, decode
+from tests.lib.harness import DaemonTest, MiB, main, needs_root, run, seed
+from tests.lib.qemuguest import QemuGuest
+from tests.random import kit, model
+from tests.random.witness import REPORT, decode
 
 LANES, CLUSTERS = 32, 1 << 23
 DISKS, PAUSES = 4, 50  # QEMU's fault needs writes both to new tables and to old ones

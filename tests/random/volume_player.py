@@ -6,11 +6,11 @@ import json
 import re
 from pathlib import Path
 
-import volumes
-from model import Violation
-from owners import Refused
-from volume_sites import KINDS
-from volumes import BLOCK
+from tests.random import volumes
+from tests.random.model import Violation
+from tests.random.owners import Refused
+from tests.random.volume_sites import KINDS
+from tests.random.volumes import BLOCK
 
 MAY_REFUSE = ("rollback", "remove-snapshot", "resize", "reclaim", "rename", "template", "copy", "stream", "increment", "free")
 SCRATCH_VMID = 9999

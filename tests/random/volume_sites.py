@@ -3,12 +3,12 @@
 import dataclasses
 import secrets
 
-from harness import MiB, run
-from labcase import LAB
-from labkit import ceph, san
-from labkit.state import Lab
-from labsite import LOCKING, LabSite
-from namespaces import Namespaces
+from tests.lab.labkit import ceph, san
+from tests.lab.labkit.state import Lab
+from tests.lib.harness import MiB, run
+from tests.lib.labcase import LAB
+from tests.random.labsite import LOCKING, LabSite
+from tests.random.namespaces import Namespaces
 
 CHAIN = " --snapshot-as-volume-chain 1"
 

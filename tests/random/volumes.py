@@ -3,7 +3,7 @@
 import dataclasses
 import random
 
-from history import DISKS, History, Step
+from tests.random.history import DISKS, History, Step
 
 BLOCK, CLUSTER = 4 << 10, 64 << 10
 SNAPSHOTS = ("s1", "s2", "s3", "s4")

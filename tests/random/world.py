@@ -6,13 +6,13 @@ import os
 import re
 from pathlib import Path
 
-import model
-from backups import TOOLS
-from harness import wait_until
-from history import LAYOUTS
-from model import Violation
-from owners import GUESTS, Refused, format_of
-from witness import Witness
+from tests.lib.harness import wait_until
+from tests.random import model
+from tests.random.backups import TOOLS
+from tests.random.history import LAYOUTS
+from tests.random.model import Violation
+from tests.random.owners import GUESTS, Refused, format_of
+from tests.random.witness import Witness
 
 
 class Cluster:

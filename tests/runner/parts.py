@@ -153,9 +153,11 @@ def selectors(part: Part, parts: list[Part]) -> list[str]:
 
 @functools.cache
 def imports(path: str) -> frozenset[str]:
-    names = re.findall(r"^(?:from|import) (\w+)", Path(path).read_text(), re.M)
-    choices = ([f"{folder}/{name}.py" for folder in (os.path.dirname(path), "tests/lib") if os.path.exists(f"{folder}/{name}.py")] for name in names)
-    return frozenset(paths[0] for paths in choices if paths)
+    """The files that it imports from the package `tests`. An imported name may be a module, too."""
+    modules = []
+    for module, names in re.findall(r"^from (tests\.[\w.]+) import (\([^)]*|.*)", Path(path).read_text(), re.M):
+        modules += [module, *(f"{module}.{name}" for name in re.findall(r"\w+", names))]
+    return frozenset(filter(os.path.exists, (module.replace(".", "/") + ".py" for module in modules)))
 
 
 def sources(part: Part) -> set[str]:

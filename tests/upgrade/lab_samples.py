@@ -2,12 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Makes an old release write the records that need a SAN. record-samples runs this with that release's build."""
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import main, run
-from labthin import Filler, ThinCase
-from labkit import san
+from tests.lab.labkit import san
+from tests.lib.harness import main, run
+from tests.lib.labthin import Filler, ThinCase
 
 CAPTURE = os.environ["STORAGED_CAPTURE"]
 WANTED = " ".join(os.readlink(link) for link in os.scandir(f"{CAPTURE}/wanted"))

@@ -5,11 +5,9 @@ import glob
 import os
 import random
 import re
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "bench"))
-from harness import BUILD, DaemonTest, main, needs_program
-from soak import mixed_request
+
+from tests.bench.soak import mixed_request
+from tests.lib.harness import BUILD, DaemonTest, main, needs_program
 
 
 @needs_program("valgrind")

@@ -8,9 +8,8 @@ import re
 import signal
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import BUILD, MiB, main, needs_program, wait_until
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import BUILD, MiB, main, needs_program, wait_until
 
 SLOW = 120.0  # of what takes a second without valgrind
 

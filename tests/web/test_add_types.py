@@ -1,15 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The Add forms for Ceph and LVM, with a real Ceph cluster and a volume group on a loop device."""
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser
-from ceph import CephFsTest, mds_key
-from harness import main, needs_root
-from lockd import Lockd
-from webscene import WEB_ARGS, Scene
+from tests.lib.browser import needs_browser
+from tests.lib.ceph import CephFsTest, mds_key
+from tests.lib.harness import main, needs_root
+from tests.lib.lockd import Lockd
+from tests.lib.webscene import WEB_ARGS, Scene
 
 
 @needs_browser

@@ -2,19 +2,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Access, notifications, certificates and options in the browser, on a single node."""
 import http.server
-import os
 import socket
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser
-from harness import DaemonTest, main, needs_root, run
-from https import Https
-from logins import attempt, totp
-from ranged import RangedDirectory
-from webscene import WEB_ARGS, Scene
+from tests.lib.browser import needs_browser
+from tests.lib.harness import DaemonTest, main, needs_root, run
+from tests.lib.https import Https
+from tests.lib.logins import attempt, totp
+from tests.lib.ranged import RangedDirectory
+from tests.lib.webscene import WEB_ARGS, Scene
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):

@@ -5,17 +5,15 @@ import filecmp
 import functools
 import http.server
 import os
-import sys
 import threading
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser
-from harness import DaemonTest, MiB, main, needs_program, needs_root, run
-from logins import read
-from qemuguest import QemuGuest, small_storage, write_conf
-from slowlink import SlowLink
-from webscene import DISKS, WEB_ARGS, Scene, fill
+from tests.lib.browser import needs_browser
+from tests.lib.harness import DaemonTest, MiB, main, needs_program, needs_root, run
+from tests.lib.logins import read
+from tests.lib.qemuguest import QemuGuest, small_storage, write_conf
+from tests.lib.slowlink import SlowLink
+from tests.lib.webscene import DISKS, WEB_ARGS, Scene, fill
 
 
 @needs_browser

@@ -5,20 +5,18 @@ import json
 import os
 import socket
 import struct
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser, run_scenario
-from cluster import ClusterTest, cluster_is_possible
-from diskstats import Traffic
-from harness import main, tmpfs
-from https import Https
-from logins import HASH, PASSWORD
-from monitoring import replace
-from recorded import DATA, plant
-from webscene import WEB_ARGS
+from tests.lib.browser import needs_browser, run_scenario
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.diskstats import Traffic
+from tests.lib.harness import main, tmpfs
+from tests.lib.https import Https
+from tests.lib.logins import HASH, PASSWORD
+from tests.lib.monitoring import replace
+from tests.lib.recorded import DATA, plant
+from tests.lib.webscene import WEB_ARGS
 
 MIB = 1 << 20
 ACLS = "acl:1:/:admin@pve:Administrator:\nacl:1:/:auditor@pve:PVEAuditor:\n"

@@ -1,17 +1,14 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Daily work with a libvirt guest in the browser, as root, on two nodes."""
-import os
 import shutil
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser
-from harness import REPO, main, run, wait_until
-from logins import HASH, PASSWORD
-from migrating import Migrating
-from webscene import WEB_ARGS, Scene
+from tests.lib.browser import needs_browser
+from tests.lib.harness import REPO, main, run, wait_until
+from tests.lib.logins import HASH, PASSWORD
+from tests.lib.migrating import Migrating
+from tests.lib.webscene import WEB_ARGS, Scene
 
 
 @needs_browser

@@ -1,15 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Two fresh machines become a cluster in the browser."""
-import os
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser, run_scenario
-from clusterfs import clusterfs_is_possible
-from harness import main, wait_until
-from machines import MachinesTest
+from tests.lib.browser import needs_browser, run_scenario
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import main, wait_until
+from tests.lib.machines import MachinesTest
 
 PASSWORD = "of-root"
 

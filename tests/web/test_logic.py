@@ -1,13 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The unit tests of the web interface: web/src/**/*.test.ts."""
-import os
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_web, vitest
-from harness import main
+from tests.lib.browser import needs_web, vitest
+from tests.lib.harness import main
 
 
 @needs_web

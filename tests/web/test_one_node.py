@@ -2,16 +2,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The web interface on a single node. What the user does is in web/tests."""
 import os
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser
-from harness import REPO, DaemonTest, MiB, main, needs_program, needs_root, qemu_reads, qemu_write, run
-from logins import KEY, totp, write
-from qemuguest import QemuGuest, counts, damage, write_conf
-from webscene import DISKS, WEB_ARGS, Scene, fill
+from tests.lib.browser import needs_browser
+from tests.lib.harness import REPO, DaemonTest, MiB, main, needs_program, needs_root, qemu_reads, qemu_write, run
+from tests.lib.logins import KEY, totp, write
+from tests.lib.qemuguest import QemuGuest, counts, damage, write_conf
+from tests.lib.webscene import DISKS, WEB_ARGS, Scene, fill
 
 PERIOD = 600  # of the second factor: its codes outlast a slow test
 

@@ -1,16 +1,13 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Recovering a dead node's libvirt guest in the browser."""
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser
-from halibvirt import LibvirtCase
-from harness import main
-from logins import PASSWORD
-from webscene import WEB_ARGS, Scene
+from tests.lib.browser import needs_browser
+from tests.lib.halibvirt import LibvirtCase
+from tests.lib.harness import main
+from tests.lib.logins import PASSWORD
+from tests.lib.webscene import WEB_ARGS, Scene
 
 
 @needs_browser

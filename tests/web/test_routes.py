@@ -2,14 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Each route that changes something is used by a page, or is listed here with its reason. Reads the sources; needs no browser."""
 import json
-import os
 import re
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import BUILD, REPO, main
+from tests.lib.harness import BUILD, REPO, main
 
 STORAGE = "/nodes/{}/storage/{}"
 

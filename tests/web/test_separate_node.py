@@ -3,16 +3,14 @@
 """A whole separation in the browser, which is connected to n1."""
 import os
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser
-from clusterfs import clusterfs_is_possible
-from harness import REPO, main, needs_program, wait_until
-from logins import HASH
-from separating import PATIENCE, SeparateTest
-from webscene import Scene
+from tests.lib.browser import needs_browser
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import REPO, main, needs_program, wait_until
+from tests.lib.logins import HASH
+from tests.lib.separating import PATIENCE, SeparateTest
+from tests.lib.webscene import Scene
 
 
 @needs_browser

@@ -1,17 +1,14 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The web interface in a cluster with Corosync and an NFS server. The browser is connected to n1."""
-import os
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from browser import needs_browser
-from cluster import ClusterTest
-from harness import REPO, MiB, main, needs_program, needs_root, run, wait_until
-from logins import read, write
-from webscene import WEB_ARGS, Scene, fill
+from tests.lib.browser import needs_browser
+from tests.lib.cluster import ClusterTest
+from tests.lib.harness import REPO, MiB, main, needs_program, needs_root, run, wait_until
+from tests.lib.logins import read, write
+from tests.lib.webscene import WEB_ARGS, Scene, fill
 
 
 @needs_browser

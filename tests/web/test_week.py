@@ -2,16 +2,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """An administrator's week in the browser: three nodes with Corosync, clusterfs, watchdogs and libvirt."""
 import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from bmc import ADDRESS, PASSWORD, Bmc
-from browser import needs_browser
-from halibvirt import LibvirtCase
-from harness import MiB, main, needs_program, qemu_reads, qemu_write
-from qemuguest import numbers
-from webscene import WEB_ARGS, Scene, fill
+from tests.lib.bmc import ADDRESS, PASSWORD, Bmc
+from tests.lib.browser import needs_browser
+from tests.lib.halibvirt import LibvirtCase
+from tests.lib.harness import MiB, main, needs_program, qemu_reads, qemu_write
+from tests.lib.qemuguest import numbers
+from tests.lib.webscene import WEB_ARGS, Scene, fill
 
 
 @needs_browser

@@ -4,15 +4,12 @@
 
 The tests are one story, and run in the order of their names."""
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main
-from labcase import LabCase
-from labdomain import PATIENCE, DomainWords
-from labha import HaWords
-from labkit import libvirt
+from tests.lab.labkit import libvirt
+from tests.lib.harness import main
+from tests.lib.labcase import LabCase
+from tests.lib.labdomain import PATIENCE, DomainWords
+from tests.lib.labha import HaWords
 
 CLONE, DEVICE = "ibm:base-100-disk-0.qcow2/vm-101-disk-0.qcow2", "/dev/ibm/vm-101-disk-0.qcow2"
 TEMPLATE = "/dev/ibm/base-100-disk-0.qcow2"

@@ -1,19 +1,16 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """docs/guests.md, "Bring a libvirt host in": a host joins; its three running guests move to a LUN, and survive it."""
-import os
 import re
 import shutil
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, wait_until
-from labcase import LabCase
-from labfence import ALL
-from labha import DOMAIN, HOST, PORT, HaWords
-from labkit import ceph, cluster, libvirt, nfs, node, san
+from tests.lab.labkit import ceph, cluster, libvirt, nfs, node, san
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL
+from tests.lib.labha import DOMAIN, HOST, PORT, HaWords
 
 IMAGES = "/var/lib/libvirt/images"
 # tests/data/virt-install has them from `virt-install --print-xml --import --osinfo debian11`, version 4.1, without network and graphics.

@@ -1,15 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The lab's Ceph cluster and its faults, seen from a node through librados and librbd: before, during and after each."""
-import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labkit import ceph
-from labkit.state import LabError
+from tests.lab.labkit import ceph
+from tests.lab.labkit.state import LabError
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
 
 CLIENT = "/share/ceph/client"  # tests/lab/ceph/client
 NO_ANSWER = 3  # its exit status

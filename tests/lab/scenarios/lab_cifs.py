@@ -1,18 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The type cifs against Samba."""
-import os
 import shlex
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labfiler import FILE, ONE_NODE, PATH, THREE_NODES, TWO_NODES, FilerStory
-from laboracle import Oracle, finds
-from labtarget import SLOW
-from labkit import cluster
-from labkit.filer import Samba
+from tests.lab.labkit import cluster
+from tests.lab.labkit.filer import Samba
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfiler import FILE, ONE_NODE, PATH, THREE_NODES, TWO_NODES, FilerStory
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.labtarget import SLOW
 
 SERVER = "10.77.1.250"
 LOGIN = f"--username {Samba.USER} --domain LAB --password {shlex.quote(Samba.PASSWORD)}"

@@ -5,13 +5,11 @@ conflicts are kept and reported; the cluster recovers from killed and frozen dae
 import concurrent.futures
 import json
 import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase, Writer, scaled
-from labkit import cluster, nfs
+from tests.lab.labkit import cluster, nfs
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase, Writer, scaled
 
 NODES = (1, 2, 3)
 SHELF = "/share/shelf"  # a folder of the host's, the same on every node

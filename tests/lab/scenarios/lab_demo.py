@@ -6,16 +6,14 @@ import os
 import re
 import shutil
 import ssl
-import sys
 import tempfile
 import unittest
 import urllib.parse
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, needs_root, run
-from labcase import machine
+from tests.lib.harness import REPO, main, needs_root, run
+from tests.lib.labcase import machine
 
 ARRAY_ANSWERS = "ping -c 1 -w {} 10.77.2.201"
 CHAPTER = f"CHAPTER=fine\nstep_1() {{ on 1 {ARRAY_ANSWERS.format(60)}; }}\n"

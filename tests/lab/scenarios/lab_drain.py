@@ -2,17 +2,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """An NFS export with 30 volumes is drained onto another export and a Ceph pool. Guests write on all nodes, and node 3 is cut off half-way."""
 import json
-import os
 import pathlib
 import random
 import struct
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labguest import PATIENCE, Guest
-from labkit import ceph, cluster, nfs
+from tests.lab.labkit import ceph, cluster, nfs
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import PATIENCE, Guest
 
 ALL = (1, 2, 3)
 STOPPED = {vmid: vmid % 3 + 1 for vmid in range(102, 129)}  # and their nodes

@@ -5,13 +5,11 @@
 (NFS servers: lab_nfs_servers.py; Ceph: lab_ceph.py.) All on one lab; each test leaves it as it found it.
 """
 import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labkit import agent, cluster, fault, net, node, san
+from tests.lab.labkit import agent, cluster, fault, net, node, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
 
 NODES = (1, 2, 3)
 

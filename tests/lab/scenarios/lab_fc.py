@@ -6,16 +6,13 @@ pulled, a single path lost, a new LUN, a grown LUN, a node fenced by a persisten
 """
 import contextlib
 import json
-import os
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from fccase import FcCase
-from harness import main, wait_until
-from labkit import fc
-from labkit.agent import AgentError
+from tests.lab.labkit import fc
+from tests.lab.labkit.agent import AgentError
+from tests.lib.fccase import FcCase
+from tests.lib.harness import main, wait_until
 
 ALL_PATHS = {fc.wwid(n): fc.PATHS for n in fc.LUNS}
 TAKEN_UP_IN = 60  # seconds; 2 to 4 on a quiet machine, more on a busy one

@@ -4,18 +4,15 @@
 
 The tests of a class run in the order of their names.
 """
-import os
 import shutil
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, wait_until
-from labcase import LabCase
-from laboracle import Oracle, finds
-from labfence import ALL, DLM, KNFSD, FenceWords
-from labkit import cluster, san
-from release import first_release
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL, DLM, KNFSD, FenceWords
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.release import first_release
 
 
 class Sanlock(FenceWords, LabCase):

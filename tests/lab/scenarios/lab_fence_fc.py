@@ -4,16 +4,13 @@
 
 These machines have no IP network, so they share the cluster directory as a plain one, and each sees the other as offline.
 """
-import os
 import re
 import shutil
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from fccase import FcCase
-from harness import main, wait_until
-from labkit import fc
+from tests.lab.labkit import fc
+from tests.lib.fccase import FcCase
+from tests.lib.harness import main, wait_until
 
 NODES = ("n1", "n2")
 KEYS = {"n1": "0x1000000000010001", "n2": "0x1000000000010002"}

@@ -5,15 +5,12 @@
 The tests run in the order of their names.
 """
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labfence import ALL, LUN
-from labha import HaWords
-from labkit import cluster, san
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL, LUN
+from tests.lib.labha import HaWords
 
 ARRAY = "iscsiadm -m node -T iqn.2026-01.lab:array -p 10.77.2.201:3260 -I other"
 # Another machine is one more initiator name, which logs in, runs sg_persist, and leaves.

@@ -1,15 +1,13 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The thin pool of the array runs full, while the volume group has room."""
-import os
 import pathlib
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, wait_until
-from labthin import PATIENCE, ThinCase
-from labkit import net, san
+from tests.lab.labkit import net, san
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labthin import PATIENCE, ThinCase
 
 FULL = "the array has no space"
 

@@ -1,18 +1,14 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The type glusterfs against two servers. The volume vm is on both, solo only on the first."""
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labfiler import FILE, ONE_NODE, THREE_NODES, TWO_NODES, VOLUME, FilerStory
-from labguest import GUEST
-from laboracle import Oracle, finds
-from labtarget import SLOW
-from labkit import cluster
-from labkit.filer import Gluster
+from tests.lab.labkit import cluster
+from tests.lab.labkit.filer import Gluster
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfiler import FILE, ONE_NODE, THREE_NODES, TWO_NODES, VOLUME, FilerStory
+from tests.lib.labguest import GUEST
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.labtarget import SLOW
 
 FIRST, SECOND = "10.77.1.251", "10.77.1.252"
 BARE = f"pvesm add glusterfs nas --server {FIRST}"

@@ -1,14 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """storaged-guard in its unit, with systemd's store of descriptors and the kernel's softdog. The test takes storaged's part."""
-import os
 import shutil
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, main, wait_until
-from labcase import LabCase
+from tests.lib.harness import BUILD, REPO, main, wait_until
+from tests.lib.labcase import LabCase
 
 W = 15
 SET_UP = """set -e

@@ -6,18 +6,15 @@ The tests of a class run in the order of their names.
 """
 import errno
 import json
-import os
 import shutil
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, wait_until
-from labcase import LabCase
-from labfence import ALL, KNFSD
-from labha import DOMAIN, HaWords
-from labkit import ceph, cluster, libvirt, nfs, node
+from tests.lab.labkit import ceph, cluster, libvirt, nfs, node
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL, KNFSD
+from tests.lib.labha import DOMAIN, HaWords
 
 SPLIT_S = 60
 LOCK_EXPIRY_S = 120

@@ -5,17 +5,14 @@
 A unit with a witness and a domain have their disks on NFS. The tests run in the order of their names.
 """
 import json
-import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import debs
-from harness import main, wait_until
-from labcase import LabCase
-from labfence import ALL
-from labha import HOST, PORT, HaWords, Witness
-from labkit import cluster, nfs, node, systemd
+from tests.lab.labkit import cluster, nfs, node, systemd
+from tests.lib import debs
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL
+from tests.lib.labha import HOST, PORT, HaWords, Witness
 
 SLOW = 900
 FILER = nfs.ADDRESSES[1]

@@ -5,15 +5,13 @@ import json
 import os
 import re
 import shlex
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import debs
-from harness import REPO, main, run, wait_until
-from labcase import LabCase, Writer, wrong_blocks
-from labguest import GUEST, Counter
-from labkit import cluster, net, node, san, systemd
+from tests.lab.labkit import cluster, net, node, san, systemd
+from tests.lib import debs
+from tests.lib.harness import REPO, main, run, wait_until
+from tests.lib.labcase import LabCase, Writer, wrong_blocks
+from tests.lib.labguest import GUEST, Counter
 
 DEBS = "/share/build/deb"
 VOLUME = "fast:100/vm-100-disk-0.raw"

@@ -4,15 +4,13 @@
 import json
 import os
 import signal
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labguest import Counter
-from laboracle import Oracle, finds
-from labtarget import SLOW, STOP_MULTIPATHD, TargetStory
-from labkit import cluster, net, node, san
+from tests.lab.labkit import cluster, net, node, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import Counter
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.labtarget import SLOW, STOP_MULTIPATHD, TargetStory
 
 A, B = net.PORTALS[0], net.PORTALS[2]
 CHAP = "--username cluster --password cluster-secret"

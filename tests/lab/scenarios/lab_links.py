@@ -2,16 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Corosync's links are added, changed and removed while guests write to a volume group whose locks depend on Corosync."""
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labfence import START_DLM, STOP_DLM
-from labguest import PATIENCE, Guest
-from lablvm import LvmWords
-from labkit import cluster, san
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import START_DLM, STOP_DLM
+from tests.lib.labguest import PATIENCE, Guest
+from tests.lib.lablvm import LvmWords
 
 ALL = (1, 2, 3)
 

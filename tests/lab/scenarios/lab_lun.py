@@ -7,14 +7,12 @@ The array is the lab's (iSCSI, four paths to each LUN); what is asserted is what
 import json
 import os
 import struct
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labkit import cluster, net, node, san
-from pvemultipath import MODULE, OLD_FILE, generate
+from tests.lab.labkit import cluster, net, node, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.pvemultipath import MODULE, OLD_FILE, generate
 
 NODES = (1, 2)
 UNTIL_EMPTY = "until dmsetup deps {wwid} | grep -q '^0 dep'; do sleep 0.1; done"  # multipathd has failed to remove the map with its last path

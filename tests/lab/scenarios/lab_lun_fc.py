@@ -6,13 +6,10 @@ same node a SAS disk behind two adapters, and an NVMe namespace over two control
 One node speaks here (the machines are emulated and slow); what several nodes do together is lab_lun's.
 """
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from fccase import FcCase
-from harness import main, wait_until
-from labkit import fc, sas
+from tests.lab.labkit import fc, sas
+from tests.lib.fccase import FcCase
+from tests.lib.harness import main, wait_until
 
 NODE = "n1"
 NVME_WWID = "uuid.01234567-89ab-4def-8123-456789abcdef"  # tests/lab/node/nvme-array

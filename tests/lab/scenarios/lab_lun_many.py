@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """64 LUNs over four paths each on one node, made by scsi_debug: found, and listed quickly once they are known."""
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labkit import node
+from tests.lab.labkit import node
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
 
 LUNS, PATHS = 64, 4
 

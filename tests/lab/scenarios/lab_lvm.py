@@ -9,19 +9,17 @@ The tests are in the order of their names, on one lab and one volume group.
 import json
 import os
 import re
-import sys
 import time
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase, scaled
-from lablvm import LvmWords
-from labmigrate import Moves
-from laboracle import Oracle, finds
-from labkit import cluster, san
-from locklog import LockLog
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase, scaled
+from tests.lib.lablvm import LvmWords
+from tests.lib.labmigrate import Moves
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.locklog import LockLog
 
 NODES = (1, 2, 3)
 WWID = os.path.basename(san.device(1))

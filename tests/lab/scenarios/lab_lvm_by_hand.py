@@ -1,13 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvmove, vgcfgrestore and the leftovers of other nodes in a shared volume group without a lock manager."""
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labthin import PATIENCE, ThinCase
-from labkit import san
+from tests.lab.labkit import san
+from tests.lib.harness import main, wait_until
+from tests.lib.labthin import PATIENCE, ThinCase
 
 NO_ALLOCATION = "nothing is allocated in volume group ibm while a disk on node 'n2'"
 

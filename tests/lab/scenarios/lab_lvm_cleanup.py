@@ -2,13 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What is cleaned up in a volume group without a lock manager, also after a crash."""
 import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labthin import MIB, PATIENCE, ThinCase
-from labkit import san
+from tests.lab.labkit import san
+from tests.lib.harness import main, wait_until
+from tests.lib.labthin import MIB, PATIENCE, ThinCase
 
 DELETE = """import socket, sys
 s = socket.socket(socket.AF_UNIX)

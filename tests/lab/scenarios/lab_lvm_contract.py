@@ -5,12 +5,10 @@ has device-mapper (tests/lib/lvm-kernel)."""
 import os
 import re
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, main
-from labcase import SCALE, machine, scaled
+from tests.lib.harness import BUILD, REPO, main
+from tests.lib.labcase import SCALE, machine, scaled
 
 STORY = os.path.join(REPO, "tests", "lib", "lvm-kernel-story.py")
 PASSED = re.compile(r"^\[  PASSED  \] (\d+) test\(s\)", re.M)

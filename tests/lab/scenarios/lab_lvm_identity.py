@@ -7,13 +7,11 @@ The tests are in the order of their names, on one lab and one volume group.
 import json
 import os
 import struct
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from lablvm import LvmWords
-from labkit import cluster, san
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.lablvm import LvmWords
 
 NODES = (1, 2)
 OURS, SNAPSHOT, GUESTS, PARTITIONED = 1, 2, 3, 4

@@ -4,17 +4,14 @@
 
 The tests run in the order of their names.
 """
-import os
 import shlex
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveplugin
-from harness import REPO, main, wait_until
-from labcase import LabCase
-from labfence import ALL, FenceWords
-from labkit import cluster, san
+from tests.lab.labkit import cluster, san
+from tests.lib import pveplugin
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL, FenceWords
 
 
 class Leases(FenceWords, LabCase):

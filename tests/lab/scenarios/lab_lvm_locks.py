@@ -4,15 +4,12 @@
 
 With DLM over Corosync, and with sanlock, whose leases are on the LUN itself.
 """
-import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from laboracle import Oracle, finds
-from labkit import cluster, san
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.laboracle import Oracle, finds
 
 HOLDER, OTHER = 1, 2
 REFUSED = 5

@@ -6,16 +6,14 @@ no number that the guest has written is lost, torn or doubled. (That it moves at
 import json
 import os
 import random
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, seed, wait_until
-from labcase import LabCase, scaled
-from labguest import GUEST, Counter
-from lablvm import LvmWords
-from labmigrate import Moves
-from labkit import cluster, san
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import main, seed, wait_until
+from tests.lib.labcase import LabCase, scaled
+from tests.lib.labguest import GUEST, Counter
+from tests.lib.lablvm import LvmWords
+from tests.lib.labmigrate import Moves
 
 WWID = os.path.basename(san.device(1))
 GONE_S = 10  # seconds until a node counts as gone; the product's own figure would only make the test longer

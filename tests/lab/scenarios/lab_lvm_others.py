@@ -2,14 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A shared volume group without a lock manager, and what other nodes and LVM's own commands leave behind."""
 import contextlib
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labthin import MIB, PATIENCE, ThinCase
-from labkit import cluster, libvirt, san
-from laboracle import Oracle, finds
+from tests.lab.labkit import cluster, libvirt, san
+from tests.lib.harness import main, wait_until
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.labthin import MIB, PATIENCE, ThinCase
 
 
 class Others(ThinCase):

@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A shared volume group while multipath holds one node's I/O back."""
 import contextlib
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labthin import PATIENCE, Filler, ThinCase
-from labkit import san
+from tests.lab.labkit import san
+from tests.lib.harness import main, wait_until
+from tests.lib.labthin import PATIENCE, Filler, ThinCase
 
 LOCK = "/etc/pve/priv/lock/storage-ibm"
 

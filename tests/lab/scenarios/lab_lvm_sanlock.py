@@ -7,15 +7,13 @@ The tests are in the order of their names, on one lab and one volume group.
 """
 import json
 import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase, SCALE, scaled
-from lablvm import PATHS, LvmWords
-from laboracle import finds
-from labkit import cluster, san
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase, SCALE, scaled
+from tests.lib.lablvm import PATHS, LvmWords
+from tests.lib.laboracle import finds
 
 WWID = os.path.basename(san.device(1))
 OTHER = os.path.basename(san.device(2))

@@ -4,15 +4,12 @@
 
 The tests are in the order of their names, on one lab and one volume group.
 """
-import os
 import re
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, wait_until
-from labcase import LabCase
-from labfence import ALL, STOP_DLM, FenceWords
-from labkit import cluster, san
+from tests.lab.labkit import cluster, san
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL, STOP_DLM, FenceWords
 
 VOLUME = "ibm:vm-100-disk-0"
 # As on a real node, lvmlockd is not told which lock manager has the global lock.

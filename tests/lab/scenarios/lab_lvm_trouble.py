@@ -4,14 +4,10 @@
 
 The tests run in the order of their names.
 """
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labthin import MIB, PATIENCE, ThinCase
-from labkit import net, san
-from laboracle import Oracle, finds
+from tests.lab.labkit import net, san
+from tests.lib.harness import main, wait_until
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.labthin import MIB, PATIENCE, ThinCase
 
 MARKS = "ls /etc/pve/priv/storaged/vg-writers"
 

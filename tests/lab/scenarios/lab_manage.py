@@ -3,13 +3,11 @@
 """Volume groups with DLM locks become managed. The nodes pass for Proxmox VE with the plugin; LVM's commands stand for its own code."""
 import json
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main
-from labcase import LabCase
-from lablvm import LvmWords
-from labkit import san
+from tests.lab.labkit import san
+from tests.lib.harness import main
+from tests.lib.labcase import LabCase
+from tests.lib.lablvm import LvmWords
 
 LOADED = json.dumps({"api": 15, "plugin": "0.6.0", "types": {"lvm": 1}, "problems": []})
 CHECK = "/usr/share/storaged/pve-check"

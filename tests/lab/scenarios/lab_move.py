@@ -11,14 +11,12 @@ import pathlib
 import random
 import re
 import struct
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labguest import GUEST
-from lablvm import LvmWords
-from labkit import ceph, cluster, nfs, node, san
+from tests.lab.labkit import ceph, cluster, nfs, node, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import GUEST
+from tests.lib.lablvm import LvmWords
 
 PIECE, BLOCK = 100 << 10, 512
 PATIENCE = 300

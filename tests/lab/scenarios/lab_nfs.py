@@ -7,13 +7,11 @@ All through pvesm on the nodes, as an administrator would; the server is the lab
 import json
 import os
 import statistics
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import MiB, main, wait_until
-from labcase import LabCase, scaled
-from labkit import nfs
+from tests.lab.labkit import nfs
+from tests.lib.harness import MiB, main, wait_until
+from tests.lib.labcase import LabCase, scaled
 
 NODES = (1, 2, 3)
 MOUNT = "/mnt/pve/vm"

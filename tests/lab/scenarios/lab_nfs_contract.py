@@ -6,12 +6,10 @@
 import os
 import re
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, main
-from labcase import machine
+from tests.lib.harness import BUILD, REPO, main
+from tests.lib.labcase import machine
 
 VERSION = re.compile(r"^== contract of nfs, vers=(\S+)\n(.*?)^mounts made: (\d+)$", re.M | re.S)
 PASSED = re.compile(r"^\[  PASSED  \] (\d+) test\(s\)", re.M)

@@ -3,13 +3,11 @@
 """The lab's two NFS servers and their faults, seen from a node's kernel: before, during and after each."""
 import hashlib
 import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main
-from labcase import LOST, LabCase, Writer, wrong_blocks
-from labkit import nfs
+from tests.lab.labkit import nfs
+from tests.lib.harness import main
+from tests.lib.labcase import LOST, LabCase, Writer, wrong_blocks
 
 # What a node can mount; v3 without locks, as nothing in a node answers for the lock manager.
 WAYS = {"v3 of server 1": (1, "vers=3,nolock"), "v4 of server 1": (1, "vers=4.2"), "v4 of server 2": (2, "vers=4.2")}

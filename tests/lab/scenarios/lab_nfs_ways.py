@@ -6,13 +6,11 @@ system below an export, a server with two addresses, automounts.
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, main
-from labcase import machine
+from tests.lib.harness import BUILD, REPO, main
+from tests.lib.labcase import machine
 
 LIB = os.path.join(REPO, "tests", "lib")
 CASES = ["a_file_system_below_the_export", "a_server_with_two_addresses", "an_export_for_the_second_address_only",

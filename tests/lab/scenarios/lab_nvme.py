@@ -2,15 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The type nvme against the kernel's target. User-Mode Linux has neither, so both run on one emulated machine, over its loopback."""
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from fccase import FcCase
-from laboracle import ORACLE, finds
-from labtarget import SLOW, TargetStory
-from labkit import fc
+from tests.lab.labkit import fc
+from tests.lib.fccase import FcCase
+from tests.lib.harness import main, wait_until
+from tests.lib.laboracle import ORACLE, finds
+from tests.lib.labtarget import SLOW, TargetStory
 
 NQN, HOST = "nqn.2026-01.lab:nvme", "nqn.2026-01.lab:n1"
 WWID = "uuid.01234567-89ab-4def-8123-456789abcdef"

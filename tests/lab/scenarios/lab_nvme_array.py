@@ -4,17 +4,15 @@
 import base64
 import json
 import os
-import sys
 import zlib
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from browser import needs_browser, run_scenario
-from harness import main, wait_until
-from labcase import LabCase
-from labguest import Guest
-from labkit import cluster, node, web
-from laboracle import Oracle, finds
-from labtarget import SLOW, TargetStory
+from tests.lab.labkit import cluster, node, web
+from tests.lib.browser import needs_browser, run_scenario
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import Guest
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.labtarget import SLOW, TargetStory
 
 NQN, CONFIG = "nqn.2026-01.lab:nvme", "/sys/kernel/config/nvmet"
 SUBSYSTEM = f"{CONFIG}/subsystems/{NQN}"

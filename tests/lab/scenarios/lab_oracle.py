@@ -4,12 +4,10 @@
 import json
 import os
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, needs_program, run
+from tests.lib.harness import REPO, main, needs_program, run
 
 BLOCK = 4096
 BLOCKS = 16

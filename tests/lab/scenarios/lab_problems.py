@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Pulled cables show on the storage of their LUN, on a node that nobody monitors."""
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labkit import net, san
+from tests.lab.labkit import net, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
 
 WWID = san.wwid(1)
 

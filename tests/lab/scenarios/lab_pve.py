@@ -10,15 +10,13 @@ import random
 import re
 import shlex
 import shutil
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, seed, wait_until
-from labcase import LabCase, scaled
-from lablvm import LvmWords
-from pvereplay import CHAPTERS, GONE_AFTER, NODES, PATIENCE, Player, where_pve_has
-from labkit import ceph, cluster, nfs, san
+from tests.lab.labkit import ceph, cluster, nfs, san
+from tests.lib.harness import REPO, main, seed, wait_until
+from tests.lib.labcase import LabCase, scaled
+from tests.lib.lablvm import LvmWords
+from tests.lib.pvereplay import CHAPTERS, GONE_AFTER, NODES, PATIENCE, Player, where_pve_has
 
 
 def number(node):

@@ -6,13 +6,11 @@ import json
 import os
 import re
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import harness
-from harness import main, wait_until
-from labcase import LabCase
-from labkit import ceph, cluster, node
+from tests.lab.labkit import ceph, cluster, node
+from tests.lib import harness
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
 
 
 FAULTS = ["cephfs.alloc.created", "cephfs.alloc.linked", "cephfs.resize.before", "cephfs.free.before", "cephfs.free.unlinked"]

@@ -11,17 +11,15 @@ import contextlib
 import os
 import re
 import struct
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import debs
-from harness import main, wait_until
-from labcase import LabCase
-from labfence import ALL
-from labha import HOST, PORT, HaWords, Witness
-from labkit import cluster, net, node, san, systemd
+from tests.lab.labkit import cluster, net, node, san, systemd
+from tests.lib import debs
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL
+from tests.lib.labha import HOST, PORT, HaWords, Witness
 
 LOCKING = os.environ.get("LOCKING", "none")
 PACKAGES, UNITS = {"none": ("", ""),

@@ -4,14 +4,10 @@
 
 Every acknowledged block is looked for, by the I/O oracle with O_DIRECT: nothing lost, torn or stale, no I/O error.
 """
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main
-from labcase import LabCase, scaled
-from laboracle import Oracle, finds
-from labkit import net, san
+from tests.lab.labkit import net, san
+from tests.lib.harness import main
+from tests.lib.labcase import LabCase, scaled
+from tests.lib.laboracle import Oracle, finds
 
 WRITER, WATCHER = 1, 2
 

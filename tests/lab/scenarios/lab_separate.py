@@ -2,16 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Node 3 leaves a cluster with a LUN, an NFS export and a Ceph pool, while guests on both sides write."""
 import itertools
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labguest import Guest
-from lablvm import LvmWords
-from labseparate import PATIENCE, SeparateWords
-from labkit import ceph, cluster, nfs, san
+from tests.lab.labkit import ceph, cluster, nfs, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import Guest
+from tests.lib.lablvm import LvmWords
+from tests.lib.labseparate import PATIENCE, SeparateWords
 
 ALL, SHARED = (1, 2, 3), ("ibm", "filer", "kube")
 STALLS = """import os, time

@@ -2,18 +2,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Node 3 leaves a cluster with HA and libvirt's guests, although storaged is killed in each step. Then both sides reboot."""
 import itertools
-import os
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labfence import ALL
-from labha import HaWords
-from labkit import ceph, cluster, libvirt, nfs, node
-from labseparate import PATIENCE, STOPPED, SeparateWords
+from tests.lab.labkit import ceph, cluster, libvirt, nfs, node
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labfence import ALL
+from tests.lib.labha import HaWords
+from tests.lib.labseparate import PATIENCE, STOPPED, SeparateWords
 
 # All are linked clones of the template `gold`, and count on their disks (tests/lab/witness.S).
 HOMES = {"web": 3, "db": 3, "shop": 2}

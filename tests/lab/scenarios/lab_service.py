@@ -5,13 +5,11 @@
 import os
 import re
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, main
-from labcase import machine
-from release import first_release
+from tests.lib.harness import BUILD, REPO, main
+from tests.lib.labcase import machine
+from tests.lib.release import first_release
 
 
 def capabilities():

@@ -6,12 +6,11 @@ import os
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import debs
-from harness import REPO, main
-from manual import Manual
-from sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
-from labkit import cluster, systemd  # sitecase has added its folder to the path
+from tests.lab.labkit import cluster, systemd  # sitecase has added its folder to the path
+from tests.lib import debs
+from tests.lib.harness import REPO, main
+from tests.lib.manual import Manual
+from tests.lib.sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION = "ae39b4dccc8f0ae2eb0fdb40b1b34929bcb32c0f", "0.5.0"
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"

@@ -5,22 +5,19 @@
 Then a thin disk grows, takes a snapshot, migrates, starts under AppArmor and fails over. This lab is part of the gate,
 so it repeats nothing: lab_lvm.py migrates by commands, and lab_fence.py fences by hand."""
 import json
-import os
 import shlex
 import shutil
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveplugin
-from harness import REPO, main, wait_until
-from labcase import LabCase
-from labdomain import DomainWords
-from labfence import ALL
-from labguest import GUEST, PATIENCE, Counter, Guest
-from labha import HaWords
-from labkit import cluster, libvirt, net, nfs, san
-from labmigrate import Moves
+from tests.lab.labkit import cluster, libvirt, net, nfs, san
+from tests.lib import pveplugin
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labdomain import DomainWords
+from tests.lib.labfence import ALL
+from tests.lib.labguest import GUEST, PATIENCE, Counter, Guest
+from tests.lib.labha import HaWords
+from tests.lib.labmigrate import Moves
 
 THIN, DEVICE = "ibm:vm-500-disk-0.qcow2", "/dev/ibm/vm-500-disk-0.qcow2"
 # The guest begins again at its first number, so the unit counts what is on the disk before that.

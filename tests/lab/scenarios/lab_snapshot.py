@@ -4,13 +4,11 @@
 import json
 import os
 import re
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labsnapshot import Blockdev, Domain, Drive, SnapshotCase
-from labthin import GUEST, PATIENCE
-from labkit import san
+from tests.lab.labkit import san
+from tests.lib.harness import main, wait_until
+from tests.lib.labsnapshot import Blockdev, Domain, Drive, SnapshotCase
+from tests.lib.labthin import GUEST, PATIENCE
 
 
 class Sparse(Domain):

@@ -1,13 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """After a live snapshot under DLM's locks, a guest still migrates, and starts elsewhere when its node dies."""
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labsnapshot import ADDING, MERGING, Domain, Drive, SnapshotCase, some
-from labthin import GUEST, PATIENCE
+from tests.lib.harness import main, wait_until
+from tests.lib.labsnapshot import ADDING, MERGING, Domain, Drive, SnapshotCase, some
+from tests.lib.labthin import GUEST, PATIENCE
 
 
 class Cluster(SnapshotCase):

@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Snapshots of running guests: storaged, alone or with QEMU, dies at each step, and nothing that the guest wrote is lost."""
 import json
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labsnapshot import ADDING, MERGING, Blockdev, Domain, Drive, SnapshotCase, some
-from labthin import PATIENCE
+from tests.lib.harness import main, wait_until
+from tests.lib.labsnapshot import ADDING, MERGING, Blockdev, Domain, Drive, SnapshotCase, some
+from tests.lib.labthin import PATIENCE
 
 
 class Kills(SnapshotCase):

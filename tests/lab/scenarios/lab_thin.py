@@ -3,12 +3,10 @@
 """Thin disks grow under real guests on one node: in time, late, after a kill at each step, and in a full group."""
 import json
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
-from labkit import libvirt, node
+from tests.lab.labkit import libvirt, node
+from tests.lib.harness import main, wait_until
+from tests.lib.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
 
 NO_POLLING = "thin.poll=error:1"
 PREPARE_MERGE = """import socket; s = socket.socket(socket.AF_UNIX); s.connect("/run/storaged/api.sock")

@@ -1,12 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Thin disks with each kind of locking: growth during a migration, without quorum, in a full group, and after kills."""
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labthin import MIB, PATIENCE, ThinCase
+from tests.lib.harness import main, wait_until
+from tests.lib.labthin import MIB, PATIENCE, ThinCase
 
 
 class Migrations:

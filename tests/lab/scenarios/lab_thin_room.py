@@ -8,14 +8,12 @@ import os
 import pathlib
 import shlex
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveplugin
-from harness import REPO, main, wait_until
-from labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
-from labkit import libvirt
-from release import first_release
+from tests.lab.labkit import libvirt
+from tests.lib import pveplugin
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
+from tests.lib.release import first_release
 
 VMIDS = itertools.count(100)
 DOMAIN = """<domain type='qemu'><name>{name}</name><memory unit='MiB'>16</memory>

@@ -4,13 +4,11 @@
 import json
 import os
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, seed, wait_until
-from labcase import scaled
-from labthin import MIB, PATIENCE, Filler, ThinCase
-from labkit import node, san
+from tests.lab.labkit import node, san
+from tests.lib.harness import REPO, main, seed, wait_until
+from tests.lib.labcase import scaled
+from tests.lib.labthin import MIB, PATIENCE, Filler, ThinCase
 
 
 class TreeCase(ThinCase):

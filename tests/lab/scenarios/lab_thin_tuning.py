@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Guests cache all tables of a large thin disk without a setting: after their start, a snapshot and a migration (decision 0112)."""
 import itertools
-import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labthin import CLUSTER, PATIENCE, ThinCase
-from labkit import libvirt
+from tests.lab.labkit import libvirt
+from tests.lib.harness import main, wait_until
+from tests.lib.labthin import CLUSTER, PATIENCE, ThinCase
 
 FULL, PARTIAL = 128, 4  # KiB: QEMU loads whole tables only into a cache that has room for all of them
 

@@ -2,15 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """`pvesm top` on one node shows a slow LUN of another, and a slow path raises its alarm."""
 import json
-import os
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
-from labcase import LabCase
-from labguest import GUEST, PATIENCE
-from labkit import net, san
+from tests.lab.labkit import net, san
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import GUEST, PATIENCE
 
 THIN = "ibm:vm-100-disk-0.qcow2"
 IDLE_QEMU = "qemu-system-x86_64 -M pc -m 16 -accel tcg,tb-size=8 -nodefaults -display none -daemonize"

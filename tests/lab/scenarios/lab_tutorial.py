@@ -3,13 +3,11 @@
 """The commands of docs/tutorial.md, on three nodes with an empty LUN. The guest counts on its disk, so a lost write shows."""
 import os
 import re
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, wait_until
-from labcase import LabCase
-from labguest import GUEST, PATIENCE
-from labkit import san
+from tests.lab.labkit import san
+from tests.lib.harness import REPO, main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import GUEST, PATIENCE
 
 VOLUME, DEVICE = "ibm:vm-100-disk-0", "/dev/ibm/vm-100-disk-0"
 # The lab has no KVM, little memory and a small LUN.

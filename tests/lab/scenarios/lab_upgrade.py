@@ -4,14 +4,12 @@
 each node writes to a volume of a shared volume group and to one on NFS, and a LUN is half removed."""
 import json
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import debs
-from harness import BUILD, main, run, wait_until
-from labcase import LabCase, Writer, wrong_blocks
-from labkit import cluster, net, nfs, node, san, systemd
-from labthin import CLUSTER, Filler
+from tests.lab.labkit import cluster, net, nfs, node, san, systemd
+from tests.lib import debs
+from tests.lib.harness import BUILD, main, run, wait_until
+from tests.lib.labcase import LabCase, Writer, wrong_blocks
+from tests.lib.labthin import CLUSTER, Filler
 
 NODES = 1, 2, 3
 PACKAGES = "storaged", "storaged-pvesm", "storaged-lvm", "storaged-nfs", "storaged-clusterfs"

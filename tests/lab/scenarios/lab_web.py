@@ -4,17 +4,15 @@
 import json
 import os
 import ssl
-import sys
 import time
 import urllib.error
 import urllib.parse
 import urllib.request
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from browser import needs_browser, run_scenario
-from harness import main
-from labcase import LabCase
-from labkit import ceph, cluster, web
+from tests.lab.labkit import ceph, cluster, web
+from tests.lib.browser import needs_browser, run_scenario
+from tests.lib.harness import main
+from tests.lib.labcase import LabCase
 
 ADMIN = "admin@pve"
 PASSWORD = os.urandom(8).hex()

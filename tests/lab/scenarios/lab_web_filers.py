@@ -2,14 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The Add forms of SMB and GlusterFS, with their scans. The story is web/tests/lab-filers.test.ts."""
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from browser import needs_browser, run_scenario
-from harness import main
-from labcase import LabCase
-from labfiler import ONE_NODE
-from labkit import filer, web
+from tests.lab.labkit import filer, web
+from tests.lib.browser import needs_browser, run_scenario
+from tests.lib.harness import main
+from tests.lib.labcase import LabCase
+from tests.lib.labfiler import ONE_NODE
 
 
 @needs_browser

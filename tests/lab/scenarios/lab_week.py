@@ -2,13 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A LUN's life in the browser, on two nodes with a SAN and NFS. The story is web/tests/lab-week.test.ts."""
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from browser import needs_browser, run_scenario
-from harness import main
-from labcase import LabCase
-from labkit import web
+from tests.lab.labkit import web
+from tests.lib.browser import needs_browser, run_scenario
+from tests.lib.harness import main
+from tests.lib.labcase import LabCase
 
 ADMIN = "admin@pve"
 PASSWORD = os.urandom(8).hex()

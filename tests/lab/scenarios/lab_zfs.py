@@ -3,17 +3,15 @@
 """The type zfs against a server with OpenZFS, LIO and sshd, over two portals."""
 import json
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from browser import needs_browser, run_scenario
-from harness import main, wait_until
-from labcase import LabCase
-from labguest import Guest
-from labkit import node, web
-from laboracle import Oracle, finds
-from labtarget import STOP_MULTIPATHD
-from labzfs import DISK, FAULTS, SLOW, ZfsStory
+from tests.lab.labkit import node, web
+from tests.lib.browser import needs_browser, run_scenario
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import Guest
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.labtarget import STOP_MULTIPATHD
+from tests.lib.labzfs import DISK, FAULTS, SLOW, ZfsStory
 
 TARGET, KEYS = "iqn.2026-01.lab.test:zfs", "/etc/pve/priv/zfs"
 GROUP, DEVICE = f"/iscsi/{TARGET}/tpg1", "/dev/storaged/iscsi/tank/vm-100-disk-0"

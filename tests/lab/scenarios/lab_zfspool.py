@@ -2,16 +2,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The type zfspool on OpenZFS. The pool is a mirror of two devices that can fail and stand still."""
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from browser import needs_browser, run_scenario
-from harness import main, wait_until
-from labcase import LabCase
-from labguest import Guest
-from labkit import cluster, web
-from laboracle import Oracle, finds
-from labzfs import DISK, FAULTS, SLOW, ZfsStory
+from tests.lab.labkit import cluster, web
+from tests.lib.browser import needs_browser, run_scenario
+from tests.lib.harness import main, wait_until
+from tests.lib.labcase import LabCase
+from tests.lib.labguest import Guest
+from tests.lib.laboracle import Oracle, finds
+from tests.lib.labzfs import DISK, FAULTS, SLOW, ZfsStory
 
 LEGS = "for d in vdb vdc; do dmsetup create $d --table \"0 2097152 linear /dev/$d 0\"; done"
 ROOT, ROOT_DIR = "tank:subvol-200-disk-0", "/tank/data/subvol-200-disk-0"

@@ -4,13 +4,11 @@
 import concurrent.futures
 import os
 import re
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from accounts import PASSWORD, AccessTest, append
-from harness import BUILD, REPO, main, run, wait_until
-from https import Https
+from tests.lib import openapi
+from tests.lib.accounts import PASSWORD, AccessTest, append
+from tests.lib.harness import BUILD, REPO, main, run, wait_until
+from tests.lib.https import Https
 
 BACKUP = "st:backup/vzdump-qemu-{}-2020_01_0{}-10_00_00.vma"
 

@@ -3,14 +3,12 @@
 """Access control on two nodes with Corosync and clusterfs."""
 import os
 import signal
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from accounts import append
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import main, run, wait_until
-from https import Https
+from tests.lib.accounts import append
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import main, run, wait_until
+from tests.lib.https import Https
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

@@ -4,13 +4,11 @@
 import os
 import re
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from accounts import AccessTest, append
-from harness import main, wait_until
-from qemuguest import QEMU, write_conf
+from tests.lib.accounts import AccessTest, append
+from tests.lib.harness import main, wait_until
+from tests.lib.qemuguest import QEMU, write_conf
 
 ISO, SNIPPET = "own:iso/a.iso", "own:snippets/hook.sh"
 BACKUP = "own:backup/vzdump-qemu-100-2026_01_01-10_00_00.vma"

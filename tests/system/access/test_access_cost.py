@@ -2,15 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Cost follows the work: CPU time grows with the size of the files, and memory with that of the answer."""
 import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from accounts import SECRET, AccessTest
-from harness import IS_ASAN, main
-from https import Https
-from logins import write
-from ranged import RangedDirectory
+from tests.lib.accounts import SECRET, AccessTest
+from tests.lib.harness import IS_ASAN, main
+from tests.lib.https import Https
+from tests.lib.logins import write
+from tests.lib.ranged import RangedDirectory
 
 
 def users(n, realm="pve"):

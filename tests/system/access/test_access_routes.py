@@ -5,16 +5,14 @@ import itertools
 import json
 import os
 import re
-import sys
 import urllib.parse
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from accounts import SECRET, AccessTest, append
-from harness import main, wait_until
-from https import Https
-from monitoring import run_round
-from sse import Listener
+from tests.lib.accounts import SECRET, AccessTest, append
+from tests.lib.harness import main, wait_until
+from tests.lib.https import Https
+from tests.lib.monitoring import run_round
+from tests.lib.sse import Listener
 
 VALUES = {"node": "n1", "storage": "st", "volume": "st:100/vm-100-disk-0.raw", "userid": "other@pve", "realm": "pve", "path": "/",
           "upid": "UPID:n1:00000001:00000001:00000001:imgdel:st:other@pve:", "password": "long enough"}

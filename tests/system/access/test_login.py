@@ -6,17 +6,15 @@ import os
 import re
 import shutil
 import signal
-import sys
 import time
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import REPO, main, needs_program, needs_root, start_time, wait_until
-from https import Https
-from logins import HASH, PASSWORD, SANDBOX, SECRET, LoginTest, attempt, failures, read, verifiers, write, write_users
+from tests.lib import openapi
+from tests.lib.harness import REPO, main, needs_program, needs_root, start_time, wait_until
+from tests.lib.https import Https
+from tests.lib.logins import HASH, PASSWORD, SANDBOX, SECRET, LoginTest, attempt, failures, read, verifiers, write, write_users
 
 KEYS = "priv/storaged/ticket.keys"
 BAD_TICKET = "permission denied - invalid PVE ticket"

@@ -3,14 +3,12 @@
 """Logins on several nodes with clusterfs: one key for all, and a node without quorum."""
 import os
 import signal
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import main, wait_until
-from logins import KEY, PASSWORD, LoginChecks, attempt, read, totp, write, write_users
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import main, wait_until
+from tests.lib.logins import KEY, PASSWORD, LoginChecks, attempt, read, totp, write, write_users
 
 KEYS = "priv/storaged/ticket.keys"
 

@@ -1,14 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A ticket belongs to a person, not to a name: it ends with the user, whoever changes the files."""
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, run, wait_until
-from https import Https
-from logins import PASSWORD, LoginTest, attempt, read, write, write_users
+from tests.lib.harness import main, run, wait_until
+from tests.lib.https import Https
+from tests.lib.logins import PASSWORD, LoginTest, attempt, read, write, write_users
 
 SESSIONS, ENDED = "priv/storaged/sessions", "since this login"
 

@@ -4,14 +4,12 @@
 import os
 import socket
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import die_with_parent, main, needs_program, run, wait_until
-from logins import PASSWORD, SANDBOX, LoginTest, read, write, write_users
-from ranged import RangedDirectory
+from tests.lib import openapi
+from tests.lib.harness import die_with_parent, main, needs_program, run, wait_until
+from tests.lib.logins import PASSWORD, SANDBOX, LoginTest, read, write, write_users
+from tests.lib.ranged import RangedDirectory
 
 BASE = "dc=example,dc=test"
 OFFICE = {"realm": "office", "type": "ldap", "server1": "127.0.0.1", "base_dn": BASE, "user_attr": "uid"}

@@ -6,15 +6,13 @@ import hmac
 import json
 import os
 import subprocess
-import sys
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import BUILD, DEADLINE, main
-from https import Https
-from logins import KEY, PASSWORD, URI, LoginTest, attempt, failures, read, totp, write, write_users
+from tests.lib import openapi
+from tests.lib.harness import BUILD, DEADLINE, main
+from tests.lib.https import Https
+from tests.lib.logins import KEY, PASSWORD, URI, LoginTest, attempt, failures, read, totp, write, write_users
 
 FILE = "priv/tfa.cfg"
 WEBAUTHN = {"id": "w", "description": "stick", "created": 1, "entry": {"cred_id": [1, 2], "cred": {"key": {"EC_EC2": {"x": [3]}}}, "counter": 7}}

@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Plugin actions (operations other than those on volumes): declaration, listing, validation and execution."""
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main
+
+from tests.lib.harness import DaemonTest, main
 
 BASE = "/nodes/localhost/actions"
 

@@ -8,10 +8,9 @@ import os
 import pwd
 import socket
 import struct
-import sys
 import termios
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, DEADLINE, DaemonTest, MiB, UnixConnection, main, needs_root, run, wait_until
+
+from tests.lib.harness import BUILD, DEADLINE, DaemonTest, MiB, UnixConnection, main, needs_root, run, wait_until
 
 
 class Envelope(DaemonTest):

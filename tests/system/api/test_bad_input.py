@@ -3,10 +3,9 @@
 """Invalid input: the API refuses it with a 4xx that names the parameter, pvesm exits with 2, and nothing changes."""
 import os
 import subprocess
-import sys
 import urllib.parse
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main
+
+from tests.lib.harness import DaemonTest, MiB, main
 
 LONG = "a" * 4096
 

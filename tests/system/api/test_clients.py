@@ -10,11 +10,10 @@ import urllib.parse
 
 import proxmoxer
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from accounts import SECRET, account
-from cluster import ClusterTest
-from harness import DEADLINE, REPO, DaemonTest, MiB, main, needs_program, run, wait_until
-from https import HTTPS_ARGS, Https
+from tests.lib.accounts import SECRET, account
+from tests.lib.cluster import ClusterTest
+from tests.lib.harness import DEADLINE, REPO, DaemonTest, MiB, main, needs_program, run, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
 
 CLIENTS = os.path.join(REPO, "tests/clients")
 PASSWORD = "päss word+&;=1"

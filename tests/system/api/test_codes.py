@@ -4,11 +4,9 @@
 import json
 import os
 import re
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main
-from sentences import TOP, join_formats, literals, sources
+from tests.lib.harness import DaemonTest, main
+from tests.lib.sentences import TOP, join_formats, literals, sources
 
 # Sentences that the source puts together, by the parts of them that it has.
 ASSEMBLED = {

@@ -3,13 +3,11 @@
 """What the API adds for the web interface: guests, the age of problems, revisions, the objects of tasks."""
 import os
 import socket
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import DaemonTest, MiB, main, wait_until
-from https import HTTPS_ARGS, Https
+from tests.lib import openapi
+from tests.lib.harness import DaemonTest, MiB, main, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
 
 WEB = {"vmid": 100, "name": "web", "node": "n1", "type": "qemu"}
 

@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """HTTP on the HTTPS port, as the clients of Proxmox VE expect it."""
 import gzip
-import os
 import pathlib
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main
-from https import Https, HttpsTest, add_token
+from tests.lib.harness import main
+from tests.lib.https import Https, HttpsTest, add_token
 
 JSON = "application/json;charset=UTF-8"
 

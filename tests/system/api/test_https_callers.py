@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Callers behind a reverse proxy, and the rate limits for each address."""
 import itertools
-import os
 import ssl
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, DEADLINE, main, run, wait_until
-from https import HTTPS_ARGS, Https, HttpsTest
+from tests.lib.harness import BUILD, DEADLINE, main, run, wait_until
+from tests.lib.https import HTTPS_ARGS, Https, HttpsTest
 
 PROXY, STRANGER = "127.0.1.1", "127.0.0.2"
 TOO_MANY = "too many invalid API tokens"

@@ -7,11 +7,10 @@ import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import MiB, main, run, tmpfs, wait_until
-from https import FORM_TYPE, Https, add_token, form_around
-from release import first_release
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import MiB, main, run, tmpfs, wait_until
+from tests.lib.https import FORM_TYPE, Https, add_token, form_around
+from tests.lib.release import first_release
 
 # A slow handshake and an endless header for the port between nodes. Ends when the daemon has closed both.
 UNRULY = r"""

@@ -3,11 +3,9 @@
 """The files of the web interface on the HTTPS port."""
 import os
 import pathlib
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main
-from https import HTTPS_ARGS, Https
+from tests.lib.harness import DaemonTest, main
+from tests.lib.https import HTTPS_ARGS, Https
 
 INDEX = b"<!DOCTYPE html>index"
 

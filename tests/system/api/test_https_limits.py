@@ -6,12 +6,10 @@ import os
 import resource
 import select
 import ssl
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import IS_ASAN, KiB, MiB, main, wait_until
-from https import Https, HttpsTest
-from logins import HASH, PASSWORD, write
+from tests.lib.harness import IS_ASAN, KiB, MiB, main, wait_until
+from tests.lib.https import Https, HttpsTest
+from tests.lib.logins import HASH, PASSWORD, write
 
 GET = b"GET /api2/json/version HTTP/1.1\r\nHost: n1\r\n"
 

@@ -6,12 +6,10 @@ import os
 import pathlib
 import socket
 import ssl
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, DaemonTest, main, run, tree, wait_until
-from https import HTTPS_ARGS, Https
+from tests.lib.harness import BUILD, REPO, DaemonTest, main, run, tree, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
 
 
 def fingerprint(client):

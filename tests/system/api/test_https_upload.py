@@ -10,13 +10,11 @@ import pathlib
 import select
 import signal
 import socket
-import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import IS_ASAN, GiB, KiB, MiB, main, wait_until
-from https import FORM_TYPE, HTTPS_ARGS, Https, HttpsTest, add_token, form_around
-from release import first_release
+from tests.lib.harness import IS_ASAN, GiB, KiB, MiB, main, wait_until
+from tests.lib.https import FORM_TYPE, HTTPS_ARGS, Https, HttpsTest, add_token, form_around
+from tests.lib.release import first_release
 
 ISO = {"content": "iso"}
 DATA = os.urandom(MiB)

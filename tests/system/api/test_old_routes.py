@@ -4,15 +4,12 @@
 import copy
 import json
 import lzma
-import os
 import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import main
-from samples import DATA
+from tests.lib import openapi
+from tests.lib.harness import main
+from tests.lib.samples import DATA
 
 # The document of 0.2.0 called this field a boolean, but its daemon sent 0 or 1, as today's does.
 MISTAKES = {"0.2.0": [f"{route}: answer.data[].repairable has another type"

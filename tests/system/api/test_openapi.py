@@ -9,13 +9,10 @@ import random
 import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools", "openapi"))
-import notation
-import openapi
-from accounts import account
-from harness import BUILD, REPO, DaemonTest, main, run
-from https import HTTPS_ARGS
+from tests.lib import notation, openapi
+from tests.lib.accounts import account
+from tests.lib.harness import BUILD, REPO, DaemonTest, main, run
+from tests.lib.https import HTTPS_ARGS
 
 ANSWERS = pathlib.Path(REPO, "storaged")
 VALIDATOR = os.path.join(REPO, "tests/clients/node_modules/.bin/validate-api")

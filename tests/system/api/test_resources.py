@@ -5,16 +5,14 @@ import json
 import os
 import pathlib
 import signal
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from accounts import account
-from cluster import ClusterTest, cluster_is_possible
-from harness import DaemonTest, MiB, main, run, wait_until
-from https import FORM_TYPE, HTTPS_ARGS, Https, form_around
-from release import first_release, previous_release
+from tests.lib import openapi
+from tests.lib.accounts import account
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import DaemonTest, MiB, main, run, wait_until
+from tests.lib.https import FORM_TYPE, HTTPS_ARGS, Https, form_around
+from tests.lib.release import first_release, previous_release
 
 
 def resources(client, **params):

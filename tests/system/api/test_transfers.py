@@ -10,16 +10,14 @@ import os
 import pathlib
 import socket
 import ssl
-import sys
 import threading
 import time
 import urllib.parse
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from accounts import account
-from harness import DEADLINE, DaemonTest, MiB, main, needs_root, qemu_write, run, tmpfs, wait_until
-from https import FORM_TYPE, HTTPS_ARGS, form_around
+from tests.lib import openapi
+from tests.lib.accounts import account
+from tests.lib.harness import DEADLINE, DaemonTest, MiB, main, needs_root, qemu_write, run, tmpfs, wait_until
+from tests.lib.https import FORM_TYPE, HTTPS_ARGS, form_around
 
 DATA = os.urandom(2 * MiB + 77)
 FILE = {"content": "iso", "filename": "a.iso"}

@@ -1,14 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Which guests have a volume, and a removal that respects them."""
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from accounts import AccessTest
-from harness import main
-from qemuguest import write_conf
+from tests.lib import openapi
+from tests.lib.accounts import AccessTest
+from tests.lib.harness import main
+from tests.lib.qemuguest import write_conf
 
 
 class Uses(AccessTest):

@@ -4,12 +4,10 @@
 import io
 import os
 import shutil
-import sys
 import tarfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import NODE, DaemonTest, main, needs_root, run, tmpfs, wait_until  # noqa: E402
+from tests.lib.harness import NODE, DaemonTest, main, needs_root, run, tmpfs, wait_until
 
 OURS = "priv/storaged/"
 

@@ -4,13 +4,12 @@
 of pools."""
 import json
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from ceph import CephTest, ceph
-from harness import main, wait_until
-from monitoring import Inbox
-from sse import Listener
+
+from tests.lib import openapi
+from tests.lib.ceph import CephTest, ceph
+from tests.lib.harness import main, wait_until
+from tests.lib.monitoring import Inbox
+from tests.lib.sse import Listener
 
 MONHOST = "127.0.0.1"
 CODE = "POOL_APP_NOT_ENABLED"

@@ -2,11 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Quotas, dead addresses in monhost and a directory that was replaced, on a real Ceph cluster."""
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephFsTest
-from harness import MiB, main, run, wait_until
+from tests.lib.ceph import CephFsTest
+from tests.lib.harness import MiB, main, run, wait_until
 
 DEAD = [f"127.0.0.{n}" for n in range(20, 29)]  # nothing listens there in the cluster's network namespace
 

@@ -7,13 +7,11 @@ import hashlib
 import json
 import os
 import signal
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import harness
-from ceph import CephFsTest, ceph, mds_key
-from harness import BUILD, GiB, main, run, wait_until
+from tests.lib import harness
+from tests.lib.ceph import CephFsTest, ceph, mds_key
+from tests.lib.harness import BUILD, GiB, main, run, wait_until
 
 FAULTS = ["cephfs.alloc.created", "cephfs.alloc.linked", "cephfs.resize.before", "cephfs.free.before", "cephfs.free.unlinked"]
 SOON = 5.0  # what is promised; a busy machine gets BUSY

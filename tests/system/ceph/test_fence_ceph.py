@@ -5,17 +5,15 @@ import errno
 import json
 import os
 import shutil
-import sys
 import time
 from datetime import datetime
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephNodes, mds_key
-from harness import main, wait_until
-from monitoring import Inbox
-from test_rbd_nodes import Writer
+from tests.lib.ceph import CephNodes, mds_key
+from tests.lib.harness import main, wait_until
+from tests.lib.monitoring import Inbox
+from tests.system.ceph.test_rbd_nodes import Writer
 
 ENTRY = "10.77.1.2:0/0"
 

@@ -3,11 +3,9 @@
 """The rbd storage on a real Ceph cluster."""
 import json
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephTest
-from harness import BUILD, GiB, MiB, main, wait_until
+from tests.lib.ceph import CephTest
+from tests.lib.harness import BUILD, GiB, MiB, main, wait_until
 
 # Where a worker is killed by the contract suite: between two steps that change something.
 FAULTS = ["rbd.alloc.before", "rbd.alloc.created", "rbd.resize.before", "rbd.free.checked", "rbd.free.renamed"]

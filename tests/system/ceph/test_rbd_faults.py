@@ -8,12 +8,10 @@ import fcntl
 import json
 import os
 import pathlib
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import SCALE, CephTest, ceph, scaled
-from harness import MiB, main, run, wait_until
+from tests.lib.ceph import SCALE, CephTest, ceph, scaled
+from tests.lib.harness import MiB, main, run, wait_until
 
 SOON = 5.0          # what is promised
 CHANGE = 30.0       # the same for a change that has begun

@@ -6,12 +6,10 @@ import json
 import os
 import pathlib
 import signal
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephTest, ceph
-from harness import MiB, main, wait_until
-from qemuguest import write_conf
+from tests.lib.ceph import CephTest, ceph
+from tests.lib.harness import MiB, main, wait_until
+from tests.lib.qemuguest import write_conf
 
 DAYS = 86400
 

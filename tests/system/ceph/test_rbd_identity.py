@@ -9,14 +9,12 @@ import ctypes
 import os
 import shutil
 import socket
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import PRELUDE, Lab, ceph
-from cluster import ClusterTest, Node, cluster_is_possible
-from harness import REPO, main, run, wait_until
+from tests.lib.ceph import PRELUDE, Lab, ceph
+from tests.lib.cluster import ClusterTest, Node, cluster_is_possible
+from tests.lib.harness import REPO, main, run, wait_until
 
 CLONE_NEWUTS = 0x04000000
 IMPORT = """

@@ -6,12 +6,10 @@ import json
 import os
 import re
 import struct
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephTest, ceph
-from harness import main, needs_program, wait_until
+from tests.lib.ceph import CephTest, ceph
+from tests.lib.harness import main, needs_program, wait_until
 
 
 @needs_program("qemu-img")

@@ -2,15 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The rbd storage on a cluster of three monitors: one lost, the quorum lost and found; OSDs on disk, daemons killed."""
 import http.client
-import os
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import SCALE, ceph, scaled
-from harness import MiB, main, wait_until
-from test_rbd_faults import FaultCase
+from tests.lib.ceph import SCALE, ceph, scaled
+from tests.lib.harness import MiB, main, wait_until
+from tests.system.ceph.test_rbd_faults import FaultCase
 
 
 class ThreeMonitors(FaultCase):

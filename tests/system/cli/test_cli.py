@@ -6,10 +6,9 @@ import re
 import shutil
 import struct
 import subprocess
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import debs  # noqa: E402
-from harness import BUILD, DaemonTest, MiB, main, qemu_img_info, qemu_reads, qemu_write, run
+
+from tests.lib import debs
+from tests.lib.harness import BUILD, DaemonTest, MiB, main, qemu_img_info, qemu_reads, qemu_write, run
 
 
 class Verbs(DaemonTest):

@@ -11,9 +11,9 @@ import sys
 import termios
 import time
 import unicodedata
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, DaemonTest, main, run
-from logins import totp
+
+from tests.lib.harness import BUILD, REPO, DaemonTest, main, run
+from tests.lib.logins import totp
 
 DISK = "st:100/vm-100-disk-0.qcow2"
 
@@ -277,7 +277,7 @@ class People(DaemonTest):
     def test_lab_run_ends_while_its_input_is_open(self):
         script = """if True:
             import socket, threading
-            from labkit import agent
+            from tests.lab.labkit import agent
             ours, node = socket.socketpair()
             sender = threading.Thread(target=agent._send_input, args=(ours, agent.own_input()), daemon=True)
             sender.start()

@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What pvesm prints, column by column: scripts out there cut these tables by position."""
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main, needs_root, tmpfs
+
+from tests.lib.harness import DaemonTest, MiB, main, needs_root, tmpfs
 
 STATUS_ROW = "{:<%d} {:>10} {:>10} {:>15} {:>15} {:>15} {:>8}"
 STATUS_WORDS = ("Name", "Type", "Status", "Total (KiB)", "Used (KiB)", "Available (KiB)", "%")

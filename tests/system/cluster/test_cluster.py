@@ -6,13 +6,11 @@ import os
 import signal
 import socket
 import subprocess
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible, timed
-from harness import IS_ASAN, DaemonTest, main, run, wait_until
+from tests.lib.cluster import ClusterTest, cluster_is_possible, timed
+from tests.lib.harness import IS_ASAN, DaemonTest, main, run, wait_until
 
 GROWTH_MB = 1.5 if not IS_ASAN else 10000  # the size itself depends on the libraries of the release: test_daemon.py bounds it
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")

@@ -3,13 +3,11 @@
 """Three nodes with shared storages: changes apply everywhere, all nodes reach the same storage, the doctor."""
 import os
 import signal
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import main, wait_until
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import main, wait_until
 
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 

@@ -5,13 +5,11 @@ import itertools
 import os
 import socket
 import struct
-import sys
 import threading
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import IS_ASAN, MiB, main, wait_until
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import IS_ASAN, MiB, main, wait_until
 
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 SIZE = 24 * MiB

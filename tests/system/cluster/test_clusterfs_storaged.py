@@ -6,14 +6,12 @@ import concurrent.futures
 import os
 import shutil
 import signal
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import Witness, timed
-from clusterfs import ClusterfsTest, FsNode, clusterfs_is_possible
-from harness import IS_ASAN, is_stopped, main, run, trace_idle, wait_until
+from tests.lib.cluster import Witness, timed
+from tests.lib.clusterfs import ClusterfsTest, FsNode, clusterfs_is_possible
+from tests.lib.harness import IS_ASAN, is_stopped, main, run, trace_idle, wait_until
 
 MEASURES = 6  # windows of silence that are tried for: what joining nodes tell each other comes to an end
 SOON = 10.0  # a second is promised, on a machine without other work; what it took is told

@@ -3,13 +3,12 @@
 """Cluster locks between nodes, and between storaged and other programs that make directories in priv/lock."""
 import concurrent.futures
 import os
-import sys
 import threading
 import time
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import DaemonTest, main, wait_until
+
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import DaemonTest, main, wait_until
 
 ALLOCS = 200
 

@@ -3,15 +3,12 @@
 """Work on one guest does not depend on how many others there are, and what is kept in memory follows every change."""
 import hashlib
 import json
-import os
 import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import clusterfs_is_possible
-from harness import main, wait_until
-from populated import Populated, disks
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import main, wait_until
+from tests.lib.populated import Populated, disks
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, corosync and /dev/fuse")

@@ -7,9 +7,9 @@ import subprocess
 import sys
 import unittest
 from pathlib import Path
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import main, run, wait_until
+
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import main, run, wait_until
 
 LISTENER = "import select, socket; s = socket.create_server(('', 21064)); print(flush=True); input(); print(len(select.select([s], [], [], 0)[0]))"
 

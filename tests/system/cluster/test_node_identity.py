@@ -10,10 +10,9 @@ import threading
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import CONF, NODE, ClusterTest, cluster_is_possible, timed
-from harness import IS_ASAN, main, run, wait_until
-from release import first_release
+from tests.lib.cluster import CONF, NODE, ClusterTest, cluster_is_possible, timed
+from tests.lib.harness import IS_ASAN, main, run, wait_until
+from tests.lib.release import first_release
 
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 

@@ -4,13 +4,11 @@
 A node whose release is not known is in nobody's way."""
 import concurrent.futures
 import os
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import BUILD, main, wait_until
-from release import ReleaseNode, previous_release, release
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import BUILD, main, wait_until
+from tests.lib.release import ReleaseNode, previous_release, release
 
 NAME = "100/vm-100-disk-0.qcow2"
 VOLUME = "pool:" + NAME

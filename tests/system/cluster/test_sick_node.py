@@ -4,14 +4,12 @@
 import os
 import pathlib
 import signal
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import clusterfs_is_possible
-from harness import is_stopped, main, wait_until
-from populated import Populated, disks
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import is_stopped, main, wait_until
+from tests.lib.populated import Populated, disks
 
 NO_TIMEOUT = 20  # seconds: less than any wait for a lock or a node. tests/bench/scale_figures.py measures the times
 

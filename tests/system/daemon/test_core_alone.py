@@ -3,10 +3,8 @@
 """The core runs without any module."""
 import os
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, DaemonTest, main
+from tests.lib.harness import BUILD, DaemonTest, main
 
 
 class CoreAlone(DaemonTest):

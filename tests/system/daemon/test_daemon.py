@@ -9,10 +9,9 @@ import signal
 import socket
 import stat
 import subprocess
-import sys
 import time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, DEADLINE, IS_ASAN, DaemonTest, main, run, trace_idle, wait_until
+
+from tests.lib.harness import BUILD, DEADLINE, IS_ASAN, DaemonTest, main, run, trace_idle, wait_until
 
 MEASURES = 4  # windows of silence that are tried for: what the last request set going comes to an end
 

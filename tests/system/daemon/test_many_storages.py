@@ -7,12 +7,11 @@ import glob
 import os
 import shutil
 import signal
-import sys
 import time
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from hangfs import HangFs
-from harness import BUILD, DaemonTest, MiB, children_of, main, needs_root, tmpfs, wait_until
+
+from tests.lib.hangfs import HangFs
+from tests.lib.harness import BUILD, DaemonTest, MiB, children_of, main, needs_root, tmpfs, wait_until
 
 POOL_SIZE = 8  # storaged/host/shared-pool.c
 

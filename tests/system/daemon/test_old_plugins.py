@@ -3,12 +3,10 @@
 """A plugin that was compiled for an earlier release works in today's daemon. Each release's own `dir` plugin is the example."""
 import json
 import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main, qemu_img_info, run
-from release import release
+from tests.lib.harness import DaemonTest, MiB, main, qemu_img_info, run
+from tests.lib.release import release
 
 VOLUME = "old:100/vm-100-disk-0.qcow2"
 

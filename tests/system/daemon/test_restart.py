@@ -8,14 +8,12 @@ import shutil
 import socket
 import struct
 import subprocess
-import sys
 import threading
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import BUILD, DEADLINE, REPO, Daemon, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, tree, wait_until
-from release import first_release
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import BUILD, DEADLINE, REPO, Daemon, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, tree, wait_until
+from tests.lib.release import first_release
 
 PATIENT = ("--stop-timeout", "600")
 QUIESCED = "no longer accepting local connections"

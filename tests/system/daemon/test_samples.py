@@ -5,12 +5,10 @@ import contextlib
 import json
 import os
 import pathlib
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, needs_root, run, wait_until
-from recordkinds import PROGRAM, all_kinds, find_records, kinds_of
-from samples import DATA, build_clock, contains, opened, stored_root_of
+from tests.lib.harness import DaemonTest, main, needs_root, run, wait_until
+from tests.lib.recordkinds import PROGRAM, all_kinds, find_records, kinds_of
+from tests.lib.samples import DATA, build_clock, contains, opened, stored_root_of
 
 
 @needs_root()

@@ -8,13 +8,11 @@ import re
 import shutil
 import stat
 import subprocess
-import sys
 import threading
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import HANDED, ClusterfsTest, FsNode, clusterfs_is_possible
-from harness import BUILD, DaemonTest, as_unit, children_of, main, needs_program, needs_root, run, wait_until
+from tests.lib.clusterfs import HANDED, ClusterfsTest, FsNode, clusterfs_is_possible
+from tests.lib.harness import BUILD, DaemonTest, as_unit, children_of, main, needs_program, needs_root, run, wait_until
 
 
 def status_of(pid):

@@ -3,16 +3,14 @@
 """Two nodes start from the disks of two nodes of an earlier release whose power had failed (tests/upgrade/record): its database, tasks,
 leases, ticket, certificates, locks and journal are understood."""
 import os
-import sys
 import time
 import unittest
 import uuid
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import MiB, REPO, main, run, wait_until
-from recordkinds import version
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import MiB, REPO, main, run, wait_until
+from tests.lib.recordkinds import version
 
 DATA = os.path.join(REPO, "tests/data/state")
 POOL = "/run/pool"  # as it was there: /run is the test's own

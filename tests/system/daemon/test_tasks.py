@@ -6,11 +6,10 @@ import os
 import signal
 import socket
 import struct
-import sys
 import threading
 import time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, UnixConnection, main, wait_until
+
+from tests.lib.harness import DaemonTest, MiB, UnixConnection, main, wait_until
 
 UPID = r"^UPID:n1:[0-9A-F]{8}:[0-9A-F]{8,9}:[0-9A-F]{8}:[a-z]+:[^:]*:root@pam:$"
 

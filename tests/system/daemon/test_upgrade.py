@@ -5,13 +5,11 @@ new ones, each time a whole cluster."""
 import concurrent.futures
 import itertools
 import os
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import BUILD, main, wait_until
-from release import ReleaseNode, previous_release
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import BUILD, main, wait_until
+from tests.lib.release import ReleaseNode, previous_release
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

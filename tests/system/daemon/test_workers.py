@@ -7,11 +7,10 @@ import os
 import pathlib
 import signal
 import statistics
-import sys
 import threading
 import time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, DEADLINE, DaemonTest, children_of, main, run, start_time, wait_until
+
+from tests.lib.harness import BUILD, DEADLINE, DaemonTest, children_of, main, run, start_time, wait_until
 
 FAILED = tuple(range(400, 600))
 

@@ -13,15 +13,13 @@ import shutil
 import signal
 import socket
 import struct
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from hangfs import ForgetfulFs, HangFs
-from harness import DaemonTest, KiB, is_stopped, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
-from qemuguest import QemuGuest, counts, damage, write_conf
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.hangfs import ForgetfulFs, HangFs
+from tests.lib.harness import DaemonTest, KiB, is_stopped, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
+from tests.lib.qemuguest import QemuGuest, counts, damage, write_conf
 
 PATIENCE = 240
 

@@ -4,14 +4,12 @@
 import json
 import os
 import signal
-import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from fencecase import SERVER
-from hacase import HaCase
-from harness import REPO, main, needs_program, run
+from tests.lib.fencecase import SERVER
+from tests.lib.hacase import HaCase
+from tests.lib.harness import REPO, main, needs_program, run
 
 
 @needs_program("ganesha.nfsd")

@@ -8,13 +8,11 @@ import ast
 import itertools
 import json
 import os
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, needs_program, run
+from tests.lib.harness import REPO, main, needs_program, run
 
 KNFSD = """set -e; cd "$1"; shift
 cp /etc/ld.so.cache etc; mount --bind etc /etc; mount -t tmpfs none /var/lib; mkdir /var/lib/nfs

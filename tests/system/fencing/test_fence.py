@@ -4,12 +4,10 @@
 import os
 import re
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from fencecase import FenceCase
-from harness import BUILD, REPO, main, run, wait_until
+from tests.lib.fencecase import FenceCase
+from tests.lib.harness import BUILD, REPO, main, run, wait_until
 
 
 class Fence(FenceCase):

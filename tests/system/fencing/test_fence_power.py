@@ -2,14 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Fence devices, with the real fence_ipmilan and a simulated BMC."""
 import json
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from bmc import ADDRESS, PASSWORD, Bmc
-from hacase import HaCase
-from harness import main, needs_program
+from tests.lib.bmc import ADDRESS, PASSWORD, Bmc
+from tests.lib.hacase import HaCase
+from tests.lib.harness import main, needs_program
 
 
 @needs_program("fence_ipmilan")

@@ -2,14 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A recorded fence is compared with an export of Ganesha: while it lasts, for later storages, and when it is lifted."""
 import json
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from fencecase import FenceCase
-from harness import REPO, main, run, wait_until
-from monitoring import Inbox
+from tests.lib.fencecase import FenceCase
+from tests.lib.harness import REPO, main, run, wait_until
+from tests.lib.monitoring import Inbox
 
 
 class Recheck(FenceCase):

@@ -5,16 +5,14 @@ import json
 import os
 import re
 import signal
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, Witness, cluster_is_possible
-from fencecase import FenceCase
-from harness import main, needs_program, run, wait_until
-from monitoring import Inbox
-from qemuguest import QemuGuest, write_conf
+from tests.lib.cluster import ClusterTest, Witness, cluster_is_possible
+from tests.lib.fencecase import FenceCase
+from tests.lib.harness import main, needs_program, run, wait_until
+from tests.lib.monitoring import Inbox
+from tests.lib.qemuguest import QemuGuest, write_conf
 
 
 class Watchdog(FenceCase):

@@ -3,13 +3,11 @@
 """What a takeover waits for: the locks of a dead node, storages that fence at once, and proof that it can't write."""
 import json
 import os
-import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from fencecase import FenceCase
-from harness import main, run, wait_until
+from tests.lib.fencecase import FenceCase
+from tests.lib.harness import main, run, wait_until
 
 
 class Takeover(FenceCase):

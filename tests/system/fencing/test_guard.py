@@ -13,10 +13,9 @@ import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from guardcall import call, now
-from harness import BUILD, IS_ASAN, REPO, die_with_parent, main, run, wait_until
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.guardcall import call, now
+from tests.lib.harness import BUILD, IS_ASAN, REPO, die_with_parent, main, run, wait_until
 
 W = 8
 COUNTER = "import os, sys, time\nf = os.open(sys.argv[1], os.O_WRONLY)\nwhile os.write(f, b'.'): time.sleep(0.05)"

@@ -4,10 +4,9 @@
 import json
 import os
 import socket
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, needs_program, run
-from qemuguest import QemuGuest, counts, write_conf
+
+from tests.lib.harness import DaemonTest, main, needs_program, run
+from tests.lib.qemuguest import QemuGuest, counts, write_conf
 
 
 @needs_program("qemu-system-x86_64")

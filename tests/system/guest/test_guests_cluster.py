@@ -4,12 +4,11 @@
 import os
 import resource
 import shutil
-import sys
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import main, needs_program, run, wait_until
-from qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
+
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import main, needs_program, run, wait_until
+from tests.lib.qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
 
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")

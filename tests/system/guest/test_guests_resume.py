@@ -3,12 +3,11 @@
 """Real QEMU guests that a storage has paused continue when it is back."""
 import os
 import resource
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, needs_program, needs_root, run, wait_until
-from https import HTTPS_ARGS, Https
-from monitoring import Inbox, grant, run_round
-from qemuguest import QemuGuest, StaleTable, counts, damage, small_storage, write_conf
+
+from tests.lib.harness import DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.monitoring import Inbox, grant, run_round
+from tests.lib.qemuguest import QemuGuest, StaleTable, counts, damage, small_storage, write_conf
 
 
 @needs_root()

@@ -9,15 +9,14 @@ import pathlib
 import signal
 import socket
 import subprocess
-import sys
 import time
 import unittest
 import urllib.parse
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from hangfs import CaselessFs, ForgetfulFs, dead_mount
-from harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
-from qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
+
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.hangfs import CaselessFs, ForgetfulFs, dead_mount
+from tests.lib.harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
+from tests.lib.qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
 
 
 def changes(volid):

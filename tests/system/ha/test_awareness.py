@@ -3,13 +3,11 @@
 """Commands that would take a node or a disk away from an HA guest."""
 import json
 import os
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from hacase import HaCase
-from harness import main, run
+from tests.lib.hacase import HaCase
+from tests.lib.harness import main, run
 
 
 class Awareness(HaCase):

@@ -5,13 +5,11 @@ import os
 import re
 import shlex
 import signal
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from hacase import PATIENCE, HaCase
-from harness import BUILD, REPO, main, run, wait_until
+from tests.lib import openapi
+from tests.lib.hacase import PATIENCE, HaCase
+from tests.lib.harness import BUILD, REPO, main, run, wait_until
 
 PAGE = Path(REPO, "docs/ha.md").read_text(encoding="utf-8")
 LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|pvesm) .*", PAGE, re.M)}

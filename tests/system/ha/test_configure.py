@@ -3,13 +3,11 @@
 """What needs no cluster: the files below ha/, the options, privileges, and the doctor beside Proxmox VE."""
 import json
 import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from accounts import AccessTest
-from harness import BUILD, REPO, main, run, wait_until
+from tests.lib import openapi
+from tests.lib.accounts import AccessTest
+from tests.lib.harness import BUILD, REPO, main, run, wait_until
 
 HA = "/cluster/ha"
 RESOURCES = "# ours\nvm: 100\n\tdomain web\n\nvm: 101\n\tstate stopped\n\nunit: db.service\n"

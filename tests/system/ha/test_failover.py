@@ -8,16 +8,14 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from hacase import PATIENCE, HaCase, HaNode, process_state
-from hangfs import FileFs
-from harness import main, run
-from qemuguest import QEMU, counts, numbers
+from tests.lib.hacase import PATIENCE, HaCase, HaNode, process_state
+from tests.lib.hangfs import FileFs
+from tests.lib.harness import main, run
+from tests.lib.qemuguest import QEMU, counts, numbers
 
 
 class Case(HaCase):

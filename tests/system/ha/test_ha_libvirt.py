@@ -10,19 +10,17 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 import zlib
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from hacase import process_state
-from halibvirt import LibvirtCase
-from hangfs import HangFs
-from harness import REPO, main, needs_program, run
-from qemuguest import counts
+from tests.lib.hacase import process_state
+from tests.lib.halibvirt import LibvirtCase
+from tests.lib.hangfs import HangFs
+from tests.lib.harness import REPO, main, needs_program, run
+from tests.lib.qemuguest import counts
 
 
 class Libvirt(LibvirtCase):

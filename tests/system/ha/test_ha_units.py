@@ -5,14 +5,12 @@ import contextlib
 import os
 import re
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from hacase import PATIENCE, HaCase, HaNode
-from harness import BUILD, REPO, die_with_parent, main, run, wait_until
-from qemuguest import QEMU
+from tests.lib.hacase import PATIENCE, HaCase, HaNode
+from tests.lib.harness import BUILD, REPO, die_with_parent, main, run, wait_until
+from tests.lib.qemuguest import QEMU
 
 SYSTEMD = "/lib/systemd/systemd"
 CGROUPS = next((Path(p) for p in ("/sys/fs/cgroup/unified", "/sys/fs/cgroup") if os.access(p + "/cgroup.controllers", os.F_OK)), None)

@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The manager on real Corosync and clusterfs. The test writes what agents would report, so that it chooses the evidence."""
 import json
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from fencecase import FenceCase
-from harness import main, wait_until
+from tests.lib.fencecase import FenceCase
+from tests.lib.harness import main, wait_until
 
 
 class Manager(FenceCase):

@@ -1,14 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What HA has recorded about a node's death is no proof against a later boot of that node."""
-import os
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from hacase import HaCase
-from harness import main, wait_until
+from tests.lib.hacase import HaCase
+from tests.lib.harness import main, wait_until
 
 
 class OldRecord(HaCase):

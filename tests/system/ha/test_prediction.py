@@ -4,18 +4,16 @@
 import os
 import re
 import shutil
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-import pveha
-from cluster import Witness
-from hacase import HaCase
-from halibvirt import LibvirtCase
-from harness import DaemonTest, main, needs_program, needs_root, run, wait_until
-from qemuguest import counts, write_conf
+from tests.lib import pveha
+from tests.lib.cluster import Witness
+from tests.lib.hacase import HaCase
+from tests.lib.halibvirt import LibvirtCase
+from tests.lib.harness import DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.qemuguest import counts, write_conf
 
 DEBIAN_13 = os.environ.get("DEBIAN13", os.environ.get("STORAGED_LAB_CACHE", "/var/cache/storaged-lab") + "/debian-13")
 

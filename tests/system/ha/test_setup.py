@@ -1,18 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The setups in which high availability is refused, and what the doctor says of those that arise later."""
-import os
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from ceph import MONITOR, start_beside_nodes
-from cluster import ClusterTest, Witness, cluster_is_possible
-from harness import main, needs_program, run, wait_until
-from labkit import ceph
-from release import release
+from tests.lab.labkit import ceph
+from tests.lib import openapi
+from tests.lib.ceph import MONITOR, start_beside_nodes
+from tests.lib.cluster import ClusterTest, Witness, cluster_is_possible
+from tests.lib.harness import main, needs_program, run, wait_until
+from tests.lib.release import release
 
 
 def touch(node, name):

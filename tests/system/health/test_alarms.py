@@ -6,18 +6,16 @@ import contextlib
 import glob
 import os
 import shutil
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from hangfs import HangFs
-from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
-from https import HTTPS_ARGS, Https
-from monitoring import Clock, Inbox, RecordedSan, fill, grant, replace, run_round
-from recorded import FIRST
+from tests.lib import openapi
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.hangfs import HangFs
+from tests.lib.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.monitoring import Clock, Inbox, RecordedSan, fill, grant, replace, run_round
+from tests.lib.recorded import FIRST
 
 LIFE = ["raised", "repeated", "acknowledged", "ended"]
 NO_LOCAL = "dir: local\n\tpath /var/lib/vz\n\tdisable\n\n"  # the disk of this machine may be full

@@ -6,18 +6,16 @@ import resource
 import signal
 import socket
 import struct
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import IS_ASAN, DaemonTest, MiB, main, needs_root, tmpfs, wait_until
-from https import HTTPS_ARGS, Https
-from monitoring import Clock, RecordedSan, grant, memory, replace
-from recorded import FIRST
-from release import ReleaseNode, previous_release
-from sse import Listener
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import IS_ASAN, DaemonTest, MiB, main, needs_root, tmpfs, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.monitoring import Clock, RecordedSan, grant, memory, replace
+from tests.lib.recorded import FIRST
+from tests.lib.release import ReleaseNode, previous_release
+from tests.lib.sse import Listener
 
 
 def listen(test, client, **params):

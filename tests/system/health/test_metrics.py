@@ -7,17 +7,15 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 import time
 
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import IS_ASAN, REPO, DaemonTest, MiB, die_with_parent, main, needs_program, needs_root, run, tmpfs, wait_until
-from https import HTTPS_ARGS, Https
-from monitoring import Clock, Inbox, RecordedSan, fill, grant, memory, replace, run_round
-from recorded import FIRST
+from tests.lib import openapi
+from tests.lib.harness import IS_ASAN, REPO, DaemonTest, MiB, die_with_parent, main, needs_program, needs_root, run, tmpfs, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.monitoring import Clock, Inbox, RecordedSan, fill, grant, memory, replace, run_round
+from tests.lib.recorded import FIRST
 
 DAY = 86400
 NOON = (int(time.time()) // DAY + 1) * DAY + DAY // 2

@@ -10,18 +10,16 @@ import os
 import pathlib
 import socket
 import ssl
-import sys
 import threading
 import warnings
 
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import BUILD, DEADLINE, DaemonTest, main, needs_root, run, wait_until
-from https import HTTPS_ARGS, Https
-from monitoring import Inbox, grant, replace, run_round
+from tests.lib import openapi
+from tests.lib.harness import BUILD, DEADLINE, DaemonTest, main, needs_root, run, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.monitoring import Inbox, grant, replace, run_round
 
 TARGETS = "/cluster/monitor/targets"
 

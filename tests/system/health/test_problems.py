@@ -4,19 +4,16 @@
 import errno
 import os
 import re
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-import sentences
-from cluster import ClusterTest, cluster_is_possible
-from hangfs import HangFs, libc
-from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
-from https import HTTPS_ARGS, Https
-from monitoring import RecordedSan, fill, grant, replace, run_round
-from qemuguest import write_conf
-from recorded import FIRST
+from tests.lib import openapi, sentences
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.hangfs import HangFs, libc
+from tests.lib.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.monitoring import RecordedSan, fill, grant, replace, run_round
+from tests.lib.qemuguest import write_conf
+from tests.lib.recorded import FIRST
 
 NO_LOCAL = "dir: local\n\tpath /var/lib/vz\n\tdisable\n\n"  # the disk of this machine may be full
 

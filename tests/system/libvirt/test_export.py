@@ -6,13 +6,11 @@ import os
 import pathlib
 import re
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import IS_ASAN, DaemonTest, main, run, tmpfs, wait_until
-from libvirtd import PATIENCE, has_libvirt
-from libvirtguest import WithLibvirt
+from tests.lib.harness import IS_ASAN, DaemonTest, main, run, tmpfs, wait_until
+from tests.lib.libvirtd import PATIENCE, has_libvirt
+from tests.lib.libvirtguest import WithLibvirt
 
 
 @unittest.skipUnless(has_libvirt() and not IS_ASAN, "needs libvirtd, and no sanitizer")

@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The rights on a libvirt guest and on its disks belong to its UUID."""
 import json
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from halibvirt import LibvirtCase
-from harness import main, run
+from tests.lib.halibvirt import LibvirtCase
+from tests.lib.harness import main, run
 
 
 class Rights(LibvirtCase):

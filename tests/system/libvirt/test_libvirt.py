@@ -10,18 +10,17 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 import zlib
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from hangfs import LinkFs
-from harness import IS_ASAN, children_of, main, run, wait_until
-from libvirtd import Libvirtd, has_libvirt
-from lockd import Lockd
-from monitoring import Inbox
+
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.hangfs import LinkFs
+from tests.lib.harness import IS_ASAN, children_of, main, run, wait_until
+from tests.lib.libvirtd import Libvirtd, has_libvirt
+from tests.lib.lockd import Lockd
+from tests.lib.monitoring import Inbox
 
 DOMAIN = """<domain type='qemu'>
   <name>web</name>

@@ -4,9 +4,8 @@
 import json
 import os
 import pathlib
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import Daemon, DaemonTest, REPO, main, needs_root, run, wait_until
+
+from tests.lib.harness import Daemon, DaemonTest, REPO, main, needs_root, run, wait_until
 
 XML = """<domain type='kvm' id='1'>
   <name>web</name>

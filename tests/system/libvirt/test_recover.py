@@ -2,14 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """`guest recover` starts a dead node's guest as virt-install has made it, although it was never under HA."""
 import json
-import os
 import shutil
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from halibvirt import LibvirtCase
-from harness import main, wait_until
+from tests.lib.halibvirt import LibvirtCase
+from tests.lib.harness import main, wait_until
 
 
 class Recover(LibvirtCase):

@@ -1,15 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Checked changes of corosync.conf in a running cluster."""
-import os
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from clusterfs import clusterfs_is_possible
-from harness import as_unit, main, run, wait_until
-from machines import Machine, MachinesTest, writing
+from tests.lib import openapi
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import as_unit, main, run, wait_until
+from tests.lib.machines import Machine, MachinesTest, writing
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")

@@ -3,16 +3,14 @@
 """pvecm on fresh machines, with real Corosync and clusterfs. Crashes are in tests/fault/test_join.py."""
 import hashlib
 import os
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from clusterfs import clusterfs_is_possible
-from harness import BUILD, DaemonTest, main, run, wait_until
-from logins import SANDBOX
-from machines import DEBIAN_CONF, MachinesTest, writing
+from tests.lib import openapi
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import BUILD, DaemonTest, main, run, wait_until
+from tests.lib.logins import SANDBOX
+from tests.lib.machines import DEBIAN_CONF, MachinesTest, writing
 
 # As Proxmox VE writes it.
 CREATED = """logging {

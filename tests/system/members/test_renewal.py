@@ -1,16 +1,13 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """When a node is removed, the cluster replaces its keys: also after a crash, and without disturbing anybody."""
-import os
 import re
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import Daemon, main, run, wait_until
-from leaving import OURS, LeavingTest, kill_at
-from logins import attempt, write_users
-from release import first_release
+from tests.lib.harness import Daemon, main, run, wait_until
+from tests.lib.leaving import OURS, LeavingTest, kill_at
+from tests.lib.logins import attempt, write_users
+from tests.lib.release import first_release
 
 
 def remove(at, node):

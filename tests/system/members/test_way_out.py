@@ -2,10 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The removal of storaged-clusterfs, and a new host name."""
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main, run
+from tests.lib.harness import REPO, DaemonTest, main, run
 
 
 class Removal(DaemonTest):

@@ -7,13 +7,13 @@ import re
 import subprocess
 import sys
 import time
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import timed
-from harness import MiB, die_with_parent, main, run, trace_idle, wait_until
-from https import Https
-from libvirtd import PATIENCE
-from migrating import Migrating
-from release import first_release
+
+from tests.lib.cluster import timed
+from tests.lib.harness import MiB, die_with_parent, main, run, trace_idle, wait_until
+from tests.lib.https import Https
+from tests.lib.libvirtd import PATIENCE
+from tests.lib.migrating import Migrating
+from tests.lib.release import first_release
 
 USB = "<hostdev mode='subsystem' type='usb'><source><address bus='9' device='9'/></source></hostdev>"
 

@@ -4,12 +4,11 @@
 import contextlib
 import json
 import os
-import sys
 from pathlib import Path
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, run, wait_until
-from libvirtd import PATIENCE
-from migrating import Migrating
+
+from tests.lib.harness import main, run, wait_until
+from tests.lib.libvirtd import PATIENCE
+from tests.lib.migrating import Migrating
 
 DISK = "<disk type='file'><driver type='{}'/><source file='{}'/><target dev='vd{}'/></disk>"
 

@@ -1,14 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A libvirt guest with a disk on a real Ceph cluster migrates between two nodes."""
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import MONITOR, ceph, start_beside_nodes
-from harness import main, needs_program, wait_until
-from migrating import Migrating
+from tests.lib.ceph import MONITOR, ceph, start_beside_nodes
+from tests.lib.harness import main, needs_program, wait_until
+from tests.lib.migrating import Migrating
 
 
 @needs_program("mmdebstrap")

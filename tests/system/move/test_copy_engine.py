@@ -10,12 +10,10 @@ import random
 import signal
 import struct
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, GiB, MiB, main, needs_program, needs_root, run, wait_until
-from moving import LOG, Moving
-from qemuguest import PATIENCE
+from tests.lib.harness import DaemonTest, GiB, MiB, main, needs_program, needs_root, run, wait_until
+from tests.lib.moving import LOG, Moving
+from tests.lib.qemuguest import PATIENCE
 
 TiB = 1024 * GiB
 

@@ -5,12 +5,10 @@ import os
 import pathlib
 import shutil
 import stat
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, DaemonTest, main, needs_root, run
-from moving import Moving, Writer
-from qemuguest import write_conf
+from tests.lib.harness import BUILD, REPO, DaemonTest, main, needs_root, run
+from tests.lib.moving import Moving, Writer
+from tests.lib.qemuguest import write_conf
 
 
 class Example(Moving, DaemonTest):

@@ -4,16 +4,13 @@
 
 Only minimum durations are asserted. At a few KiB/s a task would run for an hour, so its end proves that the limit was lifted.
 """
-import os
 import pathlib
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from accounts import AccessTest
-from cluster import ClusterTest, cluster_is_possible
-from harness import MiB, main, wait_until
+from tests.lib.accounts import AccessTest
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import MiB, main, wait_until
 
 DATA = bytes(range(256)) * (8 * MiB // 256)
 

@@ -7,15 +7,13 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from accounts import AccessTest
-from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
-from moving import LOG, SIZE, Moving, Writer
-from nodes import Nodes
-from qemuguest import PATIENCE, QemuGuest, write_conf
+from tests.lib.accounts import AccessTest
+from tests.lib.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from tests.lib.moving import LOG, SIZE, Moving, Writer
+from tests.lib.nodes import Nodes
+from tests.lib.qemuguest import PATIENCE, QemuGuest, write_conf
 
 
 class Case(Moving, DaemonTest):

@@ -6,12 +6,10 @@ import os
 import pathlib
 import signal
 import struct
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, children_of, main, needs_program, needs_root, run, wait_until
-from moving import LOG, Moving, Writer
-from qemuguest import PATIENCE, QEMU, write_conf
+from tests.lib.harness import DaemonTest, MiB, children_of, main, needs_program, needs_root, run, wait_until
+from tests.lib.moving import LOG, Moving, Writer
+from tests.lib.qemuguest import PATIENCE, QEMU, write_conf
 
 SECRET = ["-object", "secret,id=key,data=x"]
 THROTTLE = ["-object", "throttle-group,id=g"]

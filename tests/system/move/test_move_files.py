@@ -5,13 +5,11 @@ import json
 import os
 import pathlib
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import IS_ASAN, DaemonTest, main, qemu_img_info, qemu_write, run, wait_until
-from libvirtd import has_libvirt
-from libvirtguest import WithLibvirt
+from tests.lib.harness import IS_ASAN, DaemonTest, main, qemu_img_info, qemu_write, run, wait_until
+from tests.lib.libvirtd import has_libvirt
+from tests.lib.libvirtguest import WithLibvirt
 
 
 class Images(DaemonTest):

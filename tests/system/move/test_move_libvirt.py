@@ -4,14 +4,13 @@
 import os
 import pathlib
 import signal
-import sys
 import threading
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, DaemonTest, MiB, main, run, wait_until
-from libvirtd import has_libvirt
-from libvirtguest import WithLibvirt
-from qemuguest import PATIENCE, StaleTable, small_storage
+
+from tests.lib.harness import BUILD, DaemonTest, MiB, main, run, wait_until
+from tests.lib.libvirtd import has_libvirt
+from tests.lib.libvirtguest import WithLibvirt
+from tests.lib.qemuguest import PATIENCE, StaleTable, small_storage
 
 
 class Libraries(unittest.TestCase):

@@ -4,13 +4,12 @@
 import os
 import pathlib
 import shutil
-import sys
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephTest, ceph
-from harness import BUILD, main, run, wait_until
-from libvirtd import has_libvirt
-from libvirtguest import WithLibvirt
+
+from tests.lib.ceph import CephTest, ceph
+from tests.lib.harness import BUILD, main, run, wait_until
+from tests.lib.libvirtd import has_libvirt
+from tests.lib.libvirtguest import WithLibvirt
 
 
 @unittest.skipUnless(has_libvirt(), "needs root, libvirtd, virsh and qemu-system-x86_64")

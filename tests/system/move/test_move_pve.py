@@ -6,12 +6,11 @@ import json
 import os
 import pathlib
 import signal
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main, needs_program, wait_until
-from moving import Moving, Writer
-from pveplugin import manage, needs_perl
-from qemuguest import PATIENCE, write_conf
+
+from tests.lib.harness import REPO, DaemonTest, main, needs_program, wait_until
+from tests.lib.moving import Moving, Writer
+from tests.lib.pveplugin import manage, needs_perl
+from tests.lib.qemuguest import PATIENCE, write_conf
 
 
 @needs_perl()

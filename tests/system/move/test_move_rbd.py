@@ -6,13 +6,11 @@ import os
 import pathlib
 import re
 import signal
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephTest, ceph
-from harness import MiB, main, run, wait_until
-from moving import SIZE, Moving
-from qemuguest import PATIENCE
+from tests.lib.ceph import CephTest, ceph
+from tests.lib.harness import MiB, main, run, wait_until
+from tests.lib.moving import SIZE, Moving
+from tests.lib.qemuguest import PATIENCE
 
 
 class Case(Moving, CephTest):

@@ -7,14 +7,12 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import clusterfs_is_possible
-from harness import DaemonTest, MiB, main, needs_program
-from moving import SIZE, Moving
-from separating import SeparateTest
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import DaemonTest, MiB, main, needs_program
+from tests.lib.moving import SIZE, Moving
+from tests.lib.separating import SeparateTest
 
 PHASES = {"preparing", "copying", "verifying", "switching", "finishing"}
 SLOW = 8192  # KiB/s: each pass over a disk takes several reports

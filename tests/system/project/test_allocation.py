@@ -1,13 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The programs that must outlive a shortage of memory link no allocation that aborts (base/alloc.h)."""
-import os
 import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, DaemonTest, main
+from tests.lib.harness import BUILD, DaemonTest, main
 
 
 class Allocation(DaemonTest):

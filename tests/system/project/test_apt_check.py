@@ -4,9 +4,8 @@
 import os
 import pathlib
 import shutil
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main, needs_program, run
+
+from tests.lib.harness import REPO, DaemonTest, main, needs_program, run
 
 CONTROL = "Package: {}\nVersion: {}\nArchitecture: all\nMaintainer: nobody\nDescription: empty\n"
 

@@ -4,11 +4,9 @@
 import glob
 import os
 import re
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main  # noqa: E402
+from tests.lib.harness import REPO, main
 
 MODULES = sorted(os.path.dirname(path) for path in glob.glob("*/module.c", root_dir=os.path.join(REPO, "storaged/modules")))
 READMES = {module: f"storaged/modules/{module}/README.md" for module in MODULES}

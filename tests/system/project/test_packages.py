@@ -6,15 +6,13 @@ import hashlib
 import json
 import os
 import shutil
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import debs
-from browser import BUILT, needs_web
-from harness import REPO, main, needs_program, needs_root, run
+from tests.lib import debs
+from tests.lib.browser import BUILT, needs_web
+from tests.lib.harness import REPO, main, needs_program, needs_root, run
 
 SLOW = 3600
 needs_clone = unittest.skipUnless(shutil.which("git") and run("git", "-C", REPO, "rev-parse", "HEAD", check=False).rc == 0, "not a git clone")

@@ -8,10 +8,9 @@ import shutil
 import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible  # noqa: E402
-from harness import REPO, main, run, wait_until  # noqa: E402
-from qemuguest import QemuGuest, write_conf  # noqa: E402
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import REPO, main, run, wait_until
+from tests.lib.qemuguest import QemuGuest, write_conf
 
 PAGE = "docs/codes.md"
 # A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.
@@ -67,8 +66,7 @@ class Codes(unittest.TestCase):
 class Example(unittest.TestCase):
     def test_example_of_a_test_passes(self):
         text = re.search(r"^```python\n(.*?)^```", read("docs/internals/develop.md"), re.M | re.S).group(1)
-        place = os.path.join(REPO, "tests/system/volume/test_example.py")
-        self.assertIn("1 passed, 0 failed", run(sys.executable, "-c", f"__file__ = {place!r}\n{text}").out)
+        self.assertIn("1 passed, 0 failed", run(sys.executable, "-c", text, cwd=f"{REPO}/tests/system/volume").out)
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

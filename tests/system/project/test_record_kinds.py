@@ -2,12 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Each kind of record is documented, and a new kind has a decision page."""
 import os
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, REPO, main, run
-from recordkinds import all_kinds, version
+from tests.lib.harness import BUILD, REPO, main, run
+from tests.lib.recordkinds import all_kinds, version
 
 
 class RecordKinds(unittest.TestCase):

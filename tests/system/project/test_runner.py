@@ -7,8 +7,7 @@ import shutil
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main, needs_root, run, wait_until
+from tests.lib.harness import REPO, DaemonTest, main, needs_root, run, wait_until
 
 PARTS = """
 system/test_quick        ~1  always  -     quick/
@@ -203,10 +202,12 @@ class Project(DaemonTest):
             self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, *repeated})
 
     def test_a_failure_shows_both_ends_of_long_output(self):
+        (self.top / "tests.py").symlink_to(f"{REPO}/tests/package.py")
         for command in "seq 9999", "seq 9999 >&2", "seq 3; head -c 9999 /dev/zero; echo 9999":
-            self.write("failing.py", "import unittest\nfrom harness import main, run\nclass Failing(unittest.TestCase):\n"
+            self.write("failing.py", "import unittest\nfrom tests.lib.harness import main, run\n"
+                                     "class Failing(unittest.TestCase):\n"
                                      f"    def test_it(self): run('sh', '-c', '{command}; false')\nmain()\n")
-            r = run(sys.executable, self.top / "failing.py", check=False, env=dict(self.env, PYTHONPATH=f"{REPO}/tests/lib"))
+            r = run(sys.executable, self.top / "failing.py", check=False, env=self.env)
             self.assertRegex(r.out, r"std(out|err): '1\\n2.{,2000}9999\\n'")
 
     def test_a_change_runs_what_covers_it(self):
@@ -240,6 +241,14 @@ class Project(DaemonTest):
         self.commit("second")
         self.write("tests/lib/story.py", "")
         self.assertEqual(self.ran("commit"), {QUICK})
+
+    def test_a_changed_module_runs_the_tests_that_import_it(self):
+        self.write("tests/system/test_quick.py", TEST + 'UNUSED = """\nfrom tests.lib.shop.cart import total\n"""\n')
+        self.write("tests/lib/shop/cart.py", "from tests.lib.shop import (prices,\n                            taxes as rates)\n")
+        for name, expected in (("prices", {QUICK}), ("taxes", {QUICK}), ("stock", set())):
+            self.commit(f"before {name}")
+            self.write(f"tests/lib/shop/{name}.py", "")
+            self.assertEqual(self.ran("commit"), expected, name)
 
     def test_costs_are_recorded_with_those_of_daemons(self):
         self.write("build/quick", "import time\nread, write = os.pipe()\n"

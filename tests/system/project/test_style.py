@@ -4,10 +4,8 @@
 import os
 import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main
+from tests.lib.harness import REPO, DaemonTest, main
 
 
 class Style(DaemonTest):

@@ -1,13 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """tools/check-layers refuses the name of a storage type in the daemon."""
-import os
 import pathlib
 import shutil
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main, run
+from tests.lib.harness import REPO, DaemonTest, main, run
 
 
 class TypeNames(DaemonTest):

@@ -6,16 +6,15 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import threading
 import time
 import unittest
 from pathlib import Path
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import MONITOR, ceph, start_beside_nodes
-from cluster import ClusterTest, cluster_is_possible
-from harness import die_with_parent, main, needs_program, wait_until
-from qemuguest import QemuGuest, write_conf
+
+from tests.lib.ceph import MONITOR, ceph, start_beside_nodes
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import die_with_parent, main, needs_program, wait_until
+from tests.lib.qemuguest import QemuGuest, write_conf
 
 
 class Claims(ClusterTest):

@@ -4,14 +4,13 @@
 import json
 import os
 import subprocess
-import sys
 import unittest
 from pathlib import Path
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import cluster_is_possible
-from harness import die_with_parent, main, needs_program, wait_until
-from qemuguest import write_conf
-import test_claim
+
+from tests.lib.cluster import cluster_is_possible
+from tests.lib.harness import die_with_parent, main, needs_program, wait_until
+from tests.lib.qemuguest import write_conf
+from tests.system.proxmox import test_claim
 
 
 class Managed(test_claim.Claims):

@@ -2,18 +2,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A guest's start under Proxmox VE when a lost node holds its disk: what counts as proof that this node can't write."""
 import json
-import os
-import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveha
-from ceph import MONITOR, start_beside_nodes
-from fencecase import FenceCase
-from harness import main, needs_program, wait_until
-from pveplugin import manage
-from qemuguest import write_conf
+from tests.lib import pveha
+from tests.lib.ceph import MONITOR, start_beside_nodes
+from tests.lib.fencecase import FenceCase
+from tests.lib.harness import main, needs_program, wait_until
+from tests.lib.pveplugin import manage
+from tests.lib.qemuguest import write_conf
 
 GONE_AFTER = 5
 

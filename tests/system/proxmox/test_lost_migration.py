@@ -1,14 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Live migrations under Proxmox VE of which one node is lost. The guests are real QEMUs; the test acts as `qm migrate` and as HA."""
-import os
-import sys
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveha
-from harness import main, wait_until
-from lostnode import LostNodeCase
-from qemuguest import QemuGuest, counts
+from tests.lib import pveha
+from tests.lib.harness import main, wait_until
+from tests.lib.lostnode import LostNodeCase
+from tests.lib.qemuguest import QemuGuest, counts
 
 
 class Migration:

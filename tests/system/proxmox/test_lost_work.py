@@ -4,15 +4,12 @@
 import json
 import os
 import signal
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveha
-import pveplugin
-from harness import REPO, main, run, wait_until
-from lostnode import LostNodeCase
-from qemuguest import BLOCKS, PATIENCE, QemuGuest, counts, damage, format_of, numbers, write_conf
+from tests.lib import pveha, pveplugin
+from tests.lib.harness import REPO, main, run, wait_until
+from tests.lib.lostnode import LostNodeCase
+from tests.lib.qemuguest import BLOCKS, PATIENCE, QemuGuest, counts, damage, format_of, numbers, write_conf
 
 
 @pveplugin.needs_perl()

@@ -10,15 +10,12 @@ import http.client
 import json
 import os
 import pathlib
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-import pveplugin
-from cluster import ClusterTest
-from harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
-from lockd import Lockd
-from qemuguest import QemuGuest, counts, write_conf
+from tests.lib import openapi, pveplugin
+from tests.lib.cluster import ClusterTest
+from tests.lib.harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.lockd import Lockd
+from tests.lib.qemuguest import QemuGuest, counts, write_conf
 
 LOADED = {"api": 15, "plugin": "0.6.0", "types": dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1), "problems": []}
 RBD = ("--pool", "p", "--monhost", "127.0.0.1:1", "--disable", 1)

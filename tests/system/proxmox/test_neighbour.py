@@ -7,9 +7,8 @@ import json
 import os
 import pathlib
 import re
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main, wait_until
+
+from tests.lib.harness import REPO, DaemonTest, main, wait_until
 
 THEIRS = "btrfs: tank\n\tpath /tank\n\tnew-in-10 1\n\ndrbd: linstor\n\tresourcegroup rg\n\n"
 

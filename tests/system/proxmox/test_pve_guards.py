@@ -7,14 +7,12 @@ import pathlib
 import select
 import signal
 import socket
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveha
-import pveplugin
-from harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
-from qemuguest import QemuGuest, counts, small_storage, write_conf
-from test_claim import Claims
-from test_manage import Pve, install_plugin, is_managed
+
+from tests.lib import pveha, pveplugin
+from tests.lib.harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.qemuguest import QemuGuest, counts, small_storage, write_conf
+from tests.system.proxmox.test_claim import Claims
+from tests.system.proxmox.test_manage import Pve, install_plugin, is_managed
 
 # The calls of vzdump. Each question to the guest's monitor is a connection, which the test answers.
 BACKUP = """use IO::Socket::UNIX;

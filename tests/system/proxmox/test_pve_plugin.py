@@ -8,14 +8,13 @@ import shlex
 import shutil
 import signal
 import socket
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveplugin
-from harness import REPO, DaemonTest, MiB, is_stopped, main, needs_program, needs_root, run, tmpfs, wait_until
-from pveplugin import needs_perl
-from qemuguest import QemuGuest, write_conf
+
+from tests.lib import pveplugin
+from tests.lib.harness import REPO, DaemonTest, MiB, is_stopped, main, needs_program, needs_root, run, tmpfs, wait_until
+from tests.lib.pveplugin import needs_perl
+from tests.lib.qemuguest import QemuGuest, write_conf
 
 STAND_IN = ["perl", "-T", f"-I{REPO}/tests/pve/lib"]
 MANAGED = ("one", "two", "three")

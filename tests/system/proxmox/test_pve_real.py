@@ -6,14 +6,11 @@ The storages and daemons are the test's own; the node's storage.cfg is not touch
 """
 import filecmp
 import glob
-import os
-import sys
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveplugin
-import pvereplay
-from cluster import cluster_is_possible
-from harness import REPO, DaemonTest, MiB, main, needs_program, run
+
+from tests.lib import pveplugin, pvereplay
+from tests.lib.cluster import cluster_is_possible
+from tests.lib.harness import REPO, DaemonTest, MiB, main, needs_program, run
 
 IS_INSTALLED = pveplugin.perl_loads("PVE::Storage")
 needs_pve = unittest.skipUnless(IS_INSTALLED, "Proxmox VE's PVE::Storage is not installed")

@@ -7,16 +7,15 @@ import pathlib
 import random
 import shutil
 import socketserver
-import sys
 import tempfile
 import threading
 import unittest
 from http.server import BaseHTTPRequestHandler
 from unittest import mock
 from urllib.parse import parse_qsl, urlsplit
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveplugin
-from harness import REPO, main, needs_program, run, seed
+
+from tests.lib import pveplugin
+from tests.lib.harness import REPO, main, needs_program, run, seed
 
 THIN = "ibm:vm-100-disk-0.qcow2"
 

@@ -1,14 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The recorded calls of Proxmox VE, through the plugin under perl -T, against three daemons: each step leaves the right holders."""
-import os
-import sys
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pvereplay
-from cluster import cluster_is_possible
-from harness import main, needs_program
-from pveplugin import needs_perl
+
+from tests.lib import pvereplay
+from tests.lib.cluster import cluster_is_possible
+from tests.lib.harness import main, needs_program
+from tests.lib.pveplugin import needs_perl
 
 
 @needs_perl()

@@ -5,12 +5,10 @@ import json
 import os
 import pathlib
 import re
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveplugin
-from harness import IS_ROOT, DaemonTest, MiB, main, qemu_img_info, run
+from tests.lib import pveplugin
+from tests.lib.harness import IS_ROOT, DaemonTest, MiB, main, qemu_img_info, run
 
 FEATURES = "snapshot", "clone", "template", "copy", "sparseinit", "rename"
 VOLATILE = {"ctime", "used", "timestamp", "time", "approximate-size"}

@@ -6,12 +6,11 @@ import json
 import os
 import pathlib
 import shlex
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import pveplugin
-from harness import REPO, main, needs_program, run, wait_until
-from qemuguest import QemuGuest, write_conf
-from test_manage import Pve, examine, install_plugin, leases, put
+
+from tests.lib import pveplugin
+from tests.lib.harness import REPO, main, needs_program, run, wait_until
+from tests.lib.qemuguest import QemuGuest, write_conf
+from tests.system.proxmox.test_manage import Pve, examine, install_plugin, leases, put
 
 # Stands in for Proxmox VE's notification system, and writes each notification as a line of JSON.
 NOTIFY = """package PVE::Notify;

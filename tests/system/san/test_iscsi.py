@@ -7,11 +7,9 @@ import pathlib
 import socket
 import socketserver
 import struct
-import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, run, wait_until
+from tests.lib.harness import DaemonTest, main, run, wait_until
 
 TARGET = "iqn.2026-01.example:pve"
 

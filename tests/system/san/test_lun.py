@@ -9,14 +9,12 @@ import json
 import os
 import re
 import shutil
-import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import DaemonTest, main, wait_until
-from qemuguest import write_conf
-from recorded import DATA, FIRST, plant
+from tests.lib import openapi
+from tests.lib.harness import DaemonTest, main, wait_until
+from tests.lib.qemuguest import write_conf
+from tests.lib.recorded import DATA, FIRST, plant
 
 
 class Recorded(DaemonTest):

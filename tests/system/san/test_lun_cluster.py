@@ -3,13 +3,11 @@
 """The LUNs of two nodes, from a recorded tree of /sys, as one list."""
 import os
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import main, wait_until
-from recorded import DATA, FIRST, plant
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import main, wait_until
+from tests.lib.recorded import DATA, FIRST, plant
 
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and Corosync")

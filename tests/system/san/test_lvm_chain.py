@@ -4,15 +4,12 @@
 
 On LVs that are not active, as this kernel may lack device-mapper; lvm-kernel-story.py deletes and rolls back such snapshots.
 """
-import os
 import shutil
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, needs_program, needs_root
-from lockd import Lockd
+from tests.lib.harness import main, needs_program, needs_root
+from tests.lib.lockd import Lockd
 
 VOLUME = "vm-100-disk-0.qcow2"
 HOUR = 3600 * 1000

@@ -8,12 +8,10 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest
-from harness import DaemonTest, MiB, main, needs_program, needs_root, wait_until
-from lockd import Lockd
+from tests.lib.cluster import ClusterTest
+from tests.lib.harness import DaemonTest, MiB, main, needs_program, needs_root, wait_until
+from tests.lib.lockd import Lockd
 
 HEAD = 4 * MiB  # the label and the metadata
 

@@ -11,13 +11,11 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, Daemon, MiB, NODE, main, needs_program, needs_root, wait_until
-from lockd import Lockd
+from tests.lib.harness import BUILD, Daemon, MiB, NODE, main, needs_program, needs_root, wait_until
+from tests.lib.lockd import Lockd
 
 VOLUME = "vm-100-disk-0"
 

@@ -3,14 +3,12 @@
 """Several nodes use one volume group through a local storage. Real LVM, Corosync and clusterfs."""
 import json
 import os
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import main, needs_program, run, wait_until
-from lockd import Lockd
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.harness import main, needs_program, run, wait_until
+from tests.lib.lockd import Lockd
 
 HELD, OTHER = "san:vm-100-disk-0", "san:vm-200-disk-0"
 SILENT = "node 'n3' is offline, and may use volume"

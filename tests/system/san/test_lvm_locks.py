@@ -6,16 +6,13 @@ Against a real lvmlockd, whose log tells which lock was taken. lab_lvm.py has th
 storage does so is in lvm-kernel-story.py, for which this kernel may lack device-mapper.
 """
 import concurrent.futures
-import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, needs_program, needs_root
-from lockd import Lockd
+from tests.lib.harness import main, needs_program, needs_root
+from tests.lib.lockd import Lockd
 
 MAKE = "lvcreate -y -an -Zn -Wn -L 4m -n {} {}"
 # What plugins/lvm, lvmthin and common-lvm have LVM do to volumes; each by itself after each kind of thing that leaves flags behind.

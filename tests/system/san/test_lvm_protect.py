@@ -4,17 +4,15 @@
 import fcntl
 import os
 import signal
-import sys
 import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main, needs_program, needs_root, run, wait_until
-from libvirtd import Libvirtd, has_libvirt
-from lockd import Lockd
+from tests.lib.harness import DaemonTest, MiB, main, needs_program, needs_root, run, wait_until
+from tests.lib.libvirtd import Libvirtd, has_libvirt
+from tests.lib.lockd import Lockd
 
 
 @needs_root()

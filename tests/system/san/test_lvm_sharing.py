@@ -3,13 +3,11 @@
 """A storage on a volume group with locks, or on disks that two nodes see, is shared. Real LVM and lvmlockd; all nodes see the same disks."""
 import os
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from cluster import ClusterTest
-from harness import DaemonTest, main, needs_program, needs_root, wait_until
-from lockd import Lockd
+from tests.lib import openapi
+from tests.lib.cluster import ClusterTest
+from tests.lib.harness import DaemonTest, main, needs_program, needs_root, wait_until
+from tests.lib.lockd import Lockd
 
 
 def make_groups(test):

@@ -4,15 +4,13 @@
 import json
 import os
 import re
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest
-from harness import main, needs_program, needs_root, wait_until
-from lockd import Lockd
-from monitoring import Inbox
-from qemuguest import write_conf
+from tests.lib.cluster import ClusterTest
+from tests.lib.harness import main, needs_program, needs_root, wait_until
+from tests.lib.lockd import Lockd
+from tests.lib.monitoring import Inbox
+from tests.lib.qemuguest import write_conf
 
 LV = "vm-100-disk-0"
 EXTENT = 8192  # sectors

@@ -5,16 +5,14 @@ import json
 import os
 import re
 import shutil
-import sys
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import DaemonTest, main, wait_until
-from pvemultipath import MODULE, OLD_FILE, generate, read_entries
-from recorded import DATA, FIRST, plant
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import DaemonTest, main, wait_until
+from tests.lib.pvemultipath import MODULE, OLD_FILE, generate, read_entries
+from tests.lib.recorded import DATA, FIRST, plant
 
 A, B, C = (f"3600a098000000000000000000000ab0{i}" for i in "123")
 OLD = OLD_FILE.format(a=A, b=B)

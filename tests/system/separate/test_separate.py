@@ -7,18 +7,16 @@ import json
 import os
 import pathlib
 import re
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import clusterfs_is_possible
-from fencecase import SERVER
-from hangfs import HangFs
-from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, qemu_reads, qemu_write, run, tmpfs, wait_until
-from qemuguest import QemuGuest
-from release import previous_release, release
-from separating import PATIENCE, TARGET, SeparateTest, options
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.fencecase import SERVER
+from tests.lib.hangfs import HangFs
+from tests.lib.harness import REPO, DaemonTest, main, needs_program, qemu_img_info, qemu_reads, qemu_write, run, tmpfs, wait_until
+from tests.lib.qemuguest import QemuGuest
+from tests.lib.release import previous_release, release
+from tests.lib.separating import PATIENCE, TARGET, SeparateTest, options
 
 ISO, BACKUP = "sh:iso/setup.iso", "sh:backup/vzdump-qemu-101-2026_01_01-10_00_00.vma"
 

@@ -3,15 +3,13 @@
 """A node leaves with guests of a real libvirt, which are linked clones of a template that the other side needs, too."""
 import os
 import re
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import clusterfs_is_possible
-from harness import IS_ASAN, main, qemu_reads, qemu_write, wait_until
-from libvirtd import Libvirtd, has_libvirt
-from separating import PATIENCE, SeparateTest
+from tests.lib.clusterfs import clusterfs_is_possible
+from tests.lib.harness import IS_ASAN, main, qemu_reads, qemu_write, wait_until
+from tests.lib.libvirtd import Libvirtd, has_libvirt
+from tests.lib.separating import PATIENCE, SeparateTest
 
 DOMAIN = """<domain type='qemu' xmlns:q='http://libvirt.org/schemas/domain/qemu/1.0'>
 <name>{}</name><memory unit='MiB'>16</memory><os><type arch='x86_64' machine='pc'>hvm</type></os><devices>

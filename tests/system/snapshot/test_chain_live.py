@@ -2,11 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A chain of snapshot files changes under a real QEMU that takes no locks and keeps writing."""
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main, needs_program, qemu_img_info
-from livechain import TOP, LiveChain
-from qemuguest import QemuGuest, damage, numbers
+
+from tests.lib.harness import DaemonTest, MiB, main, needs_program, qemu_img_info
+from tests.lib.livechain import TOP, LiveChain
+from tests.lib.qemuguest import QemuGuest, damage, numbers
 
 FILE = "vm-100-disk-0.qcow2"
 

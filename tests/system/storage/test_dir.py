@@ -4,9 +4,8 @@
 import json
 import os
 import struct
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, GiB, KiB, MiB, main, needs_root, qemu_img_info, qemu_reads, qemu_write, run, tmpfs
+
+from tests.lib.harness import DaemonTest, GiB, KiB, MiB, main, needs_root, qemu_img_info, qemu_reads, qemu_write, run, tmpfs
 
 
 class Dir(DaemonTest):

@@ -2,13 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Each line without effect, in any file that administrators edit, is in the log and in doctor."""
 import hashlib
-import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import BUILD, main, run, wait_until
-from logins import HASH, PASSWORD, SECRET, LoginTest, write
+from tests.lib.harness import BUILD, main, run, wait_until
+from tests.lib.logins import HASH, PASSWORD, SECRET, LoginTest, write
 
 LDAP = "ldap: office\n\tserver1 127.0.0.1\n\tport 1\n\tbase_dn o=x\n\tuser_attr uid\n"
 # The lines that begin with "!" have no effect.

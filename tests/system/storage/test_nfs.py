@@ -11,11 +11,10 @@ import re
 import socket
 import statistics
 import subprocess
-import sys
 import time
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, REPO, main, needs_program, needs_root, qemu_reads, qemu_write, run, wait_until
+
+from tests.lib.harness import DaemonTest, MiB, REPO, main, needs_program, needs_root, qemu_reads, qemu_write, run, wait_until
 
 FAILED = tuple(range(400, 600))
 

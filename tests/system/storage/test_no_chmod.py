@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A share whose ACLs forbid chmod, as those of ZFS with aclmode=restricted do. bindfs stands for it."""
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, needs_program, needs_root, run
+
+from tests.lib.harness import DaemonTest, main, needs_program, needs_root, run
 
 
 @needs_root()

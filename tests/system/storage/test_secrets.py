@@ -2,10 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Secrets of storages are stored whatever the other options are; a failed change keeps the old secret."""
 import os
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, wait_until
+from tests.lib.harness import DaemonTest, main, wait_until
 
 KEYRING = "[client.admin]\n\tkey = QUJD\n"
 OTHER = "[client.admin]\n\tkey = REVG\n"

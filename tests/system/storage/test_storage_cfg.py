@@ -4,10 +4,9 @@
 import hashlib
 import os
 import signal
-import sys
 import threading
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import IS_ASAN, DaemonTest, main, wait_until
+
+from tests.lib.harness import IS_ASAN, DaemonTest, main, wait_until
 
 
 class Reading(DaemonTest):

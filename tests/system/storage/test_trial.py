@@ -6,13 +6,11 @@ import os
 import pathlib
 import signal
 import socketserver
-import sys
 import threading
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import DaemonTest, main, needs_root, run, start_time, tmpfs, tree, wait_until
+from tests.lib import openapi
+from tests.lib.harness import DaemonTest, main, needs_root, run, start_time, tmpfs, tree, wait_until
 
 # Forks as ceph-fuse and glusterfs do. Whoever waits for a request that it has read can't be killed.
 HUNG_CLIENT = """#!/usr/bin/python3

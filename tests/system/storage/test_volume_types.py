@@ -2,11 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The content types, keys and parameters that came with Proxmox VE 9.3."""
 import os
-import sys
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main
+from tests.lib.harness import DaemonTest, main
 
 
 class VolumeTypes(DaemonTest):

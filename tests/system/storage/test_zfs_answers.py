@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """ZFS storages as other tools leave them. A script stands in for `zfs`; lab_zfspool.py has the real one."""
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, run, wait_until
+
+from tests.lib.harness import DaemonTest, main, run, wait_until
 
 ZFS = """#!/bin/sh
 case "$*" in *used,keystatus*) printf 'filesystem\\t9000000000\\t9\\t{}\\n' ;; *'mountpoint tank/data') echo /mnt/data ;; esac

@@ -6,12 +6,11 @@ import itertools
 import json
 import os
 import pathlib
-import sys
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, GiB, main, needs_root, run, wait_until
-from libvirtd import Libvirtd, has_libvirt
-from virtioguest import LoopDevice, VirtioGuest, call_helper
+
+from tests.lib.harness import DaemonTest, GiB, main, needs_root, run, wait_until
+from tests.lib.libvirtd import Libvirtd, has_libvirt
+from tests.lib.virtioguest import LoopDevice, VirtioGuest, call_helper
 
 SIZE = 300 * GiB
 FULL, PARTIAL = 128 << 10, 4 << 10  # QEMU loads whole tables only into a cache that has room for all of them

@@ -6,23 +6,21 @@ import os
 import select
 import signal
 import subprocess
-import sys
 import termios
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from accounts import AccessTest
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from diskstats import Traffic
-from harness import BUILD, DaemonTest, main, needs_program, needs_root, run, wait_until
-from migrating import Migrating
-from monitoring import Clock, Inbox, RecordedSan, replace, run_round
-from qemuguest import QEMU, QemuGuest, write_conf
-from recorded import FIRST
-from release import ReleaseNode, release
+from tests.lib import openapi
+from tests.lib.accounts import AccessTest
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.diskstats import Traffic
+from tests.lib.harness import BUILD, DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.migrating import Migrating
+from tests.lib.monitoring import Clock, Inbox, RecordedSan, replace, run_round
+from tests.lib.qemuguest import QEMU, QemuGuest, write_conf
+from tests.lib.recorded import FIRST
+from tests.lib.release import ReleaseNode, release
 
 SECOND = FIRST[:-1] + "2"
 

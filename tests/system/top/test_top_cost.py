@@ -3,15 +3,13 @@
 """What measuring costs with 500 disks of running guests. The disks are partitions of loop devices, with the real kernel's counters."""
 import os
 import subprocess
-import sys
 import time
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import IS_ASAN, DaemonTest, MiB, children_of, die_with_parent, main, needs_program, needs_root, run, wait_until
-from monitoring import RecordedSan
-from qemuguest import QEMU
+from tests.lib.harness import IS_ASAN, DaemonTest, MiB, children_of, die_with_parent, main, needs_program, needs_root, run, wait_until
+from tests.lib.monitoring import RecordedSan
+from tests.lib.qemuguest import QEMU
 
 GUESTS, DISKS_EACH = 5, 100
 

@@ -10,15 +10,13 @@ import os
 import pathlib
 import shutil
 import struct
-import sys
 import tarfile
 import tempfile
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-import openapi
-from harness import DaemonTest, MiB, main, needs_root, run
-from https import FORM_TYPE, form_around
+from tests.lib import openapi
+from tests.lib.harness import DaemonTest, MiB, main, needs_root, run
+from tests.lib.https import FORM_TYPE, form_around
 
 REFERS = "refers to another file"
 OVF = ("a.ovf", b"<Envelope/>")

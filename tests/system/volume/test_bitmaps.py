@@ -1,12 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The dirty bitmaps of a backup tool stay whole, or end whole. They are read as the tools read those of a stopped guest."""
-import os
 import subprocess
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main, qemu_img_info, run, wait_until
-from qemuguest import QemuGuest
+
+from tests.lib.harness import DaemonTest, MiB, main, qemu_img_info, run, wait_until
+from tests.lib.qemuguest import QemuGuest
 
 
 class Bitmaps(DaemonTest):

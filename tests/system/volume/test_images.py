@@ -4,10 +4,9 @@
 import os
 import shutil
 import struct
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main, make_mutable, qemu_img_info, run
-from images import CORPUS, Secret, overlay
+
+from tests.lib.harness import DaemonTest, MiB, main, make_mutable, qemu_img_info, run
+from tests.lib.images import CORPUS, Secret, overlay
 
 
 class Images(DaemonTest):

@@ -3,10 +3,9 @@
 """A linked clone has one lease and one ticket, whichever of its two ids is used, and whatever 0.2.0 does to the records."""
 import json
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, needs_program, wait_until
-from nodes import Nodes
+
+from tests.lib.harness import main, needs_program, wait_until
+from tests.lib.nodes import Nodes
 
 LONG = "sh:900/base-900-disk-0.qcow2/901/vm-901-disk-0.qcow2"
 SHORT = "sh:901/vm-901-disk-0.qcow2"

@@ -2,12 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Leases with a real Corosync, whose membership decides which node is dead."""
 import os
-import sys
 import time
 import unittest
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import ClusterTest, cluster_is_possible
-from harness import REPO, main, run, wait_until
+
+from tests.lib.cluster import ClusterTest, cluster_is_possible
+from tests.lib.harness import REPO, main, run, wait_until
 
 GONE_AFTER = 8
 

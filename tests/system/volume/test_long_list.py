@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A list that is read by several threads and travels in many pieces is complete and in order."""
 import os
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main
+
+from tests.lib.harness import DaemonTest, main
 
 
 class LongList(DaemonTest):

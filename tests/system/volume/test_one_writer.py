@@ -4,16 +4,14 @@
 import concurrent.futures
 import contextlib
 import os
-import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from hangfs import dead_mount
-from harness import main, qemu_reads, qemu_write, run, wait_until
-from qemuguest import QemuGuest
-from release import ReleaseNode, previous_release
+from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.hangfs import dead_mount
+from tests.lib.harness import main, qemu_reads, qemu_write, run, wait_until
+from tests.lib.qemuguest import QemuGuest
+from tests.lib.release import ReleaseNode, previous_release
 
 NAME = "100/vm-100-disk-0.qcow2"
 

@@ -4,9 +4,8 @@
 import concurrent.futures
 import os
 import re
-import sys
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, qemu_img_info
+
+from tests.lib.harness import DaemonTest, main, qemu_img_info
 
 
 def at_once(n, fn, items):
