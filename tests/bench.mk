@@ -13,9 +13,9 @@ $(B)/tests/bench/https: tests/bench/https.c
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(CPPFLAGS_OURS) $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) $(LDFLAGS) -o $@ $< -lmicrohttpd -lgnutls
 
-$(B)/tests/bench/limit $(B)/tests/lib/virtio-load: $(B)/%: %.c
+$(B)/tests/bench/limit $(B)/tests/lib/guests/virtio-load: $(B)/%: %.c
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(CPPFLAGS_OURS) $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) $(LDFLAGS) -o $@ $<
 
 # The guest's driver for the figures of guest I/O, and for tests/system/thin.
-bench test-binaries contract-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/virtio-load
+bench test-binaries contract-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/guests/virtio-load

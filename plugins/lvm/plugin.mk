@@ -26,8 +26,8 @@ install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS) dist/storaged-wait-active
 	install -D -m 0644 dist/pve-storage-locks.conf $(DESTDIR)$(unitdir)/pve-storage.target.d/storaged.conf
 
 # What a worker says to LVM, for tests/system/san/test_lvm_*.py.
-bench test-binaries contract-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/lvm-commands
-$(B)/tests/lib/lvm-commands: tests/lib/lvm-commands.c $(patsubst %.c,$(B)/obj/%.o,$(lvm_SRC)) $(B)/liblvmcommon.a $(B)/libplugincommon.a $(B)/libstoraged.a
+bench test-binaries contract-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/storage/lvm-commands
+$(B)/tests/lib/storage/lvm-commands: tests/lib/storage/lvm-commands.c $(patsubst %.c,$(B)/obj/%.o,$(lvm_SRC)) $(B)/liblvmcommon.a $(B)/libplugincommon.a $(B)/libstoraged.a
 	$(Q)mkdir -p $(@D)
 	$(if $(Q),@echo "  TEST    $@")
 	$(Q)$(CC) $(CPPFLAGS_OURS) -Istoraged -Iplugins $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) $(LDFLAGS) -o $@ \

@@ -23,7 +23,7 @@ import sys
 import tempfile
 import time
 
-from tests.lib.harness import BUILD, REPO, Daemon, GiB, UnixConnection, wait_until
+from tests.lib.base.harness import BUILD, REPO, Daemon, GiB, UnixConnection, wait_until
 
 PVESM = os.path.join(BUILD, "pvesm")
 LIMIT = os.path.join(BUILD, "tests/bench/limit")
@@ -296,10 +296,10 @@ class Bench:
         one.stop()
 
     def lvm(self):
-        """In a kernel with device-mapper (tests/lib/lvm-kernel); ratios, as everything is slower there."""
-        story = os.path.join(REPO, "tests", "lib", "lvm-kernel-story.py")
+        """In a kernel with device-mapper (tests/lib/kernel/lvm-kernel); ratios, as everything is slower there."""
+        story = os.path.join(REPO, "tests/lib/kernel/lvm-kernel-story.py")
         env = dict(os.environ, KERNEL_STORY=f"{story} bench --volumes 1000 --rounds {self.runs(20)}")
-        r = subprocess.run([os.path.join(REPO, "tests", "lib", "lvm-kernel"), BUILD], env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        r = subprocess.run([os.path.join(REPO, "tests/lib/kernel/lvm-kernel"), BUILD], env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                            stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
         if r.returncode == 77:
             print(r.stdout.strip().splitlines()[-1])

@@ -14,8 +14,8 @@ from typing import Any
 
 from tests.bench import copy_figures
 from tests.lab.labkit.state import Lab
-from tests.lib.ceph import PRELUDE, ceph
-from tests.lib.harness import Daemon, MiB, wait_until
+from tests.lib.base.harness import Daemon, MiB, wait_until
+from tests.lib.storage.ceph import PRELUDE, ceph
 
 IMAGES = 5000
 TOOK = PRELUDE + """

@@ -16,7 +16,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from tests.lib.harness import GiB, MiB, Daemon, run
+from tests.lib.base.harness import GiB, MiB, Daemon, run
 
 Record = Callable[..., None]
 Commands = dict[str, list[str]]

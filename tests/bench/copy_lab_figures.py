@@ -11,8 +11,8 @@ from typing import Any
 
 from tests.bench.copy_figures import Record, peer_commands, report
 from tests.lab.labkit import ceph, machine, nfs, san
-from tests.lib.harness import MiB
-from tests.lib.labcase import LabCase
+from tests.lib.base.harness import MiB
+from tests.lib.lab.labcase import LabCase
 
 PATIENCE = 900
 NAMES = {"lvm": "lvm:vm-{0}-disk-0", "nfs": "nfs:{0}/vm-{0}-disk-0.raw", "rbd": "rbd:vm-{0}-disk-0"}

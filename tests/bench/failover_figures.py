@@ -9,9 +9,9 @@ import time
 
 from tests.bench.copy_figures import Record
 from tests.lab.labkit import cluster, machine, node
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL
-from tests.lib.labha import HaWords
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL
+from tests.lib.lab.labha import HaWords
 
 # What ends each part, in a log of either survivor: any node may be the manager.
 PARTS = (("Corosync drops the node", "/var/log/corosync.log", "Failed to receive the leave message"),

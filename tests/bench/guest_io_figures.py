@@ -16,8 +16,8 @@ import struct
 from typing import Any, Iterable, NamedTuple
 
 from tests.bench.copy_figures import Record
-from tests.lib.harness import GiB
-from tests.lib.virtioguest import LoopDevice, VirtioGuest
+from tests.lib.base.harness import GiB
+from tests.lib.guests.virtioguest import LoopDevice, VirtioGuest
 
 MIB = 1 << 20
 CLUSTER = 128 << 10

@@ -10,9 +10,9 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from tests.lib.cluster import Node, timed
-from tests.lib.harness import main, run
-from tests.lib.migrating import Migrating
+from tests.lib.base.harness import main, run
+from tests.lib.cluster.cluster import Node, timed
+from tests.lib.guests.migrating import Migrating
 
 ROUNDS = 3
 

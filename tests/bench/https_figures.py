@@ -5,9 +5,9 @@ import os
 import pathlib
 import subprocess
 
-from tests.lib.harness import BUILD, die_with_parent, run
-from tests.lib.https import HTTPS_ARGS, Https
-from tests.lib.logins import PASSWORD, write_users
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.api.logins import PASSWORD, write_users
+from tests.lib.base.harness import BUILD, die_with_parent, run
 
 PROGRAM = os.path.join(BUILD, "tests/bench/https")
 COUNT = 10000

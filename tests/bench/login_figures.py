@@ -6,9 +6,9 @@ import time
 import urllib.parse
 from concurrent.futures import ProcessPoolExecutor
 
-from tests.lib.harness import Daemon
-from tests.lib.https import HTTPS_ARGS, Https
-from tests.lib.logins import PASSWORD, read, write_users
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.api.logins import PASSWORD, read, write_users
+from tests.lib.base.harness import Daemon
 
 TICKET = "/api2/json/access/ticket"
 

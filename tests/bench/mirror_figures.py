@@ -9,8 +9,8 @@ import types
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from tests.lib.harness import Daemon, GiB, MiB, wait_until
-from tests.lib.qemuguest import PATIENCE, QemuGuest
+from tests.lib.base.harness import Daemon, GiB, MiB, wait_until
+from tests.lib.guests.qemuguest import PATIENCE, QemuGuest
 
 ROUNDS = 3
 IDLE_SECONDS = 2.2  # after two, storaged takes a guest without requests for idle

@@ -12,8 +12,8 @@ import tempfile
 from pathlib import Path
 
 from tests.bench.copy_figures import Record
-from tests.lib.harness import BUILD, REPO, GiB, MiB, run
-from tests.lib.lockd import Worker
+from tests.lib.base.harness import BUILD, REPO, GiB, MiB, run
+from tests.lib.storage.lockd import Worker
 
 DISKS, DATA, EXTENT = 300, 80 * GiB, 4 * MiB
 GROUP, SAMPLES = 36 << 40, 30  # it ends up 92% full
@@ -69,7 +69,7 @@ def figures(record: Record) -> None:
         device = run("losetup", "--find", "--show", lun.name).out.strip()
         try:
             Path(folder, "lvm.conf").write_text(CONFIG.format(folder=folder, device=device))
-            with subprocess.Popen([*WITH_OWN_RUN, f"{BUILD}/tests/lib/lvm-commands", "old", device], stdin=subprocess.PIPE,
+            with subprocess.Popen([*WITH_OWN_RUN, f"{BUILD}/tests/lib/storage/lvm-commands", "old", device], stdin=subprocess.PIPE,
                                   stdout=subprocess.PIPE, text=True, env=dict(os.environ, LVM_SYSTEM_DIR=folder)) as process:
                 worker = Worker(process)
                 worker.must(f"vgcreate --metadatasize 16m old {device}")

@@ -11,11 +11,11 @@ from typing import Any
 
 from tests.bench.copy_figures import Record
 from tests.lab.labkit import machine, san
-from tests.lib import pveplugin
-from tests.lib.harness import REPO
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL
-from tests.lib.lablvm import LvmWords
+from tests.lib.base.harness import REPO
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL
+from tests.lib.lab.lablvm import LvmWords
+from tests.lib.proxmox import pveplugin
 
 # PVE::Storage can limit a status only by the content type, so each storage has a type of its own.
 CONTENT = {"ibm": "images", "builtin": "rootdir"}

@@ -13,10 +13,10 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from tests.lib.hacase import HaCase
-from tests.lib.harness import main
-from tests.lib.populated import GuestNode, PmxcfsNode, Populated
-from tests.lib.qemuguest import BLOCKS, counts
+from tests.lib.base.harness import main
+from tests.lib.cluster.populated import GuestNode, PmxcfsNode, Populated
+from tests.lib.guests.qemuguest import BLOCKS, counts
+from tests.lib.ha.hacase import HaCase
 
 FEW, MANY = 30, int(os.environ.get("GUESTS", "3000"))
 TURNS, GUEST_TURNS = 5, 9

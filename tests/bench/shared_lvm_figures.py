@@ -8,9 +8,9 @@ from typing import Any
 
 from tests.bench.copy_figures import Record
 from tests.lab.labkit import machine, san
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL
-from tests.lib.lablvm import LvmWords
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL
+from tests.lib.lab.lablvm import LvmWords
 
 VOLUME, BARE_VOLUME = "ibm:vm-100-disk-0", "bare/disk"
 # The life of a volume. Each step has storaged's commands and LVM's commands, each with the node that runs it.

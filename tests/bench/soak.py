@@ -9,7 +9,7 @@ import sys
 import tempfile
 import time
 
-from tests.lib.harness import Daemon
+from tests.lib.base.harness import Daemon
 
 
 def usage(pid):

@@ -15,8 +15,8 @@ from typing import Any
 
 from tests.bench.copy_figures import Record
 from tests.lab.labkit import machine
-from tests.lib.harness import wait_until
-from tests.lib.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
+from tests.lib.base.harness import wait_until
+from tests.lib.lab.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
 
 GIB = 1 << 30
 UNPACED = 0xffff

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The figures of the web interface: the first page, long lists, and uploads beside curl. Needs root and `make web`."""
 from tests.bench.bench import record
-from tests.lib.harness import main, needs_program
-from tests.lib.slowlink import SlowLink
+from tests.lib.api.slowlink import SlowLink
+from tests.lib.base.harness import main, needs_program
 from tests.web import test_content
 
 

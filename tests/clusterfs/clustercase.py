@@ -11,8 +11,8 @@ import time
 import unittest
 
 from tests.clusterfs.cluster import Cluster, is_errno, wait_until
-from tests.lib.harness import DEADLINE, KEPT
-from tests.lib.yardstick import OnTime
+from tests.lib.base.harness import DEADLINE, KEPT
+from tests.lib.base.yardstick import OnTime
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak` has 1
 

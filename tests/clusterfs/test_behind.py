@@ -16,7 +16,7 @@ import time
 
 from tests.clusterfs.cluster import wait_until
 from tests.clusterfs.clustercase import ClusterCase, get, put, scaled
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 ROUNDS = scaled(12, 6)
 BUSY = 8  # others who ask n3 meanwhile: they keep its daemon with the kernel's requests for a moment

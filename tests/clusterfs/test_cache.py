@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from tests.clusterfs.cluster import is_errno, run, wait_until
 from tests.clusterfs.clustercase import ClusterCase, get, put, scaled
 from tests.clusterfs.history import Operation, contradiction, goes_back, linearizable
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 NUMBERS = itertools.count(1)
 

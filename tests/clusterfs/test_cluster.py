@@ -11,8 +11,8 @@ import time
 
 from tests.clusterfs.cluster import PROGRAM, is_errno, wait_until
 from tests.clusterfs.clustercase import ClusterCase, Writer, get, put, renewed_past_its_life, told
-from tests.lib.harness import main
-from tests.lib.yardstick import Yardstick
+from tests.lib.base.harness import main
+from tests.lib.base.yardstick import Yardstick
 
 
 def percentile(values, p):

@@ -8,7 +8,7 @@ import subprocess
 
 from tests.clusterfs.cluster import is_errno, wait_until
 from tests.clusterfs.clustercase import ClusterCase, get, put
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 CREATE = os.O_CREAT | os.O_TRUNC | os.O_WRONLY
 

@@ -17,7 +17,7 @@ import threading
 
 from tests.clusterfs.cluster import is_errno, run, wait_until
 from tests.clusterfs.clustercase import SCALE, ClusterCase, Writer, get, members, put, scaled
-from tests.lib.harness import is_stopped, main
+from tests.lib.base.harness import is_stopped, main
 
 WRITER, VICTIM, HELPER = 1, 0, 2  # the victim has the lowest id: it answers for all where one has to
 BY_JOINING = ("state", "index", "data")  # types that who comes in gets

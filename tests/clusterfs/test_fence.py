@@ -15,7 +15,7 @@ from tests.clusterfs import fence
 from tests.clusterfs.cluster import is_errno, wait_until
 from tests.clusterfs.clustercase import ClusterCase, get, put, scaled
 from tests.clusterfs.history import Operation, contradiction, linearizable
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 LIFE = 2
 ROUNDS = scaled(12, 3)

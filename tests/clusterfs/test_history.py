@@ -6,7 +6,7 @@ import random
 import unittest
 
 from tests.clusterfs.history import INITIAL, Holding, Operation, Removal, contradiction, goes_back, linearizable, relevant, two_holders
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 
 def w(value, begin, end, sure=True):

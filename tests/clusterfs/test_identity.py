@@ -13,7 +13,7 @@ from unittest import mock
 
 from tests.clusterfs.cluster import REPO, is_errno, run, wait_until
 from tests.clusterfs.clustercase import ClusterCase, Writer, get, put
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 ID = "priv/storaged/cluster.id"
 NUMBERS = itertools.count(1)

@@ -15,7 +15,7 @@ import unittest
 from tests.clusterfs import posix
 from tests.clusterfs.cluster import PROGRAM, REPO, Process, is_errno, mark_as_test_cluster, wait_until
 from tests.clusterfs.clustercase import cluster_why_not, get, put, renewed_past_its_life, told
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 PACKAGE_CONF = """totem {
 	version: 2

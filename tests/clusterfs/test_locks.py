@@ -15,7 +15,7 @@ import time
 from tests.clusterfs.cluster import is_errno, wait_until
 from tests.clusterfs.clustercase import SCALE, ClusterCase, scaled
 from tests.clusterfs.locks import LockRecorder
-from tests.lib.harness import main, seed
+from tests.lib.base.harness import main, seed
 
 SEED = seed("LOCK_SEED")
 LIFE = 3

@@ -8,7 +8,7 @@ import time
 
 from tests.clusterfs.cluster import is_errno, wait_until
 from tests.clusterfs.clustercase import ClusterCase, Writer, get, members, put
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 
 class Members(ClusterCase):

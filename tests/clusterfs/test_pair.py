@@ -8,10 +8,10 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from tests.lib.cluster import NODE, Witness
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import main, needs_program, run, wait_until
-from tests.lib.release import release
+from tests.lib.base.harness import main, needs_program, run, wait_until
+from tests.lib.cluster.cluster import NODE, Witness
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.releases.release import release
 
 
 def log_of(node):
@@ -121,7 +121,7 @@ class Pair(ClusterfsTest):
     def test_release_0_4_0_makes_no_promise(self):
         n1, n2 = self.nodes
         n2.stop_fs()
-        with mock.patch("tests.lib.clusterfs.BUILD", release("0.4.0")):
+        with mock.patch("tests.lib.cluster.clusterfs.BUILD", release("0.4.0")):
             n2.start_fs()
         self.wait_writable(n2, n1)
         n2.stop_fs(signal.SIGKILL)

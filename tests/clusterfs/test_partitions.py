@@ -15,8 +15,8 @@ import time
 from tests.clusterfs.cluster import is_errno, wait_until
 from tests.clusterfs.clustercase import SCALE, ClusterCase, get, put, scaled
 from tests.clusterfs.recorder import Recorder
-from tests.lib.harness import main, seed
-from tests.lib.yardstick import Yardstick
+from tests.lib.base.harness import main, seed
+from tests.lib.base.yardstick import Yardstick
 
 SEED = seed("PARTITION_SEED")
 

@@ -6,8 +6,8 @@ import time
 
 from tests.clusterfs.cluster import BUILD, Process, run, wait_until
 from tests.clusterfs.clustercase import ClusterCase, put
-from tests.lib.harness import main
-from tests.lib.yardstick import Yardstick
+from tests.lib.base.harness import main
+from tests.lib.base.yardstick import Yardstick
 
 
 class Storaged:

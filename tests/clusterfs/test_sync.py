@@ -8,7 +8,7 @@ import signal
 from tests.clusterfs.cluster import is_errno, wait_until
 from tests.clusterfs.clustercase import ClusterCase, get, put, scaled
 from tests.clusterfs.recorder import Recorder
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 
 class SyncLog(ClusterCase):

@@ -14,7 +14,7 @@ import unittest
 from tests.clusterfs.clustercase import SCALE, ClusterCase, cluster_why_not, get, put, scaled
 from tests.clusterfs.test_local import Local
 from tests.clusterfs.twins import Twins
-from tests.lib.harness import main, seed as seed_of
+from tests.lib.base.harness import main, seed as seed_of
 
 SEED = seed_of("TWINS_SEED")
 STEPS = 500  # on one pair of directories

@@ -7,7 +7,7 @@ import threading
 from unittest import mock
 
 from tests.clusterfs.clustercase import ClusterCase
-from tests.lib.harness import main
+from tests.lib.base.harness import main
 
 
 class Unconfirmed(ClusterCase):

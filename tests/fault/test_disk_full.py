@@ -4,7 +4,7 @@
 import os
 import struct
 
-from tests.lib.harness import DaemonTest, KiB, MiB, main, needs_root, qemu_reads, qemu_write, tmpfs, tree
+from tests.lib.base.harness import DaemonTest, KiB, MiB, main, needs_root, qemu_reads, qemu_write, tmpfs, tree
 
 FAILED = tuple(range(400, 600))
 

@@ -7,8 +7,8 @@ import os
 import signal
 import threading
 
-from tests.lib.harness import is_stopped, main, tree, wait_until
-from tests.lib.nodes import VOLUME, Nodes
+from tests.lib.base.harness import is_stopped, main, tree, wait_until
+from tests.lib.cluster.nodes import VOLUME, Nodes
 
 LIFE = 2
 NAME = VOLUME.split(":")[1]

@@ -10,8 +10,8 @@ import signal
 import threading
 
 from tests.fault.test_migrate import Kill, named_steps
-from tests.lib.harness import is_stopped, main, wait_until
-from tests.lib.nodes import Nodes
+from tests.lib.base.harness import is_stopped, main, wait_until
+from tests.lib.cluster.nodes import Nodes
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # `make soak` has 1
 LIFE = 2  # seconds, of a lock whose holder gives no sign of life

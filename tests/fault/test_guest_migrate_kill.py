@@ -9,9 +9,9 @@ import re
 import signal
 import socket
 
-from tests.lib.harness import is_stopped, main, run, wait_until
-from tests.lib.libvirtd import PATIENCE
-from tests.lib.migrating import Migrating
+from tests.lib.base.harness import is_stopped, main, run, wait_until
+from tests.lib.guests.libvirtd import PATIENCE
+from tests.lib.guests.migrating import Migrating
 
 
 def around(*states):

@@ -12,8 +12,8 @@ import random
 import threading
 import time
 
-from tests.lib.harness import main, wait_until
-from tests.lib.nodes import VOLUME, Nodes
+from tests.lib.base.harness import main, wait_until
+from tests.lib.cluster.nodes import VOLUME, Nodes
 
 SECONDS = float(os.environ.get("STORAGED_HISTORY_SECONDS", "12"))
 NAMES = ("n1", "n2", "n3")

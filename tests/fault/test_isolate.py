@@ -7,9 +7,9 @@ import pathlib
 import re
 import tarfile
 
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.leaving import KEYS, OURS, LeavingTest, kill_at
-from tests.lib.separating import PATIENCE, SeparateTest
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.cluster.leaving import KEYS, OURS, LeavingTest, kill_at
+from tests.lib.cluster.separating import PATIENCE, SeparateTest
 
 CEPH_ADMIN = "etc/pve/priv/ceph.client.admin.keyring"
 WAY_OUT = re.findall(r'{ "(isolate\.[a-z-]+)"', pathlib.Path(REPO, "storaged/modules/separate/isolate/leave.c").read_text())

@@ -7,9 +7,9 @@ import shutil
 import signal
 import unittest
 
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import main, wait_until
-from tests.lib.machines import DEBIAN_CONF, Machine, MachinesTest, writing
+from tests.lib.base.harness import main, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.machines import DEBIAN_CONF, Machine, MachinesTest, writing
 
 CREATE = [f"join.{step}" for step in ("adopt", "stop", "install", "start", "sync", "publish", "certify")]
 WITHOUT_VOTE = [f"join.{step}" for step in ("admitted", "adopt", "stop", "backup", "install", "start", "sync", "certify")]

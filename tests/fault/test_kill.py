@@ -14,7 +14,7 @@ import socket
 import struct
 import threading
 
-from tests.lib.harness import DaemonTest, MiB, REPO, is_stopped, main, qemu_write, run, start_time, wait_until
+from tests.lib.base.harness import DaemonTest, MiB, REPO, is_stopped, main, qemu_write, run, start_time, wait_until
 
 
 def named_steps():

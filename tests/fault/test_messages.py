@@ -16,9 +16,9 @@ import threading
 import time
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import REPO, is_stopped, main, wait_until
-from tests.lib.yardstick import Yardstick
+from tests.lib.base.harness import REPO, is_stopped, main, wait_until
+from tests.lib.base.yardstick import Yardstick
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # `make soak` has 1
 TOLD = 3.5         # 3 s are promised

@@ -11,8 +11,8 @@ import os
 import re
 import time
 
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.nodes import SECOND, VOLUME, Nodes
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.cluster.nodes import SECOND, VOLUME, Nodes
 
 
 def named_steps():

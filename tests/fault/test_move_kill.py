@@ -10,9 +10,9 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.harness import REPO, DaemonTest, children_of, main, wait_until
-from tests.lib.moving import Moving
-from tests.lib.qemuguest import PATIENCE
+from tests.lib.base.harness import REPO, DaemonTest, children_of, main, wait_until
+from tests.lib.guests.moving import Moving
+from tests.lib.guests.qemuguest import PATIENCE
 
 PREPARING = ["recorded", "allocated", "naming", "named", "activated"]
 LIVE = [*PREPARING, "started", "speed", "ready", "intended", "pending", "committed", "finalized", "dismissed", "closed", "settled", "released"]

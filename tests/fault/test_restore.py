@@ -11,7 +11,7 @@ import signal
 import tarfile
 import threading
 
-from tests.lib.harness import DaemonTest, is_stopped, main, wait_until
+from tests.lib.base.harness import DaemonTest, is_stopped, main, wait_until
 
 GUEST = "nodes/n1/qemu-server/100.conf"
 

@@ -6,9 +6,9 @@ import signal
 import unittest
 import urllib.parse
 
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import is_stopped, main, needs_program, wait_until
-from tests.lib.separating import PATIENCE, PHASES, SeparateTest
+from tests.lib.base.harness import is_stopped, main, needs_program, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.separating import PATIENCE, PHASES, SeparateTest
 
 UNDONE = ("vote", "qdevice", "cut-off", "release", "nodes", "move", "storage")
 

@@ -7,8 +7,8 @@ taken over only when the dead node's client has been fenced.
 """
 import os
 
-from tests.lib.harness import main
-from tests.lib.nodes import Nodes
+from tests.lib.base.harness import main
+from tests.lib.cluster.nodes import Nodes
 
 
 class Enforced(Nodes):

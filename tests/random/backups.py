@@ -3,8 +3,8 @@
 import contextlib
 from pathlib import Path
 
-from tests.lib.harness import run, wait_until
-from tests.lib.qemuguest import Monitor
+from tests.lib.base.harness import run, wait_until
+from tests.lib.guests.qemuguest import Monitor
 from tests.random.owners import Refused
 from tests.random.witness import LETTERS
 

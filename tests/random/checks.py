@@ -8,7 +8,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.lib.harness import run, wait_until
+from tests.lib.base.harness import run, wait_until
 from tests.random import image_reader, model
 from tests.random.model import Violation
 from tests.random.owners import Refused, format_of

@@ -5,7 +5,7 @@ import re
 import threading
 from pathlib import Path
 
-from tests.lib.harness import wait_until
+from tests.lib.base.harness import wait_until
 from tests.random import checks
 from tests.random.history import TWO_SICK
 from tests.random.kit import HERE

@@ -3,7 +3,7 @@
 import glob
 import os
 
-from tests.lib.harness import REPO, run
+from tests.lib.base.harness import REPO, run
 
 SPACING = 6  # sectors from slot to slot. That makes a disk larger than the 16 MiB that a copy reads at once, whatever its limit.
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -32,7 +32,7 @@ def link_libvirt_drivers(folder):
 
 def make(folder):
     make_firmware(folder, SPACING)
-    for source in ("random/no-locks", "random/thrift", "lib/watchdog", "lib/clock"):
+    for source in ("random/no-locks", "random/thrift", "lib/ha/watchdog", "lib/base/clock"):
         make_library(folder, source)
     run("gcc", "-O1", "-o", f"{folder}/hook-client", f"{HERE}/hook-client.c")
     link_libvirt_drivers(f"{folder}/drivers")

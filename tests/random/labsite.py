@@ -13,8 +13,8 @@ from pathlib import Path
 
 from tests.lab.labkit import agent, cluster, libvirt, net, node, san
 from tests.lab.labkit.state import Lab
-from tests.lib.harness import libc, run
-from tests.lib.labcase import LAB
+from tests.lib.base.harness import libc, run
+from tests.lib.lab.labcase import LAB
 from tests.random import kit
 from tests.random.model import SECTOR
 from tests.random.namespaces import NODES

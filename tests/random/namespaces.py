@@ -14,8 +14,9 @@ import threading
 import time
 from pathlib import Path
 
-from tests.lib import cluster, libvirtd
-from tests.lib.harness import REPO, children_of, run
+from tests.lib.base.harness import REPO, children_of, run
+from tests.lib.cluster import cluster
+from tests.lib.guests import libvirtd
 from tests.random.kit import HERE, SPACING
 from tests.random.model import LANES, SECTOR, SLOTS
 from tests.random.timeouts import Timeouts
@@ -135,7 +136,7 @@ class Namespaces:
         hook, has_hook = Path(self.sources_of(n), "hooks/libvirt/qemu"), "libvirtd" in self.services_of(n)
         has_hook_server = has_hook and self.timeouts.is_scaled
         at_boot += [f"cp {hook} /run/hook", f"{HERE}/hook-server > /var/log/hook-server.log 2>&1 &"] * has_hook_server
-        files = {"qm": f'#!/bin/sh\nSTORAGED_ROOT= STORAGED_BUILD={self.builds[n]} exec {REPO}/tests/lib/qm "$@"\n',
+        files = {"qm": f'#!/bin/sh\nSTORAGED_ROOT= STORAGED_BUILD={self.builds[n]} exec {REPO}/tests/lib/proxmox/qm "$@"\n',
                  "rc.local": "\n".join(at_boot), "disk/etc/storaged/service-control": service_control(home, self.environment(n))}
         if n in self.nodes:
             files |= self.corosync_files()
@@ -263,7 +264,7 @@ class Namespaces:
         run("ip", "link", "set", f"v1{n}", *(["master", "br1"] if is_connected else ["nomaster"]))
 
     def be_watchdogs(self):
-        """A watchdog is a file that grows when it is fed, and ends in V when it is disarmed (tests/lib/watchdog.c)."""
+        """A watchdog is a file that grows when it is fed, and ends in V when it is disarmed (tests/lib/ha/watchdog.c)."""
         fed = dict.fromkeys(self.machines, (b"", 0))
         while True:
             time.sleep(0.2)

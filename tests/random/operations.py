@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
-from tests.lib.harness import wait_until
+from tests.lib.base.harness import wait_until
 from tests.random import checks, model
 from tests.random.holds import ByLimit, ByManager, ByTool
 from tests.random.owners import Refused, format_of

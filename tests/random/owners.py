@@ -8,9 +8,9 @@ import shutil
 from pathlib import Path
 from xml.etree import ElementTree
 
-from tests.lib import pveplugin
-from tests.lib.harness import wait_until
-from tests.lib.qemuguest import QEMU, Monitor
+from tests.lib.base.harness import wait_until
+from tests.lib.guests.qemuguest import QEMU, Monitor
+from tests.lib.proxmox import pveplugin
 from tests.random.model import Violation
 from tests.random.witness import HOST, LETTERS
 

@@ -9,8 +9,8 @@ import re
 import shlex
 import time
 
-from tests.lib import pveha
-from tests.lib.harness import wait_until
+from tests.lib.base.harness import wait_until
+from tests.lib.proxmox import pveha
 from tests.random import faults
 from tests.random.model import Violation
 from tests.random.operations import add_snapshots, all_have_snapshot, remove_snapshots, roll_back, running, stopped, verb
@@ -150,7 +150,7 @@ def qm_rollback(w, step, hold):
 # --- HA
 
 def ha(w, function, *args):
-    """Calls a function of tests/lib/pveha.py on a healthy node."""
+    """Calls a function of tests/lib/proxmox/pveha.py on a healthy node."""
     n = w.healthy()
     program = f"{inspect.getsource(pveha)}\n{function}('/etc/pve', *{args!r})"  # a node of the lab has no checkout
     w.sh(n, f"python3 -c {shlex.quote(program)}", shown=f"# Proxmox VE's HA: {function} {' '.join(map(str, args))}")

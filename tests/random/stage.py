@@ -10,7 +10,7 @@ import tempfile
 import time
 import traceback
 
-from tests.lib.harness import REPO, die_with_parent, in_namespaces, make_mutable, run
+from tests.lib.base.harness import REPO, die_with_parent, in_namespaces, make_mutable, run
 from tests.random import checks, kit, volume_sites
 from tests.random.history import History
 from tests.random.labsite import LabSite

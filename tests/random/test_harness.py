@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from tests.lib.harness import BUILD, main, run
+from tests.lib.base.harness import BUILD, main, run
 from tests.random import deaths, findings, generate, image_reader, known, model, volumes
 from tests.random import qm  # noqa: F401 (it adds verbs)
 from tests.random.history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, SURVIVALS, TWO_SICK, History, Step, shrink

@@ -8,8 +8,8 @@ import os
 import random
 from pathlib import Path
 
-from tests.lib.harness import DaemonTest, MiB, main, needs_root, run, seed
-from tests.lib.qemuguest import QemuGuest
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_root, run, seed
+from tests.lib.guests.qemuguest import QemuGuest
 from tests.random import kit, model
 from tests.random.witness import REPORT, decode
 

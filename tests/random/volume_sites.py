@@ -5,8 +5,8 @@ import secrets
 
 from tests.lab.labkit import ceph, san
 from tests.lab.labkit.state import Lab
-from tests.lib.harness import MiB, run
-from tests.lib.labcase import LAB
+from tests.lib.base.harness import MiB, run
+from tests.lib.lab.labcase import LAB
 from tests.random.labsite import LOCKING, LabSite
 from tests.random.namespaces import Namespaces
 

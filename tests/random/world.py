@@ -6,7 +6,7 @@ import os
 import re
 from pathlib import Path
 
-from tests.lib.harness import wait_until
+from tests.lib.base.harness import wait_until
 from tests.random import model
 from tests.random.backups import TOOLS
 from tests.random.history import LAYOUTS

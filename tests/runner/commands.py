@@ -56,7 +56,7 @@ def make_quick(parts: list[Part], lanes: int) -> bool:
 @functools.cache
 def isolation() -> list[str]:
     """The beginning of a command that gets a process namespace. Unit tests also run where that is not allowed."""
-    argv = ["tests/lib/isolate"]
+    argv = ["tests/lib/base/isolate"]
     return argv if subprocess.run([*argv, "true"], stderr=subprocess.DEVNULL, check=False).returncode == 0 else []
 
 

@@ -170,11 +170,20 @@ def sources(part: Part) -> set[str]:
 
 
 @functools.cache
+def helpers_by_name() -> dict[str, list[str]]:
+    """The files in the folders of tests/lib."""
+    found: dict[str, list[str]] = {}
+    for path in glob.glob("tests/lib/*/*"):
+        found.setdefault(os.path.basename(path), []).append(path)
+    return found
+
+
+@functools.cache
 def files_used_by(path: str) -> frozenset[str]:
     """The headers of tests that it includes, and the programs of tests/lib that it names."""
     text = Path(path).read_text()
     paths = [f"{folder}/{name}" for name in re.findall(r'^#include "(.*)"', text, re.M) for folder in (".", os.path.dirname(path))]
-    paths += [f"tests/lib/{name}" for name in set(re.findall(r'["/]([\w.-]+)(?=[" ])', text))]
+    paths += [helper for name in set(re.findall(r'["/]([\w.-]+)(?=[" ])', text)) for helper in helpers_by_name().get(name, [])]
     return frozenset(path for path in (os.path.normpath(p) for p in paths) if path.startswith("tests/") and os.path.isfile(path))
 
 

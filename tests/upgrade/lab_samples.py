@@ -4,8 +4,8 @@
 import os
 
 from tests.lab.labkit import san
-from tests.lib.harness import main, run
-from tests.lib.labthin import Filler, ThinCase
+from tests.lib.base.harness import main, run
+from tests.lib.lab.labthin import Filler, ThinCase
 
 CAPTURE = os.environ["STORAGED_CAPTURE"]
 WANTED = " ".join(os.readlink(link) for link in os.scandir(f"{CAPTURE}/wanted"))

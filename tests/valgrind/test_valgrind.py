@@ -7,7 +7,7 @@ import random
 import re
 
 from tests.bench.soak import mixed_request
-from tests.lib.harness import BUILD, DaemonTest, main, needs_program
+from tests.lib.base.harness import BUILD, DaemonTest, main, needs_program
 
 
 @needs_program("valgrind")

@@ -8,8 +8,8 @@ import re
 import signal
 import sys
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import BUILD, MiB, main, needs_program, wait_until
+from tests.lib.base.harness import BUILD, MiB, main, needs_program, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
 
 SLOW = 120.0  # of what takes a second without valgrind
 

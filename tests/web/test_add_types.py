@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The Add forms for Ceph and LVM, with a real Ceph cluster and a volume group on a loop device."""
-from tests.lib.browser import needs_browser
-from tests.lib.ceph import CephFsTest, mds_key
-from tests.lib.harness import main, needs_root
-from tests.lib.lockd import Lockd
-from tests.lib.webscene import WEB_ARGS, Scene
+from tests.lib.base.harness import main, needs_root
+from tests.lib.storage.ceph import CephFsTest, mds_key
+from tests.lib.storage.lockd import Lockd
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import WEB_ARGS, Scene
 
 
 @needs_browser

@@ -6,12 +6,12 @@ import socket
 import threading
 import time
 
-from tests.lib.browser import needs_browser
-from tests.lib.harness import DaemonTest, main, needs_root, run
-from tests.lib.https import Https
-from tests.lib.logins import attempt, totp
-from tests.lib.ranged import RangedDirectory
-from tests.lib.webscene import WEB_ARGS, Scene
+from tests.lib.api.https import Https
+from tests.lib.api.logins import attempt, totp
+from tests.lib.api.ranged import RangedDirectory
+from tests.lib.base.harness import DaemonTest, main, needs_root, run
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import WEB_ARGS, Scene
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):

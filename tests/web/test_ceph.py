@@ -1,12 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Ceph's health, its repair and its pools in the browser, on a real cluster."""
-from tests.lib.browser import needs_browser, run_scenario
-from tests.lib.ceph import CephTest, ceph
-from tests.lib.harness import main, wait_until
-from tests.lib.https import Https
-from tests.lib.logins import PASSWORD, write_users
-from tests.lib.webscene import WEB_ARGS
+from tests.lib.api.https import Https
+from tests.lib.api.logins import PASSWORD, write_users
+from tests.lib.base.harness import main, wait_until
+from tests.lib.storage.ceph import CephTest, ceph
+from tests.lib.web.browser import needs_browser, run_scenario
+from tests.lib.web.webscene import WEB_ARGS
 
 UNTAGGED = {"vm-old": ["rbd_data.1.0", "rbd_data.1.1"], "exports": ["rbd_data.2.0", "lock.7f"]}
 

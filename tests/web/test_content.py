@@ -8,12 +8,12 @@ import os
 import threading
 from pathlib import Path
 
-from tests.lib.browser import needs_browser
-from tests.lib.harness import DaemonTest, MiB, main, needs_program, needs_root, run
-from tests.lib.logins import read
-from tests.lib.qemuguest import QemuGuest, small_storage, write_conf
-from tests.lib.slowlink import SlowLink
-from tests.lib.webscene import DISKS, WEB_ARGS, Scene, fill
+from tests.lib.api.logins import read
+from tests.lib.api.slowlink import SlowLink
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_program, needs_root, run
+from tests.lib.guests.qemuguest import QemuGuest, small_storage, write_conf
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import DISKS, WEB_ARGS, Scene, fill
 
 
 @needs_browser

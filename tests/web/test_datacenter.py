@@ -8,15 +8,15 @@ import struct
 import unittest
 from pathlib import Path
 
-from tests.lib.browser import needs_browser, run_scenario
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.diskstats import Traffic
-from tests.lib.harness import main, tmpfs
-from tests.lib.https import Https
-from tests.lib.logins import HASH, PASSWORD
-from tests.lib.monitoring import replace
-from tests.lib.recorded import DATA, plant
-from tests.lib.webscene import WEB_ARGS
+from tests.lib.api.https import Https
+from tests.lib.api.logins import HASH, PASSWORD
+from tests.lib.api.monitoring import replace
+from tests.lib.base.harness import main, tmpfs
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.storage.diskstats import Traffic
+from tests.lib.storage.recorded import DATA, plant
+from tests.lib.web.browser import needs_browser, run_scenario
+from tests.lib.web.webscene import WEB_ARGS
 
 MIB = 1 << 20
 ACLS = "acl:1:/:admin@pve:Administrator:\nacl:1:/:auditor@pve:PVEAuditor:\n"

@@ -4,11 +4,11 @@
 import shutil
 from pathlib import Path
 
-from tests.lib.browser import needs_browser
-from tests.lib.harness import REPO, main, run, wait_until
-from tests.lib.logins import HASH, PASSWORD
-from tests.lib.migrating import Migrating
-from tests.lib.webscene import WEB_ARGS, Scene
+from tests.lib.api.logins import HASH, PASSWORD
+from tests.lib.base.harness import REPO, main, run, wait_until
+from tests.lib.guests.migrating import Migrating
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import WEB_ARGS, Scene
 
 
 @needs_browser

@@ -3,10 +3,10 @@
 """Two fresh machines become a cluster in the browser."""
 import unittest
 
-from tests.lib.browser import needs_browser, run_scenario
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import main, wait_until
-from tests.lib.machines import MachinesTest
+from tests.lib.base.harness import main, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.machines import MachinesTest
+from tests.lib.web.browser import needs_browser, run_scenario
 
 PASSWORD = "of-root"
 

@@ -3,8 +3,8 @@
 """The unit tests of the web interface: web/src/**/*.test.ts."""
 import unittest
 
-from tests.lib.browser import needs_web, vitest
-from tests.lib.harness import main
+from tests.lib.base.harness import main
+from tests.lib.web.browser import needs_web, vitest
 
 
 @needs_web

@@ -5,11 +5,11 @@ import os
 import time
 from pathlib import Path
 
-from tests.lib.browser import needs_browser
-from tests.lib.harness import REPO, DaemonTest, MiB, main, needs_program, needs_root, qemu_reads, qemu_write, run
-from tests.lib.logins import KEY, totp, write
-from tests.lib.qemuguest import QemuGuest, counts, damage, write_conf
-from tests.lib.webscene import DISKS, WEB_ARGS, Scene, fill
+from tests.lib.api.logins import KEY, totp, write
+from tests.lib.base.harness import REPO, DaemonTest, MiB, main, needs_program, needs_root, qemu_reads, qemu_write, run
+from tests.lib.guests.qemuguest import QemuGuest, counts, damage, write_conf
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import DISKS, WEB_ARGS, Scene, fill
 
 PERIOD = 600  # of the second factor: its codes outlast a slow test
 
@@ -55,7 +55,7 @@ class OneNode(Scene, DaemonTest):
     def grow_for_days(self, days):
         """Gives `fast` a history, with a daemon whose clock runs through the past."""
         shim, offset = Path(self.tmp, "clock.so"), Path(self.tmp, "clock")
-        run("cc", "-shared", "-fPIC", "-o", shim, REPO + "/tests/lib/clock.c")
+        run("cc", "-shared", "-fPIC", "-o", shim, REPO + "/tests/lib/base/clock.c")
         offset.write_text(str(-days * 86400))
         self.d.stop()
         run("rm", "-rf", self.root + "/var/lib/storaged/history")

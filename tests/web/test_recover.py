@@ -3,11 +3,11 @@
 """Recovering a dead node's libvirt guest in the browser."""
 from pathlib import Path
 
-from tests.lib.browser import needs_browser
-from tests.lib.halibvirt import LibvirtCase
-from tests.lib.harness import main
-from tests.lib.logins import PASSWORD
-from tests.lib.webscene import WEB_ARGS, Scene
+from tests.lib.api.logins import PASSWORD
+from tests.lib.base.harness import main
+from tests.lib.ha.halibvirt import LibvirtCase
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import WEB_ARGS, Scene
 
 
 @needs_browser

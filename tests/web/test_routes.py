@@ -6,7 +6,7 @@ import re
 import unittest
 from pathlib import Path
 
-from tests.lib.harness import BUILD, REPO, main
+from tests.lib.base.harness import BUILD, REPO, main
 
 STORAGE = "/nodes/{}/storage/{}"
 

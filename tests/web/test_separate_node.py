@@ -5,12 +5,12 @@ import os
 import shutil
 import unittest
 
-from tests.lib.browser import needs_browser
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import REPO, main, needs_program, wait_until
-from tests.lib.logins import HASH
-from tests.lib.separating import PATIENCE, SeparateTest
-from tests.lib.webscene import Scene
+from tests.lib.api.logins import HASH
+from tests.lib.base.harness import REPO, main, needs_program, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.separating import PATIENCE, SeparateTest
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import Scene
 
 
 @needs_browser

@@ -4,11 +4,11 @@
 import time
 from pathlib import Path
 
-from tests.lib.browser import needs_browser
-from tests.lib.cluster import ClusterTest
-from tests.lib.harness import REPO, MiB, main, needs_program, needs_root, run, wait_until
-from tests.lib.logins import read, write
-from tests.lib.webscene import WEB_ARGS, Scene, fill
+from tests.lib.api.logins import read, write
+from tests.lib.base.harness import REPO, MiB, main, needs_program, needs_root, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import WEB_ARGS, Scene, fill
 
 
 @needs_browser
@@ -45,7 +45,7 @@ class ThreeNodes(Scene, ClusterTest):
 
     def do_nfs(self, verb, *more):
         """The server listens on the loopback interface of n1."""
-        run("ip", "netns", "exec", "n1", REPO + "/tests/lib/nfs-server", verb, "--dir", self.nfs_dir, *more)
+        run("ip", "netns", "exec", "n1", REPO + "/tests/lib/storage/nfs-server", verb, "--dir", self.nfs_dir, *more)
 
     def do_define_nfs(self):
         """By the file, because this kernel may be unable to mount it."""

@@ -4,12 +4,12 @@
 import os
 from pathlib import Path
 
-from tests.lib.bmc import ADDRESS, PASSWORD, Bmc
-from tests.lib.browser import needs_browser
-from tests.lib.halibvirt import LibvirtCase
-from tests.lib.harness import MiB, main, needs_program, qemu_reads, qemu_write
-from tests.lib.qemuguest import numbers
-from tests.lib.webscene import WEB_ARGS, Scene, fill
+from tests.lib.base.harness import MiB, main, needs_program, qemu_reads, qemu_write
+from tests.lib.guests.qemuguest import numbers
+from tests.lib.ha.bmc import ADDRESS, PASSWORD, Bmc
+from tests.lib.ha.halibvirt import LibvirtCase
+from tests.lib.web.browser import needs_browser
+from tests.lib.web.webscene import WEB_ARGS, Scene, fill
 
 
 @needs_browser

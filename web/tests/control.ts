@@ -7,7 +7,7 @@ export function setting(name: 'URL' | 'USER' | 'PASSWORD' | 'CONTROL' | 'CHROMIU
   return value;
 }
 
-/** Calls a function of the Python test that has set the scene (tests/lib/browser.py). */
+/** Calls a function of the Python test that has set the scene (tests/lib/web/browser.py). */
 export async function control<T = unknown>(name: string, ...args: unknown[]): Promise<T> {
   const socket = connect(setting('CONTROL'));
   socket.write(`${JSON.stringify({ name, args })}\n`);

@@ -6,10 +6,10 @@ The tests are one story, and run in the order of their names."""
 import json
 
 from tests.lab.labkit import libvirt
-from tests.lib.harness import main
-from tests.lib.labcase import LabCase
-from tests.lib.labdomain import PATIENCE, DomainWords
-from tests.lib.labha import HaWords
+from tests.lib.base.harness import main
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labdomain import PATIENCE, DomainWords
+from tests.lib.lab.labha import HaWords
 
 CLONE, DEVICE = "ibm:base-100-disk-0.qcow2/vm-101-disk-0.qcow2", "/dev/ibm/vm-101-disk-0.qcow2"
 TEMPLATE = "/dev/ibm/base-100-disk-0.qcow2"

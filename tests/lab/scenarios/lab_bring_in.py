@@ -7,10 +7,10 @@ import time
 from pathlib import Path
 
 from tests.lab.labkit import ceph, cluster, libvirt, nfs, node, san
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL
-from tests.lib.labha import DOMAIN, HOST, PORT, HaWords
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL
+from tests.lib.lab.labha import DOMAIN, HOST, PORT, HaWords
 
 IMAGES = "/var/lib/libvirt/images"
 # tests/data/virt-install has them from `virt-install --print-xml --import --osinfo debian11`, version 4.1, without network and graphics.

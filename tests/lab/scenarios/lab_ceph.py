@@ -5,8 +5,8 @@ import time
 
 from tests.lab.labkit import ceph
 from tests.lab.labkit.state import LabError
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
 
 CLIENT = "/share/ceph/client"  # tests/lab/ceph/client
 NO_ANSWER = 3  # its exit status

@@ -5,11 +5,11 @@ import shlex
 
 from tests.lab.labkit import cluster
 from tests.lab.labkit.filer import Samba
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfiler import FILE, ONE_NODE, PATH, THREE_NODES, TWO_NODES, FilerStory
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.labtarget import SLOW
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfiler import FILE, ONE_NODE, PATH, THREE_NODES, TWO_NODES, FilerStory
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.lab.labtarget import SLOW
 
 SERVER = "10.77.1.250"
 LOGIN = f"--username {Samba.USER} --domain LAB --password {shlex.quote(Samba.PASSWORD)}"

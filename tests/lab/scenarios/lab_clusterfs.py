@@ -8,8 +8,8 @@ import os
 import time
 
 from tests.lab.labkit import cluster, nfs
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase, Writer, scaled
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase, Writer, scaled
 
 NODES = (1, 2, 3)
 SHELF = "/share/shelf"  # a folder of the host's, the same on every node

@@ -12,8 +12,8 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
-from tests.lib.harness import REPO, main, needs_root, run
-from tests.lib.labcase import machine
+from tests.lib.base.harness import REPO, main, needs_root, run
+from tests.lib.lab.labcase import machine
 
 ARRAY_ANSWERS = "ping -c 1 -w {} 10.77.2.201"
 CHAPTER = f"CHAPTER=fine\nstep_1() {{ on 1 {ARRAY_ANSWERS.format(60)}; }}\n"

@@ -7,9 +7,9 @@ import random
 import struct
 
 from tests.lab.labkit import ceph, cluster, nfs
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import PATIENCE, Guest
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import PATIENCE, Guest
 
 ALL = (1, 2, 3)
 STOPPED = {vmid: vmid % 3 + 1 for vmid in range(102, 129)}  # and their nodes

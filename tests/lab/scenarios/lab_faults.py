@@ -8,8 +8,8 @@ import os
 import time
 
 from tests.lab.labkit import agent, cluster, fault, net, node, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
 
 NODES = (1, 2, 3)
 

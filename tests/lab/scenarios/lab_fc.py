@@ -11,8 +11,8 @@ import time
 
 from tests.lab.labkit import fc
 from tests.lab.labkit.agent import AgentError
-from tests.lib.fccase import FcCase
-from tests.lib.harness import main, wait_until
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.fccase import FcCase
 
 ALL_PATHS = {fc.wwid(n): fc.PATHS for n in fc.LUNS}
 TAKEN_UP_IN = 60  # seconds; 2 to 4 on a quiet machine, more on a busy one

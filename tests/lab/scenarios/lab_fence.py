@@ -8,11 +8,11 @@ import shutil
 import time
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL, DLM, KNFSD, FenceWords
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.release import first_release
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL, DLM, KNFSD, FenceWords
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.releases.release import first_release
 
 
 class Sanlock(FenceWords, LabCase):

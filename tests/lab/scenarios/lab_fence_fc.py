@@ -9,8 +9,8 @@ import shutil
 from pathlib import Path
 
 from tests.lab.labkit import fc
-from tests.lib.fccase import FcCase
-from tests.lib.harness import main, wait_until
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.fccase import FcCase
 
 NODES = ("n1", "n2")
 KEYS = {"n1": "0x1000000000010001", "n2": "0x1000000000010002"}

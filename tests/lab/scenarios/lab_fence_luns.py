@@ -7,10 +7,10 @@ The tests run in the order of their names.
 import json
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL, LUN
-from tests.lib.labha import HaWords
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL, LUN
+from tests.lib.lab.labha import HaWords
 
 ARRAY = "iscsiadm -m node -T iqn.2026-01.lab:array -p 10.77.2.201:3260 -I other"
 # Another machine is one more initiator name, which logs in, runs sg_persist, and leaves.

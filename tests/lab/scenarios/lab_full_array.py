@@ -6,8 +6,8 @@ import subprocess
 import sys
 
 from tests.lab.labkit import net, san
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labthin import PATIENCE, ThinCase
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labthin import PATIENCE, ThinCase
 
 FULL = "the array has no space"
 

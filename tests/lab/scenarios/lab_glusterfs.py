@@ -3,12 +3,12 @@
 """The type glusterfs against two servers. The volume vm is on both, solo only on the first."""
 from tests.lab.labkit import cluster
 from tests.lab.labkit.filer import Gluster
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfiler import FILE, ONE_NODE, THREE_NODES, TWO_NODES, VOLUME, FilerStory
-from tests.lib.labguest import GUEST
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.labtarget import SLOW
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfiler import FILE, ONE_NODE, THREE_NODES, TWO_NODES, VOLUME, FilerStory
+from tests.lib.lab.labguest import GUEST
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.lab.labtarget import SLOW
 
 FIRST, SECOND = "10.77.1.251", "10.77.1.252"
 BARE = f"pvesm add glusterfs nas --server {FIRST}"

@@ -4,8 +4,8 @@
 import shutil
 import time
 
-from tests.lib.harness import BUILD, REPO, main, wait_until
-from tests.lib.labcase import LabCase
+from tests.lib.base.harness import BUILD, REPO, main, wait_until
+from tests.lib.lab.labcase import LabCase
 
 W = 15
 SET_UP = """set -e
@@ -42,7 +42,7 @@ class Guard(LabCase):
         return len(set(self.must(1, "wc -l < /run/count; sleep 2; wc -l < /run/count").split())) == 2
 
     def test_1_starts_in_its_unit(self):
-        for path in (f"{BUILD}/storaged-guard", f"{REPO}/dist/storaged-guard.service", f"{REPO}/tests/lib/guardcall.py"):
+        for path in (f"{BUILD}/storaged-guard", f"{REPO}/dist/storaged-guard.service", f"{REPO}/tests/lib/ha/guardcall.py"):
             shutil.copy(path, self.lab.share)
         self.must(1, SET_UP, timeout=120)
         self.ask(JOIN + 'assert not call("set-fenceable", fenceable=1)')

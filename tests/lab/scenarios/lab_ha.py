@@ -11,10 +11,10 @@ import time
 from pathlib import Path
 
 from tests.lab.labkit import ceph, cluster, libvirt, nfs, node
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL, KNFSD
-from tests.lib.labha import DOMAIN, HaWords
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL, KNFSD
+from tests.lib.lab.labha import DOMAIN, HaWords
 
 SPLIT_S = 60
 LOCK_EXPIRY_S = 120

@@ -8,11 +8,11 @@ import json
 import time
 
 from tests.lab.labkit import cluster, nfs, node, systemd
-from tests.lib import debs
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL
-from tests.lib.labha import HOST, PORT, HaWords, Witness
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL
+from tests.lib.lab.labha import HOST, PORT, HaWords, Witness
+from tests.lib.releases import debs
 
 SLOW = 900
 FILER = nfs.ADDRESSES[1]

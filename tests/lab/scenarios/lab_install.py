@@ -8,10 +8,10 @@ import shlex
 import tempfile
 
 from tests.lab.labkit import cluster, net, node, san, systemd
-from tests.lib import debs
-from tests.lib.harness import REPO, main, run, wait_until
-from tests.lib.labcase import LabCase, Writer, wrong_blocks
-from tests.lib.labguest import GUEST, Counter
+from tests.lib.base.harness import REPO, main, run, wait_until
+from tests.lib.lab.labcase import LabCase, Writer, wrong_blocks
+from tests.lib.lab.labguest import GUEST, Counter
+from tests.lib.releases import debs
 
 DEBS = "/share/build/deb"
 VOLUME = "fast:100/vm-100-disk-0.raw"

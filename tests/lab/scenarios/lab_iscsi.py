@@ -6,11 +6,11 @@ import os
 import signal
 
 from tests.lab.labkit import cluster, net, node, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import Counter
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.labtarget import SLOW, STOP_MULTIPATHD, TargetStory
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import Counter
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.lab.labtarget import SLOW, STOP_MULTIPATHD, TargetStory
 
 A, B = net.PORTALS[0], net.PORTALS[2]
 CHAP = "--username cluster --password cluster-secret"

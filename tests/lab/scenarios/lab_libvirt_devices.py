@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Logical volumes that libvirt's guests share as a base, or unplug, on two nodes under DLM's locks; and volumes of libvirt's pools."""
-from tests.lib.harness import main, wait_until
-from tests.lib.labsnapshot import SnapshotCase
-from tests.lib.labthin import PATIENCE
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labsnapshot import SnapshotCase
+from tests.lib.lab.labthin import PATIENCE
 
 RECORDS = "/etc/pve/priv/storaged"
 FILE = "<disk type='file' device='{}'><driver type='raw'/><source file='{}'/><target dev='hda'/></disk>"

@@ -4,11 +4,11 @@
 import json
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import START_DLM, STOP_DLM
-from tests.lib.labguest import PATIENCE, Guest
-from tests.lib.lablvm import LvmWords
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import START_DLM, STOP_DLM
+from tests.lib.lab.labguest import PATIENCE, Guest
+from tests.lib.lab.lablvm import LvmWords
 
 ALL = (1, 2, 3)
 

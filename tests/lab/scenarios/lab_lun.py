@@ -10,9 +10,9 @@ import struct
 import time
 
 from tests.lab.labkit import cluster, net, node, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.pvemultipath import MODULE, OLD_FILE, generate
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.proxmox.pvemultipath import MODULE, OLD_FILE, generate
 
 NODES = (1, 2)
 UNTIL_EMPTY = "until dmsetup deps {wwid} | grep -q '^0 dep'; do sleep 0.1; done"  # multipathd has failed to remove the map with its last path

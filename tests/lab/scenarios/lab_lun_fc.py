@@ -8,8 +8,8 @@ One node speaks here (the machines are emulated and slow); what several nodes do
 import json
 
 from tests.lab.labkit import fc, sas
-from tests.lib.fccase import FcCase
-from tests.lib.harness import main, wait_until
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.fccase import FcCase
 
 NODE = "n1"
 NVME_WWID = "uuid.01234567-89ab-4def-8123-456789abcdef"  # tests/lab/node/nvme-array

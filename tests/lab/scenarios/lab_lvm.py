@@ -14,12 +14,12 @@ import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase, scaled
-from tests.lib.lablvm import LvmWords
-from tests.lib.labmigrate import Moves
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.locklog import LockLog
+from tests.lib.base.harness import main, wait_until
+from tests.lib.kernel.locklog import LockLog
+from tests.lib.lab.labcase import LabCase, scaled
+from tests.lib.lab.lablvm import LvmWords
+from tests.lib.lab.labmigrate import Moves
+from tests.lib.lab.laboracle import Oracle, finds
 
 NODES = (1, 2, 3)
 WWID = os.path.basename(san.device(1))

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvmove, vgcfgrestore and the leftovers of other nodes in a shared volume group without a lock manager."""
 from tests.lab.labkit import san
-from tests.lib.harness import main, wait_until
-from tests.lib.labthin import PATIENCE, ThinCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labthin import PATIENCE, ThinCase
 
 NO_ALLOCATION = "nothing is allocated in volume group ibm while a disk on node 'n2'"
 

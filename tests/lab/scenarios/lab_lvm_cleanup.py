@@ -5,8 +5,8 @@ import os
 import time
 
 from tests.lab.labkit import san
-from tests.lib.harness import main, wait_until
-from tests.lib.labthin import MIB, PATIENCE, ThinCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labthin import MIB, PATIENCE, ThinCase
 
 DELETE = """import socket, sys
 s = socket.socket(socket.AF_UNIX)

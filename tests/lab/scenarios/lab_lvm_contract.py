@@ -1,23 +1,23 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The contract suite on lvm, with volume chains and zeroing, and on lvmthin, and stories of both on one node: in a kernel that
-has device-mapper (tests/lib/lvm-kernel)."""
+has device-mapper (tests/lib/kernel/lvm-kernel)."""
 import os
 import re
 import subprocess
 import unittest
 
-from tests.lib.harness import BUILD, REPO, main
-from tests.lib.labcase import SCALE, machine, scaled
+from tests.lib.base.harness import BUILD, REPO, main
+from tests.lib.lab.labcase import SCALE, machine, scaled
 
-STORY = os.path.join(REPO, "tests", "lib", "lvm-kernel-story.py")
+STORY = os.path.join(REPO, "tests/lib/kernel/lvm-kernel-story.py")
 PASSED = re.compile(r"^\[  PASSED  \] (\d+) test\(s\)", re.M)
 
 
 @unittest.skipIf(machine.missing(), machine.missing())
 class Contract(unittest.TestCase):
     def kernel(self, story="", suite=""):
-        r = subprocess.run([os.path.join(REPO, "tests", "lib", "lvm-kernel"), BUILD], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        r = subprocess.run([os.path.join(REPO, "tests/lib/kernel/lvm-kernel"), BUILD], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                            stderr=subprocess.STDOUT, text=True, errors="replace", timeout=540, check=False,
                            env=dict(os.environ, KERNEL_SUITE=suite, KERNEL_STORY=f"{STORY} {story}" if story else ""))
         if r.returncode == 77:

@@ -9,9 +9,9 @@ import os
 import struct
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.lablvm import LvmWords
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.lablvm import LvmWords
 
 NODES = (1, 2)
 OURS, SNAPSHOT, GUESTS, PARTITIONED = 1, 2, 3, 4

@@ -8,10 +8,10 @@ import shlex
 import shutil
 
 from tests.lab.labkit import cluster, san
-from tests.lib import pveplugin
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL, FenceWords
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL, FenceWords
+from tests.lib.proxmox import pveplugin
 
 
 class Leases(FenceWords, LabCase):

@@ -7,9 +7,9 @@ With DLM over Corosync, and with sanlock, whose leases are on the LUN itself.
 import time
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.laboracle import Oracle, finds
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.laboracle import Oracle, finds
 
 HOLDER, OTHER = 1, 2
 REFUSED = 5

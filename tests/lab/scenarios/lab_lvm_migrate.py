@@ -9,11 +9,11 @@ import random
 import time
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import main, seed, wait_until
-from tests.lib.labcase import LabCase, scaled
-from tests.lib.labguest import GUEST, Counter
-from tests.lib.lablvm import LvmWords
-from tests.lib.labmigrate import Moves
+from tests.lib.base.harness import main, seed, wait_until
+from tests.lib.lab.labcase import LabCase, scaled
+from tests.lib.lab.labguest import GUEST, Counter
+from tests.lib.lab.lablvm import LvmWords
+from tests.lib.lab.labmigrate import Moves
 
 WWID = os.path.basename(san.device(1))
 GONE_S = 10  # seconds until a node counts as gone; the product's own figure would only make the test longer

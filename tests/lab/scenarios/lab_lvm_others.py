@@ -4,9 +4,9 @@
 import contextlib
 
 from tests.lab.labkit import cluster, libvirt, san
-from tests.lib.harness import main, wait_until
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.labthin import MIB, PATIENCE, ThinCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.lab.labthin import MIB, PATIENCE, ThinCase
 
 
 class Others(ThinCase):

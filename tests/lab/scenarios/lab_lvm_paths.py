@@ -4,8 +4,8 @@
 import contextlib
 
 from tests.lab.labkit import san
-from tests.lib.harness import main, wait_until
-from tests.lib.labthin import PATIENCE, Filler, ThinCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labthin import PATIENCE, Filler, ThinCase
 
 LOCK = "/etc/pve/priv/lock/storage-ibm"
 

@@ -10,10 +10,10 @@ import os
 import time
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase, SCALE, scaled
-from tests.lib.lablvm import PATHS, LvmWords
-from tests.lib.laboracle import finds
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase, SCALE, scaled
+from tests.lib.lab.lablvm import PATHS, LvmWords
+from tests.lib.lab.laboracle import finds
 
 WWID = os.path.basename(san.device(1))
 OTHER = os.path.basename(san.device(2))

@@ -7,9 +7,9 @@ The tests are in the order of their names, on one lab and one volume group.
 import re
 
 from tests.lab.labkit import cluster, san
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL, STOP_DLM, FenceWords
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL, STOP_DLM, FenceWords
 
 VOLUME = "ibm:vm-100-disk-0"
 # As on a real node, lvmlockd is not told which lock manager has the global lock.

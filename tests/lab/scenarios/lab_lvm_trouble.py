@@ -5,9 +5,9 @@
 The tests run in the order of their names.
 """
 from tests.lab.labkit import net, san
-from tests.lib.harness import main, wait_until
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.labthin import MIB, PATIENCE, ThinCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.lab.labthin import MIB, PATIENCE, ThinCase
 
 MARKS = "ls /etc/pve/priv/storaged/vg-writers"
 

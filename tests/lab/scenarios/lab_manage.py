@@ -5,9 +5,9 @@ import json
 import os
 
 from tests.lab.labkit import san
-from tests.lib.harness import main
-from tests.lib.labcase import LabCase
-from tests.lib.lablvm import LvmWords
+from tests.lib.base.harness import main
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.lablvm import LvmWords
 
 LOADED = json.dumps({"api": 15, "plugin": "0.6.0", "types": {"lvm": 1}, "problems": []})
 CHECK = "/usr/share/storaged/pve-check"

@@ -13,10 +13,10 @@ import re
 import struct
 
 from tests.lab.labkit import ceph, cluster, nfs, node, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import GUEST
-from tests.lib.lablvm import LvmWords
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import GUEST
+from tests.lib.lab.lablvm import LvmWords
 
 PIECE, BLOCK = 100 << 10, 512
 PATIENCE = 300

@@ -10,8 +10,8 @@ import statistics
 import time
 
 from tests.lab.labkit import nfs
-from tests.lib.harness import MiB, main, wait_until
-from tests.lib.labcase import LabCase, scaled
+from tests.lib.base.harness import MiB, main, wait_until
+from tests.lib.lab.labcase import LabCase, scaled
 
 NODES = (1, 2, 3)
 MOUNT = "/mnt/pve/vm"

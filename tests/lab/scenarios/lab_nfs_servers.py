@@ -6,8 +6,8 @@ import os
 import time
 
 from tests.lab.labkit import nfs
-from tests.lib.harness import main
-from tests.lib.labcase import LOST, LabCase, Writer, wrong_blocks
+from tests.lib.base.harness import main
+from tests.lib.lab.labcase import LOST, LabCase, Writer, wrong_blocks
 
 # What a node can mount; v3 without locks, as nothing in a node answers for the lock manager.
 WAYS = {"v3 of server 1": (1, "vers=3,nolock"), "v4 of server 1": (1, "vers=4.2"), "v4 of server 2": (2, "vers=4.2")}

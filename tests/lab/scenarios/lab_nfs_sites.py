@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """NFS as sites set it up, with the kernel's server on node 2: root_squash, nested exports, a new address, load, no NFS 4.0."""
 from tests.lab.labkit import cluster
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
 
 SERVER = """modprobe nfsd; mountpoint -q /proc/fs/nfsd || mount -t nfsd nfsd /proc/fs/nfsd
 mount -t tmpfs none /srv && rpcbind -w && rpc.mountd && exportfs -o ro,fsid=0,no_subtree_check 10.77.0.0/16:/srv &&

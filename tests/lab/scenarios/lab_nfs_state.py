@@ -1,10 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The caches, open files and locks of NFS, with the kernel's server on node 1. At the end, node 2 leaves onto NFS 4.2."""
-from tests.lib.harness import MiB, main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import GUEST, Guest
-from tests.lib.labseparate import PATIENCE, SeparateWords
+from tests.lib.base.harness import MiB, main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import GUEST, Guest
+from tests.lib.lab.labseparate import PATIENCE, SeparateWords
 
 SERVER = "10.77.2.1"
 ALL = "10.77.0.0/16"

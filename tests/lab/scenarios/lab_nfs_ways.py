@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""NFS servers and mounts as administrators have them, with the kernel's own server and client (tests/lib/nfs-kernel): a file
+"""NFS servers and mounts as administrators have them, with the kernel's own server and client (tests/lib/kernel/nfs-kernel): a file
 system below an export, a server with two addresses, automounts.
 """
 import os
@@ -9,10 +9,10 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.harness import BUILD, REPO, main
-from tests.lib.labcase import machine
+from tests.lib.base.harness import BUILD, REPO, main
+from tests.lib.lab.labcase import machine
 
-LIB = os.path.join(REPO, "tests", "lib")
+LIB = os.path.join(REPO, "tests/lib/kernel")
 CASES = ["a_file_system_below_the_export", "a_server_with_two_addresses", "an_export_for_the_second_address_only",
          "options_that_are_not_in_effect", "an_automount", "an_automount_that_fails",
          "a_directory_of_another_user", "a_stale_mount", "an_export_that_turns_read_only", "a_busy_mount", "root_squash",

@@ -4,10 +4,10 @@
 import json
 
 from tests.lab.labkit import fc
-from tests.lib.fccase import FcCase
-from tests.lib.harness import main, wait_until
-from tests.lib.laboracle import ORACLE, finds
-from tests.lib.labtarget import SLOW, TargetStory
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.fccase import FcCase
+from tests.lib.lab.laboracle import ORACLE, finds
+from tests.lib.lab.labtarget import SLOW, TargetStory
 
 NQN, HOST = "nqn.2026-01.lab:nvme", "nqn.2026-01.lab:n1"
 WWID = "uuid.01234567-89ab-4def-8123-456789abcdef"

@@ -7,12 +7,12 @@ import os
 import zlib
 
 from tests.lab.labkit import cluster, node, web
-from tests.lib.browser import needs_browser, run_scenario
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import Guest
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.labtarget import SLOW, TargetStory
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import Guest
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.lab.labtarget import SLOW, TargetStory
+from tests.lib.web.browser import needs_browser, run_scenario
 
 NQN, CONFIG = "nqn.2026-01.lab:nvme", "/sys/kernel/config/nvmet"
 SUBSYSTEM = f"{CONFIG}/subsystems/{NQN}"

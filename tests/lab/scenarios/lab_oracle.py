@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.harness import REPO, main, needs_program, run
+from tests.lib.base.harness import REPO, main, needs_program, run
 
 BLOCK = 4096
 BLOCKS = 16

@@ -4,8 +4,8 @@
 import json
 
 from tests.lab.labkit import net, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
 
 WWID = san.wwid(1)
 

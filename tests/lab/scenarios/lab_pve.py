@@ -13,10 +13,10 @@ import shutil
 import time
 
 from tests.lab.labkit import ceph, cluster, nfs, san
-from tests.lib.harness import REPO, main, seed, wait_until
-from tests.lib.labcase import LabCase, scaled
-from tests.lib.lablvm import LvmWords
-from tests.lib.pvereplay import CHAPTERS, GONE_AFTER, NODES, PATIENCE, Player, where_pve_has
+from tests.lib.base.harness import REPO, main, seed, wait_until
+from tests.lib.lab.labcase import LabCase, scaled
+from tests.lib.lab.lablvm import LvmWords
+from tests.lib.proxmox.pvereplay import CHAPTERS, GONE_AFTER, NODES, PATIENCE, Player, where_pve_has
 
 
 def number(node):

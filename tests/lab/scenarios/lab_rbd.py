@@ -8,9 +8,9 @@ import re
 import shutil
 
 from tests.lab.labkit import ceph, cluster, node
-from tests.lib import harness
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
+from tests.lib.base import harness
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
 
 
 FAULTS = ["cephfs.alloc.created", "cephfs.alloc.linked", "cephfs.resize.before", "cephfs.free.before", "cephfs.free.unlinked"]

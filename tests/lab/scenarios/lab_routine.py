@@ -15,11 +15,11 @@ import time
 from pathlib import Path
 
 from tests.lab.labkit import cluster, net, node, san, systemd
-from tests.lib import debs
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL
-from tests.lib.labha import HOST, PORT, HaWords, Witness
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL
+from tests.lib.lab.labha import HOST, PORT, HaWords, Witness
+from tests.lib.releases import debs
 
 LOCKING = os.environ.get("LOCKING", "none")
 PACKAGES, UNITS = {"none": ("", ""),

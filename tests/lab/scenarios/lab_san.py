@@ -5,9 +5,9 @@
 Every acknowledged block is looked for, by the I/O oracle with O_DIRECT: nothing lost, torn or stale, no I/O error.
 """
 from tests.lab.labkit import net, san
-from tests.lib.harness import main
-from tests.lib.labcase import LabCase, scaled
-from tests.lib.laboracle import Oracle, finds
+from tests.lib.base.harness import main
+from tests.lib.lab.labcase import LabCase, scaled
+from tests.lib.lab.laboracle import Oracle, finds
 
 WRITER, WATCHER = 1, 2
 

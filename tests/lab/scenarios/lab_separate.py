@@ -4,11 +4,11 @@
 import itertools
 
 from tests.lab.labkit import ceph, cluster, nfs, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import Guest
-from tests.lib.lablvm import LvmWords
-from tests.lib.labseparate import PATIENCE, SeparateWords
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import Guest
+from tests.lib.lab.lablvm import LvmWords
+from tests.lib.lab.labseparate import PATIENCE, SeparateWords
 
 ALL, SHARED = (1, 2, 3), ("ibm", "filer", "kube")
 STALLS = """import os, time

@@ -6,11 +6,11 @@ import subprocess
 from pathlib import Path
 
 from tests.lab.labkit import ceph, cluster, libvirt, nfs, node
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labfence import ALL
-from tests.lib.labha import HaWords
-from tests.lib.labseparate import PATIENCE, STOPPED, SeparateWords
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfence import ALL
+from tests.lib.lab.labha import HaWords
+from tests.lib.lab.labseparate import PATIENCE, STOPPED, SeparateWords
 
 # All are linked clones of the template `gold`, and count on their disks (tests/lab/witness.S).
 HOMES = {"web": 3, "db": 3, "shop": 2}

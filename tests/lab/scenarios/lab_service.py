@@ -1,15 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A volume group of the first release under today's storaged, with the capabilities that dist/storaged.service allows: in a kernel with device-mapper
-(tests/lib/lvm-kernel)."""
+(tests/lib/kernel/lvm-kernel)."""
 import os
 import re
 import subprocess
 import unittest
 
-from tests.lib.harness import BUILD, REPO, main
-from tests.lib.labcase import machine
-from tests.lib.release import first_release
+from tests.lib.base.harness import BUILD, REPO, main
+from tests.lib.lab.labcase import machine
+from tests.lib.releases.release import first_release
 
 
 def capabilities():
@@ -21,8 +21,8 @@ def capabilities():
 class Service(unittest.TestCase):
     def test_volume_group_of_the_first_release(self):
         old = first_release("plugins/lvm.so", "plugins/lvmthin.so")
-        story = " ".join([os.path.join(REPO, "tests/lib/release-story.py"), old, *capabilities()])
-        r = subprocess.run([os.path.join(REPO, "tests/lib/lvm-kernel"), BUILD], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        story = " ".join([os.path.join(REPO, "tests/lib/kernel/release-story.py"), old, *capabilities()])
+        r = subprocess.run([os.path.join(REPO, "tests/lib/kernel/lvm-kernel"), BUILD], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                            stderr=subprocess.STDOUT, text=True, errors="replace", timeout=540, check=False, env=dict(os.environ, KERNEL_STORY=story))
         if r.returncode == 77:
             self.skipTest(r.stdout.strip().splitlines()[-1])

@@ -7,10 +7,10 @@ import subprocess
 import sys
 
 from tests.lab.labkit import cluster, systemd  # sitecase has added its folder to the path
-from tests.lib import debs
-from tests.lib.harness import REPO, main
-from tests.lib.manual import Manual
-from tests.lib.sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
+from tests.lib.base.harness import REPO, main
+from tests.lib.lab.sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
+from tests.lib.project.manual import Manual
+from tests.lib.releases import debs
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION = "ae39b4dccc8f0ae2eb0fdb40b1b34929bcb32c0f", "0.5.0"
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"

@@ -10,14 +10,14 @@ import shutil
 from pathlib import Path
 
 from tests.lab.labkit import cluster, libvirt, net, nfs, san
-from tests.lib import pveplugin
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labdomain import DomainWords
-from tests.lib.labfence import ALL
-from tests.lib.labguest import GUEST, PATIENCE, Counter, Guest
-from tests.lib.labha import HaWords
-from tests.lib.labmigrate import Moves
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labdomain import DomainWords
+from tests.lib.lab.labfence import ALL
+from tests.lib.lab.labguest import GUEST, PATIENCE, Counter, Guest
+from tests.lib.lab.labha import HaWords
+from tests.lib.lab.labmigrate import Moves
+from tests.lib.proxmox import pveplugin
 
 THIN, DEVICE = "ibm:vm-500-disk-0.qcow2", "/dev/ibm/vm-500-disk-0.qcow2"
 # The guest begins again at its first number, so the unit counts what is on the disk before that.

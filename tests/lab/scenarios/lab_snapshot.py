@@ -6,9 +6,9 @@ import os
 import re
 
 from tests.lab.labkit import san
-from tests.lib.harness import main, wait_until
-from tests.lib.labsnapshot import Blockdev, Domain, Drive, SnapshotCase
-from tests.lib.labthin import GUEST, PATIENCE
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labsnapshot import Blockdev, Domain, Drive, SnapshotCase
+from tests.lib.lab.labthin import GUEST, PATIENCE
 
 
 class Sparse(Domain):

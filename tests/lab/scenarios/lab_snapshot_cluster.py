@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """After a live snapshot under DLM's locks, a guest still migrates, and starts elsewhere when its node dies."""
-from tests.lib.harness import main, wait_until
-from tests.lib.labsnapshot import ADDING, MERGING, Domain, Drive, SnapshotCase, some
-from tests.lib.labthin import GUEST, PATIENCE
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labsnapshot import ADDING, MERGING, Domain, Drive, SnapshotCase, some
+from tests.lib.lab.labthin import GUEST, PATIENCE
 
 
 class Cluster(SnapshotCase):

@@ -3,9 +3,9 @@
 """Snapshots of running guests: storaged, alone or with QEMU, dies at each step, and nothing that the guest wrote is lost."""
 import json
 
-from tests.lib.harness import main, wait_until
-from tests.lib.labsnapshot import ADDING, MERGING, Blockdev, Domain, Drive, SnapshotCase, some
-from tests.lib.labthin import PATIENCE
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labsnapshot import ADDING, MERGING, Blockdev, Domain, Drive, SnapshotCase, some
+from tests.lib.lab.labthin import PATIENCE
 
 
 class Kills(SnapshotCase):

@@ -5,8 +5,8 @@ import json
 import os
 
 from tests.lab.labkit import libvirt, node
-from tests.lib.harness import main, wait_until
-from tests.lib.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
 
 NO_POLLING = "thin.poll=error:1"
 PREPARE_MERGE = """import socket; s = socket.socket(socket.AF_UNIX); s.connect("/run/storaged/api.sock")

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Thin disks with each kind of locking: growth during a migration, without quorum, in a full group, and after kills."""
-from tests.lib.harness import main, wait_until
-from tests.lib.labthin import MIB, PATIENCE, ThinCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labthin import MIB, PATIENCE, ThinCase
 
 
 class Migrations:

@@ -10,10 +10,10 @@ import shlex
 import shutil
 
 from tests.lab.labkit import libvirt
-from tests.lib import pveplugin
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
-from tests.lib.release import first_release
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
+from tests.lib.proxmox import pveplugin
+from tests.lib.releases.release import first_release
 
 VMIDS = itertools.count(100)
 DOMAIN = """<domain type='qemu'><name>{name}</name><memory unit='MiB'>16</memory>

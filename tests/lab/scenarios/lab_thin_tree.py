@@ -1,14 +1,14 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Trees of snapshots, linked clones and the space of thin disks. Most stories run inside the node: tests/lib/tree-story.py."""
+"""Trees of snapshots, linked clones and the space of thin disks. Most stories run inside the node: tests/lib/kernel/tree-story.py."""
 import json
 import os
 import shutil
 
 from tests.lab.labkit import node, san
-from tests.lib.harness import REPO, main, seed, wait_until
-from tests.lib.labcase import scaled
-from tests.lib.labthin import MIB, PATIENCE, Filler, ThinCase
+from tests.lib.base.harness import REPO, main, seed, wait_until
+from tests.lib.lab.labcase import scaled
+from tests.lib.lab.labthin import MIB, PATIENCE, Filler, ThinCase
 
 
 class TreeCase(ThinCase):
@@ -20,7 +20,7 @@ class TreeCase(ThinCase):
         for folder in ("pve", "tests/pve"):
             shutil.copytree(f"{REPO}/{folder}", f"{self.lab.share}/plugin/{folder}", dirs_exist_ok=True)
         for name in ("tree-story.py", "livechain.py"):
-            shutil.copy(f"{REPO}/tests/lib/{name}", self.lab.share)
+            shutil.copy(f"{REPO}/tests/lib/kernel/{name}", self.lab.share)
         self.addCleanup(self.on, 1, "lvremove -f ibm")
 
     def story(self, words):

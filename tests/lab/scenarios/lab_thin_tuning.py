@@ -4,8 +4,8 @@
 import itertools
 
 from tests.lab.labkit import libvirt
-from tests.lib.harness import main, wait_until
-from tests.lib.labthin import CLUSTER, PATIENCE, ThinCase
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labthin import CLUSTER, PATIENCE, ThinCase
 
 FULL, PARTIAL = 128, 4  # KiB: QEMU loads whole tables only into a cache that has room for all of them
 

@@ -5,9 +5,9 @@ import json
 import time
 
 from tests.lab.labkit import net, san
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import GUEST, PATIENCE
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import GUEST, PATIENCE
 
 THIN = "ibm:vm-100-disk-0.qcow2"
 IDLE_QEMU = "qemu-system-x86_64 -M pc -m 16 -accel tcg,tb-size=8 -nodefaults -display none -daemonize"

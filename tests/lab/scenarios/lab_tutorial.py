@@ -5,9 +5,9 @@ import os
 import re
 
 from tests.lab.labkit import san
-from tests.lib.harness import REPO, main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import GUEST, PATIENCE
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import GUEST, PATIENCE
 
 VOLUME, DEVICE = "ibm:vm-100-disk-0", "/dev/ibm/vm-100-disk-0"
 # The lab has no KVM, little memory and a small LUN.

@@ -6,10 +6,10 @@ import json
 import os
 
 from tests.lab.labkit import cluster, net, nfs, node, san, systemd
-from tests.lib import debs
-from tests.lib.harness import BUILD, main, run, wait_until
-from tests.lib.labcase import LabCase, Writer, wrong_blocks
-from tests.lib.labthin import CLUSTER, Filler
+from tests.lib.base.harness import BUILD, main, run, wait_until
+from tests.lib.lab.labcase import LabCase, Writer, wrong_blocks
+from tests.lib.lab.labthin import CLUSTER, Filler
+from tests.lib.releases import debs
 
 NODES = 1, 2, 3
 PACKAGES = "storaged", "storaged-pvesm", "storaged-lvm", "storaged-nfs", "storaged-clusterfs"

@@ -4,10 +4,10 @@
 import os
 
 from tests.lab.labkit import filer, web
-from tests.lib.browser import needs_browser, run_scenario
-from tests.lib.harness import main
-from tests.lib.labcase import LabCase
-from tests.lib.labfiler import ONE_NODE
+from tests.lib.base.harness import main
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labfiler import ONE_NODE
+from tests.lib.web.browser import needs_browser, run_scenario
 
 
 @needs_browser

@@ -4,9 +4,9 @@
 import os
 
 from tests.lab.labkit import web
-from tests.lib.browser import needs_browser, run_scenario
-from tests.lib.harness import main
-from tests.lib.labcase import LabCase
+from tests.lib.base.harness import main
+from tests.lib.lab.labcase import LabCase
+from tests.lib.web.browser import needs_browser, run_scenario
 
 ADMIN = "admin@pve"
 PASSWORD = os.urandom(8).hex()

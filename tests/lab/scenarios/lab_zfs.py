@@ -5,13 +5,13 @@ import json
 import os
 
 from tests.lab.labkit import node, web
-from tests.lib.browser import needs_browser, run_scenario
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import Guest
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.labtarget import STOP_MULTIPATHD
-from tests.lib.labzfs import DISK, FAULTS, SLOW, ZfsStory
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import Guest
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.lab.labtarget import STOP_MULTIPATHD
+from tests.lib.lab.labzfs import DISK, FAULTS, SLOW, ZfsStory
+from tests.lib.web.browser import needs_browser, run_scenario
 
 TARGET, KEYS = "iqn.2026-01.lab.test:zfs", "/etc/pve/priv/zfs"
 GROUP, DEVICE = f"/iscsi/{TARGET}/tpg1", "/dev/storaged/iscsi/tank/vm-100-disk-0"

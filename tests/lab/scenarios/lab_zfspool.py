@@ -4,12 +4,12 @@
 import os
 
 from tests.lab.labkit import cluster, web
-from tests.lib.browser import needs_browser, run_scenario
-from tests.lib.harness import main, wait_until
-from tests.lib.labcase import LabCase
-from tests.lib.labguest import Guest
-from tests.lib.laboracle import Oracle, finds
-from tests.lib.labzfs import DISK, FAULTS, SLOW, ZfsStory
+from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labcase import LabCase
+from tests.lib.lab.labguest import Guest
+from tests.lib.lab.laboracle import Oracle, finds
+from tests.lib.lab.labzfs import DISK, FAULTS, SLOW, ZfsStory
+from tests.lib.web.browser import needs_browser, run_scenario
 
 LEGS = "for d in vdb vdc; do dmsetup create $d --table \"0 2097152 linear /dev/$d 0\"; done"
 ROOT, ROOT_DIR = "tank:subvol-200-disk-0", "/tank/data/subvol-200-disk-0"

@@ -5,10 +5,10 @@ import concurrent.futures
 import os
 import re
 
-from tests.lib import openapi
-from tests.lib.accounts import PASSWORD, AccessTest, append
-from tests.lib.harness import BUILD, REPO, main, run, wait_until
-from tests.lib.https import Https
+from tests.lib.api import openapi
+from tests.lib.api.accounts import PASSWORD, AccessTest, append
+from tests.lib.api.https import Https
+from tests.lib.base.harness import BUILD, REPO, main, run, wait_until
 
 BACKUP = "st:backup/vzdump-qemu-{}-2020_01_0{}-10_00_00.vma"
 

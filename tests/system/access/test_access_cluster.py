@@ -5,10 +5,10 @@ import os
 import signal
 import unittest
 
-from tests.lib.accounts import append
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import main, run, wait_until
-from tests.lib.https import Https
+from tests.lib.api.accounts import append
+from tests.lib.api.https import Https
+from tests.lib.base.harness import main, run, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

@@ -6,9 +6,9 @@ import re
 import subprocess
 from pathlib import Path
 
-from tests.lib.accounts import AccessTest, append
-from tests.lib.harness import main, wait_until
-from tests.lib.qemuguest import QEMU, write_conf
+from tests.lib.api.accounts import AccessTest, append
+from tests.lib.base.harness import main, wait_until
+from tests.lib.guests.qemuguest import QEMU, write_conf
 
 ISO, SNIPPET = "own:iso/a.iso", "own:snippets/hook.sh"
 BACKUP = "own:backup/vzdump-qemu-100-2026_01_01-10_00_00.vma"

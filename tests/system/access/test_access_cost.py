@@ -4,11 +4,11 @@
 import os
 from pathlib import Path
 
-from tests.lib.accounts import SECRET, AccessTest
-from tests.lib.harness import IS_ASAN, main
-from tests.lib.https import Https
-from tests.lib.logins import write
-from tests.lib.ranged import RangedDirectory
+from tests.lib.api.accounts import SECRET, AccessTest
+from tests.lib.api.https import Https
+from tests.lib.api.logins import write
+from tests.lib.api.ranged import RangedDirectory
+from tests.lib.base.harness import IS_ASAN, main
 
 
 def users(n, realm="pve"):

@@ -8,11 +8,11 @@ import re
 import urllib.parse
 from pathlib import Path
 
-from tests.lib.accounts import SECRET, AccessTest, append
-from tests.lib.harness import main, wait_until
-from tests.lib.https import Https
-from tests.lib.monitoring import run_round
-from tests.lib.sse import Listener
+from tests.lib.api.accounts import SECRET, AccessTest, append
+from tests.lib.api.https import Https
+from tests.lib.api.monitoring import run_round
+from tests.lib.api.sse import Listener
+from tests.lib.base.harness import main, wait_until
 
 VALUES = {"node": "n1", "storage": "st", "volume": "st:100/vm-100-disk-0.raw", "userid": "other@pve", "realm": "pve", "path": "/",
           "upid": "UPID:n1:00000001:00000001:00000001:imgdel:st:other@pve:", "password": "long enough"}

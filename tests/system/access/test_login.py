@@ -11,10 +11,10 @@ import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tests.lib import openapi
-from tests.lib.harness import REPO, main, needs_program, needs_root, start_time, wait_until
-from tests.lib.https import Https
-from tests.lib.logins import HASH, PASSWORD, SANDBOX, SECRET, LoginTest, attempt, failures, read, verifiers, write, write_users
+from tests.lib.api import openapi
+from tests.lib.api.https import Https
+from tests.lib.api.logins import HASH, PASSWORD, SANDBOX, SECRET, LoginTest, attempt, failures, read, verifiers, write, write_users
+from tests.lib.base.harness import REPO, main, needs_program, needs_root, start_time, wait_until
 
 KEYS = "priv/storaged/ticket.keys"
 BAD_TICKET = "permission denied - invalid PVE ticket"

@@ -6,9 +6,9 @@ import signal
 import time
 import unittest
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import main, wait_until
-from tests.lib.logins import KEY, PASSWORD, LoginChecks, attempt, read, totp, write, write_users
+from tests.lib.api.logins import KEY, PASSWORD, LoginChecks, attempt, read, totp, write, write_users
+from tests.lib.base.harness import main, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
 
 KEYS = "priv/storaged/ticket.keys"
 

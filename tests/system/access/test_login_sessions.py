@@ -3,9 +3,9 @@
 """A ticket belongs to a person, not to a name: it ends with the user, whoever changes the files."""
 from pathlib import Path
 
-from tests.lib.harness import main, run, wait_until
-from tests.lib.https import Https
-from tests.lib.logins import PASSWORD, LoginTest, attempt, read, write, write_users
+from tests.lib.api.https import Https
+from tests.lib.api.logins import PASSWORD, LoginTest, attempt, read, write, write_users
+from tests.lib.base.harness import main, run, wait_until
 
 SESSIONS, ENDED = "priv/storaged/sessions", "since this login"
 

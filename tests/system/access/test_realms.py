@@ -6,10 +6,10 @@ import socket
 import subprocess
 from pathlib import Path
 
-from tests.lib import openapi
-from tests.lib.harness import die_with_parent, main, needs_program, run, wait_until
-from tests.lib.logins import PASSWORD, SANDBOX, LoginTest, read, write, write_users
-from tests.lib.ranged import RangedDirectory
+from tests.lib.api import openapi
+from tests.lib.api.logins import PASSWORD, SANDBOX, LoginTest, read, write, write_users
+from tests.lib.api.ranged import RangedDirectory
+from tests.lib.base.harness import die_with_parent, main, needs_program, run, wait_until
 
 BASE = "dc=example,dc=test"
 OFFICE = {"realm": "office", "type": "ldap", "server1": "127.0.0.1", "base_dn": BASE, "user_attr": "uid"}

@@ -9,10 +9,10 @@ import subprocess
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib import openapi
-from tests.lib.harness import BUILD, DEADLINE, main
-from tests.lib.https import Https
-from tests.lib.logins import KEY, PASSWORD, URI, LoginTest, attempt, failures, read, totp, write, write_users
+from tests.lib.api import openapi
+from tests.lib.api.https import Https
+from tests.lib.api.logins import KEY, PASSWORD, URI, LoginTest, attempt, failures, read, totp, write, write_users
+from tests.lib.base.harness import BUILD, DEADLINE, main
 
 FILE = "priv/tfa.cfg"
 WEBAUTHN = {"id": "w", "description": "stick", "created": 1, "entry": {"cred_id": [1, 2], "cred": {"key": {"EC_EC2": {"x": [3]}}}, "counter": 7}}

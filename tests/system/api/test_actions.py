@@ -3,7 +3,7 @@
 """Plugin actions (operations other than those on volumes): declaration, listing, validation and execution."""
 import os
 
-from tests.lib.harness import DaemonTest, main
+from tests.lib.base.harness import DaemonTest, main
 
 BASE = "/nodes/localhost/actions"
 

@@ -10,7 +10,7 @@ import socket
 import struct
 import termios
 
-from tests.lib.harness import BUILD, DEADLINE, DaemonTest, MiB, UnixConnection, main, needs_root, run, wait_until
+from tests.lib.base.harness import BUILD, DEADLINE, DaemonTest, MiB, UnixConnection, main, needs_root, run, wait_until
 
 
 class Envelope(DaemonTest):

@@ -5,7 +5,7 @@ import os
 import subprocess
 import urllib.parse
 
-from tests.lib.harness import DaemonTest, MiB, main
+from tests.lib.base.harness import DaemonTest, MiB, main
 
 LONG = "a" * 4096
 

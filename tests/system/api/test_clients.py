@@ -10,10 +10,10 @@ import urllib.parse
 
 import proxmoxer
 
-from tests.lib.accounts import SECRET, account
-from tests.lib.cluster import ClusterTest
-from tests.lib.harness import DEADLINE, REPO, DaemonTest, MiB, main, needs_program, run, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.api.accounts import SECRET, account
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.base.harness import DEADLINE, REPO, DaemonTest, MiB, main, needs_program, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest
 
 CLIENTS = os.path.join(REPO, "tests/clients")
 PASSWORD = "päss word+&;=1"

@@ -5,8 +5,8 @@ import json
 import os
 import re
 
-from tests.lib.harness import DaemonTest, main
-from tests.lib.sentences import TOP, join_formats, literals, sources
+from tests.lib.base.harness import DaemonTest, main
+from tests.lib.project.sentences import TOP, join_formats, literals, sources
 
 # Sentences that the source puts together, by the parts of them that it has.
 ASSEMBLED = {

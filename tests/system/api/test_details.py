@@ -5,9 +5,9 @@ import os
 import socket
 import time
 
-from tests.lib import openapi
-from tests.lib.harness import DaemonTest, MiB, main, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.api import openapi
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.base.harness import DaemonTest, MiB, main, wait_until
 
 WEB = {"vmid": 100, "name": "web", "node": "n1", "type": "qemu"}
 

@@ -4,8 +4,8 @@
 import gzip
 import pathlib
 
-from tests.lib.harness import main
-from tests.lib.https import Https, HttpsTest, add_token
+from tests.lib.api.https import Https, HttpsTest, add_token
+from tests.lib.base.harness import main
 
 JSON = "application/json;charset=UTF-8"
 

@@ -4,8 +4,8 @@
 import itertools
 import ssl
 
-from tests.lib.harness import BUILD, DEADLINE, main, run, wait_until
-from tests.lib.https import HTTPS_ARGS, Https, HttpsTest
+from tests.lib.api.https import HTTPS_ARGS, Https, HttpsTest
+from tests.lib.base.harness import BUILD, DEADLINE, main, run, wait_until
 
 PROXY, STRANGER = "127.0.1.1", "127.0.0.2"
 TOO_MANY = "too many invalid API tokens"

@@ -7,10 +7,10 @@ import sys
 import time
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import MiB, main, run, tmpfs, wait_until
-from tests.lib.https import FORM_TYPE, Https, add_token, form_around
-from tests.lib.release import first_release
+from tests.lib.api.https import FORM_TYPE, Https, add_token, form_around
+from tests.lib.base.harness import MiB, main, run, tmpfs, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.releases.release import first_release
 
 # A slow handshake and an endless header for the port between nodes. Ends when the daemon has closed both.
 UNRULY = r"""

@@ -4,8 +4,8 @@
 import os
 import pathlib
 
-from tests.lib.harness import DaemonTest, main
-from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.base.harness import DaemonTest, main
 
 INDEX = b"<!DOCTYPE html>index"
 

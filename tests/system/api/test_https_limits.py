@@ -7,9 +7,9 @@ import resource
 import select
 import ssl
 
-from tests.lib.harness import IS_ASAN, KiB, MiB, main, wait_until
-from tests.lib.https import Https, HttpsTest
-from tests.lib.logins import HASH, PASSWORD, write
+from tests.lib.api.https import Https, HttpsTest
+from tests.lib.api.logins import HASH, PASSWORD, write
+from tests.lib.base.harness import IS_ASAN, KiB, MiB, main, wait_until
 
 GET = b"GET /api2/json/version HTTP/1.1\r\nHost: n1\r\n"
 

@@ -8,8 +8,8 @@ import socket
 import ssl
 import unittest
 
-from tests.lib.harness import BUILD, REPO, DaemonTest, main, run, tree, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.base.harness import BUILD, REPO, DaemonTest, main, run, tree, wait_until
 
 
 def fingerprint(client):
@@ -73,7 +73,7 @@ class Certificates(DaemonTest):
 
     def clock(self, days):
         shim, offset = self.tmp + "/clock.so", pathlib.Path(self.tmp, "clock")
-        run("cc", "-shared", "-fPIC", "-o", shim, REPO + "/tests/lib/clock.c")
+        run("cc", "-shared", "-fPIC", "-o", shim, REPO + "/tests/lib/base/clock.c")
         offset.write_text(str(days * 86400))
         return {"LD_PRELOAD": shim, "CLOCK_WRONG_BY": str(offset), "ASAN_OPTIONS": "verify_asan_link_order=0"}
 

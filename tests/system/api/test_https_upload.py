@@ -12,9 +12,9 @@ import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor, wait
 
-from tests.lib.harness import IS_ASAN, GiB, KiB, MiB, main, wait_until
-from tests.lib.https import FORM_TYPE, HTTPS_ARGS, Https, HttpsTest, add_token, form_around
-from tests.lib.release import first_release
+from tests.lib.api.https import FORM_TYPE, HTTPS_ARGS, Https, HttpsTest, add_token, form_around
+from tests.lib.base.harness import IS_ASAN, GiB, KiB, MiB, main, wait_until
+from tests.lib.releases.release import first_release
 
 ISO = {"content": "iso"}
 DATA = os.urandom(MiB)

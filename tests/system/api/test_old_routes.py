@@ -7,9 +7,9 @@ import lzma
 import pathlib
 import unittest
 
-from tests.lib import openapi
-from tests.lib.harness import main
-from tests.lib.samples import DATA
+from tests.lib.api import openapi
+from tests.lib.base.harness import main
+from tests.lib.releases.samples import DATA
 
 # The document of 0.2.0 called this field a boolean, but its daemon sent 0 or 1, as today's does.
 MISTAKES = {"0.2.0": [f"{route}: answer.data[].repairable has another type"

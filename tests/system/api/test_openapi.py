@@ -9,10 +9,10 @@ import random
 import sys
 import unittest
 
-from tests.lib import notation, openapi
-from tests.lib.accounts import account
-from tests.lib.harness import BUILD, REPO, DaemonTest, main, run
-from tests.lib.https import HTTPS_ARGS
+from tests.lib.api import notation, openapi
+from tests.lib.api.accounts import account
+from tests.lib.api.https import HTTPS_ARGS
+from tests.lib.base.harness import BUILD, REPO, DaemonTest, main, run
 
 ANSWERS = pathlib.Path(REPO, "storaged")
 VALIDATOR = os.path.join(REPO, "tests/clients/node_modules/.bin/validate-api")

@@ -7,12 +7,12 @@ import pathlib
 import signal
 import unittest
 
-from tests.lib import openapi
-from tests.lib.accounts import account
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import DaemonTest, MiB, main, run, wait_until
-from tests.lib.https import FORM_TYPE, HTTPS_ARGS, Https, form_around
-from tests.lib.release import first_release, previous_release
+from tests.lib.api import openapi
+from tests.lib.api.accounts import account
+from tests.lib.api.https import FORM_TYPE, HTTPS_ARGS, Https, form_around
+from tests.lib.base.harness import DaemonTest, MiB, main, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.releases.release import first_release, previous_release
 
 
 def resources(client, **params):

@@ -14,10 +14,10 @@ import threading
 import time
 import urllib.parse
 
-from tests.lib import openapi
-from tests.lib.accounts import account
-from tests.lib.harness import DEADLINE, DaemonTest, MiB, main, needs_root, qemu_write, run, tmpfs, wait_until
-from tests.lib.https import FORM_TYPE, HTTPS_ARGS, form_around
+from tests.lib.api import openapi
+from tests.lib.api.accounts import account
+from tests.lib.api.https import FORM_TYPE, HTTPS_ARGS, form_around
+from tests.lib.base.harness import DEADLINE, DaemonTest, MiB, main, needs_root, qemu_write, run, tmpfs, wait_until
 
 DATA = os.urandom(2 * MiB + 77)
 FILE = {"content": "iso", "filename": "a.iso"}

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Which guests have a volume, and a removal that respects them."""
-from tests.lib import openapi
-from tests.lib.accounts import AccessTest
-from tests.lib.harness import main
-from tests.lib.qemuguest import write_conf
+from tests.lib.api import openapi
+from tests.lib.api.accounts import AccessTest
+from tests.lib.base.harness import main
+from tests.lib.guests.qemuguest import write_conf
 
 
 class Uses(AccessTest):

@@ -7,7 +7,7 @@ import shutil
 import tarfile
 import time
 
-from tests.lib.harness import NODE, DaemonTest, main, needs_root, run, tmpfs, wait_until
+from tests.lib.base.harness import NODE, DaemonTest, main, needs_root, run, tmpfs, wait_until
 
 OURS = "priv/storaged/"
 

@@ -5,11 +5,11 @@ of pools."""
 import json
 import os
 
-from tests.lib import openapi
-from tests.lib.ceph import CephTest, ceph
-from tests.lib.harness import main, wait_until
-from tests.lib.monitoring import Inbox
-from tests.lib.sse import Listener
+from tests.lib.api import openapi
+from tests.lib.api.monitoring import Inbox
+from tests.lib.api.sse import Listener
+from tests.lib.base.harness import main, wait_until
+from tests.lib.storage.ceph import CephTest, ceph
 
 MONHOST = "127.0.0.1"
 CODE = "POOL_APP_NOT_ENABLED"

@@ -3,8 +3,8 @@
 """Quotas, dead addresses in monhost and a directory that was replaced, on a real Ceph cluster."""
 import os
 
-from tests.lib.ceph import CephFsTest
-from tests.lib.harness import MiB, main, run, wait_until
+from tests.lib.base.harness import MiB, main, run, wait_until
+from tests.lib.storage.ceph import CephFsTest
 
 DEAD = [f"127.0.0.{n}" for n in range(20, 29)]  # nothing listens there in the cluster's network namespace
 

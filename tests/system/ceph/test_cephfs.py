@@ -9,9 +9,9 @@ import os
 import signal
 import time
 
-from tests.lib import harness
-from tests.lib.ceph import CephFsTest, ceph, mds_key
-from tests.lib.harness import BUILD, GiB, main, run, wait_until
+from tests.lib.base import harness
+from tests.lib.base.harness import BUILD, GiB, main, run, wait_until
+from tests.lib.storage.ceph import CephFsTest, ceph, mds_key
 
 FAULTS = ["cephfs.alloc.created", "cephfs.alloc.linked", "cephfs.resize.before", "cephfs.free.before", "cephfs.free.unlinked"]
 SOON = 5.0  # what is promised; a busy machine gets BUSY

@@ -10,9 +10,9 @@ from datetime import datetime
 from pathlib import Path
 from unittest import mock
 
-from tests.lib.ceph import CephNodes, mds_key
-from tests.lib.harness import main, wait_until
-from tests.lib.monitoring import Inbox
+from tests.lib.api.monitoring import Inbox
+from tests.lib.base.harness import main, wait_until
+from tests.lib.storage.ceph import CephNodes, mds_key
 from tests.system.ceph.test_rbd_nodes import Writer
 
 ENTRY = "10.77.1.2:0/0"

@@ -4,8 +4,8 @@
 import json
 import os
 
-from tests.lib.ceph import CephTest
-from tests.lib.harness import BUILD, GiB, MiB, main, wait_until
+from tests.lib.base.harness import BUILD, GiB, MiB, main, wait_until
+from tests.lib.storage.ceph import CephTest
 
 # Where a worker is killed by the contract suite: between two steps that change something.
 FAULTS = ["rbd.alloc.before", "rbd.alloc.created", "rbd.resize.before", "rbd.free.checked", "rbd.free.renamed"]

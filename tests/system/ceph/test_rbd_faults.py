@@ -10,8 +10,8 @@ import os
 import pathlib
 import time
 
-from tests.lib.ceph import SCALE, CephTest, ceph, scaled
-from tests.lib.harness import MiB, main, run, wait_until
+from tests.lib.base.harness import MiB, main, run, wait_until
+from tests.lib.storage.ceph import SCALE, CephTest, ceph, scaled
 
 SOON = 5.0          # what is promised
 CHANGE = 30.0       # the same for a change that has begun

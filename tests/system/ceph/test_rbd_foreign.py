@@ -7,9 +7,9 @@ import os
 import pathlib
 import signal
 
-from tests.lib.ceph import CephTest, ceph
-from tests.lib.harness import MiB, main, wait_until
-from tests.lib.qemuguest import write_conf
+from tests.lib.base.harness import MiB, main, wait_until
+from tests.lib.guests.qemuguest import write_conf
+from tests.lib.storage.ceph import CephTest, ceph
 
 DAYS = 86400
 

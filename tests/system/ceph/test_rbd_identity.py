@@ -12,9 +12,9 @@ import socket
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.ceph import PRELUDE, Lab, ceph
-from tests.lib.cluster import ClusterTest, Node, cluster_is_possible
-from tests.lib.harness import REPO, main, run, wait_until
+from tests.lib.base.harness import REPO, main, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, Node, cluster_is_possible
+from tests.lib.storage.ceph import PRELUDE, Lab, ceph
 
 CLONE_NEWUTS = 0x04000000
 IMPORT = """

@@ -8,8 +8,8 @@ import signal
 import subprocess
 from pathlib import Path
 
-from tests.lib.ceph import CephNodes, Qemu, scaled
-from tests.lib.harness import main, needs_program, wait_until
+from tests.lib.base.harness import main, needs_program, wait_until
+from tests.lib.storage.ceph import CephNodes, Qemu, scaled
 
 
 class Writer:

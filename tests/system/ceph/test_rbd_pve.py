@@ -8,8 +8,8 @@ import re
 import struct
 from pathlib import Path
 
-from tests.lib.ceph import CephTest, ceph
-from tests.lib.harness import main, needs_program, wait_until
+from tests.lib.base.harness import main, needs_program, wait_until
+from tests.lib.storage.ceph import CephTest, ceph
 
 
 @needs_program("qemu-img")

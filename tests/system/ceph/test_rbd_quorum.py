@@ -5,8 +5,8 @@ import http.client
 import threading
 import time
 
-from tests.lib.ceph import SCALE, ceph, scaled
-from tests.lib.harness import MiB, main, wait_until
+from tests.lib.base.harness import MiB, main, wait_until
+from tests.lib.storage.ceph import SCALE, ceph, scaled
 from tests.system.ceph.test_rbd_faults import FaultCase
 
 

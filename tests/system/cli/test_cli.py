@@ -7,8 +7,8 @@ import shutil
 import struct
 import subprocess
 
-from tests.lib import debs
-from tests.lib.harness import BUILD, DaemonTest, MiB, main, qemu_img_info, qemu_reads, qemu_write, run
+from tests.lib.base.harness import BUILD, DaemonTest, MiB, main, qemu_img_info, qemu_reads, qemu_write, run
+from tests.lib.releases import debs
 
 
 class Verbs(DaemonTest):

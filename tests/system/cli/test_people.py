@@ -12,8 +12,8 @@ import termios
 import time
 import unicodedata
 
-from tests.lib.harness import BUILD, REPO, DaemonTest, main, run
-from tests.lib.logins import totp
+from tests.lib.api.logins import totp
+from tests.lib.base.harness import BUILD, REPO, DaemonTest, main, run
 
 DISK = "st:100/vm-100-disk-0.qcow2"
 

@@ -3,7 +3,7 @@
 """What pvesm prints, column by column: scripts out there cut these tables by position."""
 import os
 
-from tests.lib.harness import DaemonTest, MiB, main, needs_root, tmpfs
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_root, tmpfs
 
 STATUS_ROW = "{:<%d} {:>10} {:>10} {:>15} {:>15} {:>15} {:>8}"
 STATUS_WORDS = ("Name", "Type", "Status", "Total (KiB)", "Used (KiB)", "Available (KiB)", "%")

@@ -9,8 +9,8 @@ import subprocess
 import time
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible, timed
-from tests.lib.harness import IS_ASAN, DaemonTest, main, run, wait_until
+from tests.lib.base.harness import IS_ASAN, DaemonTest, main, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible, timed
 
 GROWTH_MB = 1.5 if not IS_ASAN else 10000  # the size itself depends on the libraries of the release: test_daemon.py bounds it
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")

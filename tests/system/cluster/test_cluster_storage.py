@@ -6,8 +6,8 @@ import signal
 import time
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import main, wait_until
+from tests.lib.base.harness import main, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 

@@ -8,8 +8,8 @@ import struct
 import threading
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import IS_ASAN, MiB, main, wait_until
+from tests.lib.base.harness import IS_ASAN, MiB, main, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 SIZE = 24 * MiB

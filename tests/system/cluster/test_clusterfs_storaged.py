@@ -9,9 +9,9 @@ import signal
 import time
 import unittest
 
-from tests.lib.cluster import Witness, timed
-from tests.lib.clusterfs import ClusterfsTest, FsNode, clusterfs_is_possible
-from tests.lib.harness import IS_ASAN, is_stopped, main, run, trace_idle, wait_until
+from tests.lib.base.harness import IS_ASAN, is_stopped, main, run, trace_idle, wait_until
+from tests.lib.cluster.cluster import Witness, timed
+from tests.lib.cluster.clusterfs import ClusterfsTest, FsNode, clusterfs_is_possible
 
 MEASURES = 6  # windows of silence that are tried for: what joining nodes tell each other comes to an end
 SOON = 10.0  # a second is promised, on a machine without other work; what it took is told

@@ -7,8 +7,8 @@ import threading
 import time
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import DaemonTest, main, wait_until
+from tests.lib.base.harness import DaemonTest, main, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 
 ALLOCS = 200
 

@@ -6,9 +6,9 @@ import json
 import pathlib
 import unittest
 
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import main, wait_until
-from tests.lib.populated import Populated, disks
+from tests.lib.base.harness import main, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.populated import Populated, disks
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, corosync and /dev/fuse")

@@ -8,8 +8,8 @@ import sys
 import unittest
 from pathlib import Path
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import main, run, wait_until
+from tests.lib.base.harness import main, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 
 LISTENER = "import select, socket; s = socket.create_server(('', 21064)); print(flush=True); input(); print(len(select.select([s], [], [], 0)[0]))"
 

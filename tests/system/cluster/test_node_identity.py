@@ -10,9 +10,9 @@ import threading
 import time
 import unittest
 
-from tests.lib.cluster import CONF, NODE, ClusterTest, cluster_is_possible, timed
-from tests.lib.harness import IS_ASAN, main, run, wait_until
-from tests.lib.release import first_release
+from tests.lib.base.harness import IS_ASAN, main, run, wait_until
+from tests.lib.cluster.cluster import CONF, NODE, ClusterTest, cluster_is_possible, timed
+from tests.lib.releases.release import first_release
 
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 

@@ -6,9 +6,9 @@ import concurrent.futures
 import os
 import unittest
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import BUILD, main, wait_until
-from tests.lib.release import ReleaseNode, previous_release, release
+from tests.lib.base.harness import BUILD, main, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.releases.release import ReleaseNode, previous_release, release
 
 NAME = "100/vm-100-disk-0.qcow2"
 VOLUME = "pool:" + NAME

@@ -7,9 +7,9 @@ import signal
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import is_stopped, main, wait_until
-from tests.lib.populated import Populated, disks
+from tests.lib.base.harness import is_stopped, main, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.populated import Populated, disks
 
 NO_TIMEOUT = 20  # seconds: less than any wait for a lock or a node. tests/bench/scale_figures.py measures the times
 

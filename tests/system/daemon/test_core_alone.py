@@ -4,7 +4,7 @@
 import os
 import shutil
 
-from tests.lib.harness import BUILD, DaemonTest, main
+from tests.lib.base.harness import BUILD, DaemonTest, main
 
 
 class CoreAlone(DaemonTest):

@@ -11,7 +11,7 @@ import stat
 import subprocess
 import time
 
-from tests.lib.harness import BUILD, DEADLINE, IS_ASAN, DaemonTest, main, run, trace_idle, wait_until
+from tests.lib.base.harness import BUILD, DEADLINE, IS_ASAN, DaemonTest, main, run, trace_idle, wait_until
 
 MEASURES = 4  # windows of silence that are tried for: what the last request set going comes to an end
 

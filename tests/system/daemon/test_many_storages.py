@@ -10,8 +10,8 @@ import signal
 import time
 import unittest
 
-from tests.lib.hangfs import HangFs
-from tests.lib.harness import BUILD, DaemonTest, MiB, children_of, main, needs_root, tmpfs, wait_until
+from tests.lib.base.harness import BUILD, DaemonTest, MiB, children_of, main, needs_root, tmpfs, wait_until
+from tests.lib.storage.hangfs import HangFs
 
 POOL_SIZE = 8  # storaged/host/shared-pool.c
 

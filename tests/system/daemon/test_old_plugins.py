@@ -5,8 +5,8 @@ import json
 import os
 from pathlib import Path
 
-from tests.lib.harness import DaemonTest, MiB, main, qemu_img_info, run
-from tests.lib.release import release
+from tests.lib.base.harness import DaemonTest, MiB, main, qemu_img_info, run
+from tests.lib.releases.release import release
 
 VOLUME = "old:100/vm-100-disk-0.qcow2"
 

@@ -11,9 +11,9 @@ import subprocess
 import threading
 import unittest
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import BUILD, DEADLINE, REPO, Daemon, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, tree, wait_until
-from tests.lib.release import first_release
+from tests.lib.base.harness import BUILD, DEADLINE, REPO, Daemon, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, tree, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.releases.release import first_release
 
 PATIENT = ("--stop-timeout", "600")
 QUIESCED = "no longer accepting local connections"

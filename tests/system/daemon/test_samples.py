@@ -6,9 +6,9 @@ import json
 import os
 import pathlib
 
-from tests.lib.harness import DaemonTest, main, needs_root, run, wait_until
-from tests.lib.recordkinds import PROGRAM, all_kinds, find_records, kinds_of
-from tests.lib.samples import DATA, build_clock, contains, opened, stored_root_of
+from tests.lib.base.harness import DaemonTest, main, needs_root, run, wait_until
+from tests.lib.releases.recordkinds import PROGRAM, all_kinds, find_records, kinds_of
+from tests.lib.releases.samples import DATA, build_clock, contains, opened, stored_root_of
 
 
 @needs_root()

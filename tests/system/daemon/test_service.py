@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The service as it is installed: storaged and clusterfs under the limits of their unit files (tests/lib/as-unit)."""
+"""The service as it is installed: storaged and clusterfs under the limits of their unit files (tests/lib/base/as-unit)."""
 import glob
 import json
 import os
@@ -11,8 +11,8 @@ import subprocess
 import threading
 import unittest
 
-from tests.lib.clusterfs import HANDED, ClusterfsTest, FsNode, clusterfs_is_possible
-from tests.lib.harness import BUILD, DaemonTest, as_unit, children_of, main, needs_program, needs_root, run, wait_until
+from tests.lib.base.harness import BUILD, DaemonTest, as_unit, children_of, main, needs_program, needs_root, run, wait_until
+from tests.lib.cluster.clusterfs import HANDED, ClusterfsTest, FsNode, clusterfs_is_possible
 
 
 def status_of(pid):

@@ -8,9 +8,9 @@ import unittest
 import uuid
 from pathlib import Path
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import MiB, REPO, main, run, wait_until
-from tests.lib.recordkinds import version
+from tests.lib.base.harness import MiB, REPO, main, run, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.releases.recordkinds import version
 
 DATA = os.path.join(REPO, "tests/data/state")
 POOL = "/run/pool"  # as it was there: /run is the test's own

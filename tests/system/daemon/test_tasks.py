@@ -9,7 +9,7 @@ import struct
 import threading
 import time
 
-from tests.lib.harness import DaemonTest, MiB, UnixConnection, main, wait_until
+from tests.lib.base.harness import DaemonTest, MiB, UnixConnection, main, wait_until
 
 UPID = r"^UPID:n1:[0-9A-F]{8}:[0-9A-F]{8,9}:[0-9A-F]{8}:[a-z]+:[^:]*:root@pam:$"
 

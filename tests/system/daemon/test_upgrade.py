@@ -7,9 +7,9 @@ import itertools
 import os
 import unittest
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import BUILD, main, wait_until
-from tests.lib.release import ReleaseNode, previous_release
+from tests.lib.base.harness import BUILD, main, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.releases.release import ReleaseNode, previous_release
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

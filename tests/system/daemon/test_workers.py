@@ -10,7 +10,7 @@ import statistics
 import threading
 import time
 
-from tests.lib.harness import BUILD, DEADLINE, DaemonTest, children_of, main, run, start_time, wait_until
+from tests.lib.base.harness import BUILD, DEADLINE, DaemonTest, children_of, main, run, start_time, wait_until
 
 FAILED = tuple(range(400, 600))
 

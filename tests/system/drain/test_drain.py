@@ -15,11 +15,11 @@ import socket
 import struct
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.hangfs import ForgetfulFs, HangFs
-from tests.lib.harness import DaemonTest, KiB, is_stopped, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
-from tests.lib.qemuguest import QemuGuest, counts, damage, write_conf
+from tests.lib.base.harness import DaemonTest, KiB, is_stopped, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.guests.qemuguest import QemuGuest, counts, damage, write_conf
+from tests.lib.storage.hangfs import ForgetfulFs, HangFs
 
 PATIENCE = 240
 

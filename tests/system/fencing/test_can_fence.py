@@ -7,9 +7,9 @@ import signal
 import tempfile
 from pathlib import Path
 
-from tests.lib.fencecase import SERVER
-from tests.lib.hacase import HaCase
-from tests.lib.harness import REPO, main, needs_program, run
+from tests.lib.base.harness import REPO, main, needs_program, run
+from tests.lib.ha.fencecase import SERVER
+from tests.lib.ha.hacase import HaCase
 
 
 @needs_program("ganesha.nfsd")

@@ -12,7 +12,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.lib.harness import REPO, main, needs_program, run
+from tests.lib.base.harness import REPO, main, needs_program, run
 
 KNFSD = """set -e; cd "$1"; shift
 cp /etc/ld.so.cache etc; mount --bind etc /etc; mount -t tmpfs none /var/lib; mkdir /var/lib/nfs
@@ -105,7 +105,7 @@ class Hooks(unittest.TestCase):
 
     @needs_program("ganesha.nfsd")
     def test_ganesha(self):
-        server = [os.path.join(REPO, "tests/lib/nfs-server")]
+        server = [os.path.join(REPO, "tests/lib/storage/nfs-server")]
         self.addCleanup(run, *server, "stop", "--dir", str(self.tmp))
         path = json.loads(run(*server, "start", "--dir", str(self.tmp), "--clients", "10.0.0.0/24").out)["exports"]["/x"]
         conf = self.tmp / "ganesha.conf"

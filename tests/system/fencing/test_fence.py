@@ -6,8 +6,8 @@ import re
 import subprocess
 from pathlib import Path
 
-from tests.lib.fencecase import FenceCase
-from tests.lib.harness import BUILD, REPO, main, run, wait_until
+from tests.lib.base.harness import BUILD, REPO, main, run, wait_until
+from tests.lib.ha.fencecase import FenceCase
 
 
 class Fence(FenceCase):

@@ -4,9 +4,9 @@
 import json
 from pathlib import Path
 
-from tests.lib.bmc import ADDRESS, PASSWORD, Bmc
-from tests.lib.hacase import HaCase
-from tests.lib.harness import main, needs_program
+from tests.lib.base.harness import main, needs_program
+from tests.lib.ha.bmc import ADDRESS, PASSWORD, Bmc
+from tests.lib.ha.hacase import HaCase
 
 
 @needs_program("fence_ipmilan")

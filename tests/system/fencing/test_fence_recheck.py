@@ -4,9 +4,9 @@
 import json
 from pathlib import Path
 
-from tests.lib.fencecase import FenceCase
-from tests.lib.harness import REPO, main, run, wait_until
-from tests.lib.monitoring import Inbox
+from tests.lib.api.monitoring import Inbox
+from tests.lib.base.harness import REPO, main, run, wait_until
+from tests.lib.ha.fencecase import FenceCase
 
 
 class Recheck(FenceCase):

@@ -8,11 +8,11 @@ import signal
 import unittest
 from pathlib import Path
 
-from tests.lib.cluster import ClusterTest, Witness, cluster_is_possible
-from tests.lib.fencecase import FenceCase
-from tests.lib.harness import main, needs_program, run, wait_until
-from tests.lib.monitoring import Inbox
-from tests.lib.qemuguest import QemuGuest, write_conf
+from tests.lib.api.monitoring import Inbox
+from tests.lib.base.harness import main, needs_program, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, Witness, cluster_is_possible
+from tests.lib.guests.qemuguest import QemuGuest, write_conf
+from tests.lib.ha.fencecase import FenceCase
 
 
 class Watchdog(FenceCase):
@@ -55,7 +55,7 @@ class Watchdog(FenceCase):
             self.n1.d.pvesm("fencing", "set", "--mode", mode)
             wait_until(lambda: all(self.node_state(n.name)["watchdog"] == (mode == "auto") for n in self.nodes), f"all nodes follow {mode}", 60)
         for n in self.n1, self.n3:
-            Path(n.root, "dev/watchdog").chmod(0o2600)  # see tests/lib/watchdog.c
+            Path(n.root, "dev/watchdog").chmod(0o2600)  # see tests/lib/ha/watchdog.c
         self.configure("fence-delay: 3600\nwatchdog-timeout: 10\n")
         set_mode("auto")
         set_mode("manual")

@@ -6,8 +6,8 @@ import os
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
-from tests.lib.fencecase import FenceCase
-from tests.lib.harness import main, run, wait_until
+from tests.lib.base.harness import main, run, wait_until
+from tests.lib.ha.fencecase import FenceCase
 
 
 class Takeover(FenceCase):

@@ -13,9 +13,9 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.guardcall import call, now
-from tests.lib.harness import BUILD, IS_ASAN, REPO, die_with_parent, main, run, wait_until
+from tests.lib.base.harness import BUILD, IS_ASAN, REPO, die_with_parent, main, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.ha.guardcall import call, now
 
 W = 8
 COUNTER = "import os, sys, time\nf = os.open(sys.argv[1], os.O_WRONLY)\nwhile os.write(f, b'.'): time.sleep(0.05)"
@@ -33,7 +33,7 @@ class Guard(ClusterTest):
         self.device.parent.mkdir()
         self.device.touch()
         self.shim = os.path.join(self.tmp, "watchdog.so")
-        run("cc", "-shared", "-fPIC", "-o", self.shim, os.path.join(REPO, "tests/lib/watchdog.c"))
+        run("cc", "-shared", "-fPIC", "-o", self.shim, os.path.join(REPO, "tests/lib/ha/watchdog.c"))
         self.start()
 
     def spawn(self, *argv, **more):
@@ -88,7 +88,7 @@ class Guard(ClusterTest):
         return struct.unpack("=Q", (self.dir / "pulse").read_bytes())[0]
 
     def test_a_watchdog_is_armed_only_without_its_pretimeout(self):
-        self.device.chmod(0o1700)  # see tests/lib/watchdog.c
+        self.device.chmod(0o1700)  # see tests/lib/ha/watchdog.c
         wait_until(lambda: self.call("arm", device="/dev/watchdog", timeout=W) == errno.EOPNOTSUPP, "one that keeps it is refused", 60)
         self.assertEqual(self.device.read_bytes(), b"V")
         self.device.chmod(0o700)

@@ -5,8 +5,8 @@ import json
 import os
 import socket
 
-from tests.lib.harness import DaemonTest, main, needs_program, run
-from tests.lib.qemuguest import QemuGuest, counts, write_conf
+from tests.lib.base.harness import DaemonTest, main, needs_program, run
+from tests.lib.guests.qemuguest import QemuGuest, counts, write_conf
 
 
 @needs_program("qemu-system-x86_64")

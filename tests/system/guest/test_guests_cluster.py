@@ -6,9 +6,9 @@ import resource
 import shutil
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import main, needs_program, run, wait_until
-from tests.lib.qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
+from tests.lib.base.harness import main, needs_program, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.guests.qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
 
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")

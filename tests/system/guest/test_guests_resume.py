@@ -4,10 +4,10 @@
 import os
 import resource
 
-from tests.lib.harness import DaemonTest, main, needs_program, needs_root, run, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
-from tests.lib.monitoring import Inbox, grant, run_round
-from tests.lib.qemuguest import QemuGuest, StaleTable, counts, damage, small_storage, write_conf
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.api.monitoring import Inbox, grant, run_round
+from tests.lib.base.harness import DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.guests.qemuguest import QemuGuest, StaleTable, counts, damage, small_storage, write_conf
 
 
 @needs_root()

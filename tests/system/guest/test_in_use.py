@@ -13,10 +13,10 @@ import time
 import unittest
 import urllib.parse
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.hangfs import CaselessFs, ForgetfulFs, dead_mount
-from tests.lib.harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
-from tests.lib.qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
+from tests.lib.base.harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.guests.qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
+from tests.lib.storage.hangfs import CaselessFs, ForgetfulFs, dead_mount
 
 
 def changes(volid):

@@ -6,8 +6,8 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tests.lib.hacase import HaCase
-from tests.lib.harness import main, run
+from tests.lib.base.harness import main, run
+from tests.lib.ha.hacase import HaCase
 
 
 class Awareness(HaCase):

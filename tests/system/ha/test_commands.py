@@ -7,9 +7,9 @@ import shlex
 import signal
 from pathlib import Path
 
-from tests.lib import openapi
-from tests.lib.hacase import PATIENCE, HaCase
-from tests.lib.harness import BUILD, REPO, main, run, wait_until
+from tests.lib.api import openapi
+from tests.lib.base.harness import BUILD, REPO, main, run, wait_until
+from tests.lib.ha.hacase import PATIENCE, HaCase
 
 PAGE = Path(REPO, "docs/ha.md").read_text(encoding="utf-8")
 LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|pvesm) .*", PAGE, re.M)}

@@ -5,9 +5,9 @@ import json
 import os
 from pathlib import Path
 
-from tests.lib import openapi
-from tests.lib.accounts import AccessTest
-from tests.lib.harness import BUILD, REPO, main, run, wait_until
+from tests.lib.api import openapi
+from tests.lib.api.accounts import AccessTest
+from tests.lib.base.harness import BUILD, REPO, main, run, wait_until
 
 HA = "/cluster/ha"
 RESOURCES = "# ours\nvm: 100\n\tdomain web\n\nvm: 101\n\tstate stopped\n\nunit: db.service\n"
@@ -111,7 +111,7 @@ class Configure(AccessTest):
         Path(self.root, "units/db").touch(0o755)
         control = Path(self.root, "etc/storaged/service-control")
         control.parent.mkdir(exist_ok=True)
-        control.write_text(f'#!/bin/sh\nSTORAGED_ROOT={self.root} exec {REPO}/tests/lib/unit-control "$@"\n')
+        control.write_text(f'#!/bin/sh\nSTORAGED_ROOT={self.root} exec {REPO}/tests/lib/ha/unit-control "$@"\n')
         control.chmod(0o755)
         self.d.add_dir("all", shared=1)
         self.assertIn("storage 'local' is local", self.ha("set", "unit:db.service", "--volumes", "local:100/vm-100-disk-0.raw", check=False).err)

@@ -12,10 +12,10 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.lib.hacase import PATIENCE, HaCase, HaNode, process_state
-from tests.lib.hangfs import FileFs
-from tests.lib.harness import main, run
-from tests.lib.qemuguest import QEMU, counts, numbers
+from tests.lib.base.harness import main, run
+from tests.lib.guests.qemuguest import QEMU, counts, numbers
+from tests.lib.ha.hacase import PATIENCE, HaCase, HaNode, process_state
+from tests.lib.storage.hangfs import FileFs
 
 
 class Case(HaCase):
@@ -556,7 +556,7 @@ class Requests(Case):
         self.assertEqual((self.n3.pid_of("web"), self.resets, self.node_record(self.n3).get("fences")), (pid, [], None))
 
     def test_a_watchdog_with_nowayout_is_fed_after_ha_has_ended(self):
-        self.n3.watchdog.chmod(0o2600)  # see tests/lib/watchdog.c
+        self.n3.watchdog.chmod(0o2600)  # see tests/lib/ha/watchdog.c
         self.add_guests(web=self.n3)
         self.ha("remove", "unit:web")
         Path(self.n1.pve, "cluster.cfg").write_text("fencing: manual\n")

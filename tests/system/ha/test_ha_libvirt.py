@@ -16,11 +16,11 @@ import zlib
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tests.lib.hacase import process_state
-from tests.lib.halibvirt import LibvirtCase
-from tests.lib.hangfs import HangFs
-from tests.lib.harness import REPO, main, needs_program, run
-from tests.lib.qemuguest import counts
+from tests.lib.base.harness import REPO, main, needs_program, run
+from tests.lib.guests.qemuguest import counts
+from tests.lib.ha.hacase import process_state
+from tests.lib.ha.halibvirt import LibvirtCase
+from tests.lib.storage.hangfs import HangFs
 
 
 class Libvirt(LibvirtCase):

@@ -8,9 +8,9 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from tests.lib.hacase import PATIENCE, HaCase, HaNode
-from tests.lib.harness import BUILD, REPO, die_with_parent, main, run, wait_until
-from tests.lib.qemuguest import QEMU
+from tests.lib.base.harness import BUILD, REPO, die_with_parent, main, run, wait_until
+from tests.lib.guests.qemuguest import QEMU
+from tests.lib.ha.hacase import PATIENCE, HaCase, HaNode
 
 SYSTEMD = "/lib/systemd/systemd"
 CGROUPS = next((Path(p) for p in ("/sys/fs/cgroup/unified", "/sys/fs/cgroup") if os.access(p + "/cgroup.controllers", os.F_OK)), None)

@@ -4,8 +4,8 @@
 import json
 from pathlib import Path
 
-from tests.lib.fencecase import FenceCase
-from tests.lib.harness import main, wait_until
+from tests.lib.base.harness import main, wait_until
+from tests.lib.ha.fencecase import FenceCase
 
 
 class Manager(FenceCase):

@@ -4,8 +4,8 @@
 import time
 from pathlib import Path
 
-from tests.lib.hacase import HaCase
-from tests.lib.harness import main, wait_until
+from tests.lib.base.harness import main, wait_until
+from tests.lib.ha.hacase import HaCase
 
 
 class OldRecord(HaCase):

@@ -8,12 +8,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.lib import pveha
-from tests.lib.cluster import Witness
-from tests.lib.hacase import HaCase
-from tests.lib.halibvirt import LibvirtCase
-from tests.lib.harness import DaemonTest, main, needs_program, needs_root, run, wait_until
-from tests.lib.qemuguest import counts, write_conf
+from tests.lib.base.harness import DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.cluster.cluster import Witness
+from tests.lib.guests.qemuguest import counts, write_conf
+from tests.lib.ha.hacase import HaCase
+from tests.lib.ha.halibvirt import LibvirtCase
+from tests.lib.proxmox import pveha
 
 DEBIAN_13 = os.environ.get("DEBIAN13", os.environ.get("STORAGED_LAB_CACHE", "/var/cache/storaged-lab") + "/debian-13")
 

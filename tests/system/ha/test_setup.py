@@ -5,11 +5,11 @@ import unittest
 from pathlib import Path
 
 from tests.lab.labkit import ceph
-from tests.lib import openapi
-from tests.lib.ceph import MONITOR, start_beside_nodes
-from tests.lib.cluster import ClusterTest, Witness, cluster_is_possible
-from tests.lib.harness import main, needs_program, run, wait_until
-from tests.lib.release import release
+from tests.lib.api import openapi
+from tests.lib.base.harness import main, needs_program, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, Witness, cluster_is_possible
+from tests.lib.releases.release import release
+from tests.lib.storage.ceph import MONITOR, start_beside_nodes
 
 
 def touch(node, name):

@@ -9,13 +9,13 @@ import shutil
 import time
 import unittest
 
-from tests.lib import openapi
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.hangfs import HangFs
-from tests.lib.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
-from tests.lib.monitoring import Clock, Inbox, RecordedSan, fill, grant, replace, run_round
-from tests.lib.recorded import FIRST
+from tests.lib.api import openapi
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.api.monitoring import Clock, Inbox, RecordedSan, fill, grant, replace, run_round
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.storage.hangfs import HangFs
+from tests.lib.storage.recorded import FIRST
 
 LIFE = ["raised", "repeated", "acknowledged", "ended"]
 NO_LOCAL = "dir: local\n\tpath /var/lib/vz\n\tdisable\n\n"  # the disk of this machine may be full

@@ -9,13 +9,13 @@ import struct
 import time
 import unittest
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import IS_ASAN, DaemonTest, MiB, main, needs_root, tmpfs, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
-from tests.lib.monitoring import Clock, RecordedSan, grant, memory, replace
-from tests.lib.recorded import FIRST
-from tests.lib.release import ReleaseNode, previous_release
-from tests.lib.sse import Listener
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.api.monitoring import Clock, RecordedSan, grant, memory, replace
+from tests.lib.api.sse import Listener
+from tests.lib.base.harness import IS_ASAN, DaemonTest, MiB, main, needs_root, tmpfs, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.releases.release import ReleaseNode, previous_release
+from tests.lib.storage.recorded import FIRST
 
 
 def listen(test, client, **params):

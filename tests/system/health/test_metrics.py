@@ -11,11 +11,11 @@ import time
 
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-from tests.lib import openapi
-from tests.lib.harness import IS_ASAN, REPO, DaemonTest, MiB, die_with_parent, main, needs_program, needs_root, run, tmpfs, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
-from tests.lib.monitoring import Clock, Inbox, RecordedSan, fill, grant, memory, replace, run_round
-from tests.lib.recorded import FIRST
+from tests.lib.api import openapi
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.api.monitoring import Clock, Inbox, RecordedSan, fill, grant, memory, replace, run_round
+from tests.lib.base.harness import IS_ASAN, REPO, DaemonTest, MiB, die_with_parent, main, needs_program, needs_root, run, tmpfs, wait_until
+from tests.lib.storage.recorded import FIRST
 
 DAY = 86400
 NOON = (int(time.time()) // DAY + 1) * DAY + DAY // 2

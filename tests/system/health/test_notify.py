@@ -16,10 +16,10 @@ import warnings
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 
-from tests.lib import openapi
-from tests.lib.harness import BUILD, DEADLINE, DaemonTest, main, needs_root, run, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
-from tests.lib.monitoring import Inbox, grant, replace, run_round
+from tests.lib.api import openapi
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.api.monitoring import Inbox, grant, replace, run_round
+from tests.lib.base.harness import BUILD, DEADLINE, DaemonTest, main, needs_root, run, wait_until
 
 TARGETS = "/cluster/monitor/targets"
 

@@ -6,14 +6,15 @@ import os
 import re
 import unittest
 
-from tests.lib import openapi, sentences
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.hangfs import HangFs, libc
-from tests.lib.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
-from tests.lib.https import HTTPS_ARGS, Https
-from tests.lib.monitoring import RecordedSan, fill, grant, replace, run_round
-from tests.lib.qemuguest import write_conf
-from tests.lib.recorded import FIRST
+from tests.lib.api import openapi
+from tests.lib.api.https import HTTPS_ARGS, Https
+from tests.lib.api.monitoring import RecordedSan, fill, grant, replace, run_round
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.guests.qemuguest import write_conf
+from tests.lib.project import sentences
+from tests.lib.storage.hangfs import HangFs, libc
+from tests.lib.storage.recorded import FIRST
 
 NO_LOCAL = "dir: local\n\tpath /var/lib/vz\n\tdisable\n\n"  # the disk of this machine may be full
 

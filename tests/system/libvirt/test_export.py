@@ -8,9 +8,9 @@ import re
 import shutil
 import unittest
 
-from tests.lib.harness import IS_ASAN, DaemonTest, main, run, tmpfs, wait_until
-from tests.lib.libvirtd import PATIENCE, has_libvirt
-from tests.lib.libvirtguest import WithLibvirt
+from tests.lib.base.harness import IS_ASAN, DaemonTest, main, run, tmpfs, wait_until
+from tests.lib.guests.libvirtd import PATIENCE, has_libvirt
+from tests.lib.guests.libvirtguest import WithLibvirt
 
 
 @unittest.skipUnless(has_libvirt() and not IS_ASAN, "needs libvirtd, and no sanitizer")

@@ -4,8 +4,8 @@
 import json
 from pathlib import Path
 
-from tests.lib.halibvirt import LibvirtCase
-from tests.lib.harness import main, run
+from tests.lib.base.harness import main, run
+from tests.lib.ha.halibvirt import LibvirtCase
 
 
 class Rights(LibvirtCase):

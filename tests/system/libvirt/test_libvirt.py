@@ -15,12 +15,12 @@ import threading
 import unittest
 import zlib
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.hangfs import LinkFs
-from tests.lib.harness import IS_ASAN, children_of, main, run, wait_until
-from tests.lib.libvirtd import Libvirtd, has_libvirt
-from tests.lib.lockd import Lockd
-from tests.lib.monitoring import Inbox
+from tests.lib.api.monitoring import Inbox
+from tests.lib.base.harness import IS_ASAN, children_of, main, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.guests.libvirtd import Libvirtd, has_libvirt
+from tests.lib.storage.hangfs import LinkFs
+from tests.lib.storage.lockd import Lockd
 
 DOMAIN = """<domain type='qemu'>
   <name>web</name>

@@ -5,7 +5,7 @@ import json
 import os
 import pathlib
 
-from tests.lib.harness import Daemon, DaemonTest, REPO, main, needs_root, run, wait_until
+from tests.lib.base.harness import Daemon, DaemonTest, REPO, main, needs_root, run, wait_until
 
 XML = """<domain type='kvm' id='1'>
   <name>web</name>

@@ -5,8 +5,8 @@ import json
 import shutil
 from pathlib import Path
 
-from tests.lib.halibvirt import LibvirtCase
-from tests.lib.harness import main, wait_until
+from tests.lib.base.harness import main, wait_until
+from tests.lib.ha.halibvirt import LibvirtCase
 
 
 class Recover(LibvirtCase):

@@ -3,10 +3,10 @@
 """Checked changes of corosync.conf in a running cluster."""
 import unittest
 
-from tests.lib import openapi
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import as_unit, main, run, wait_until
-from tests.lib.machines import Machine, MachinesTest, writing
+from tests.lib.api import openapi
+from tests.lib.base.harness import as_unit, main, run, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.machines import Machine, MachinesTest, writing
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")

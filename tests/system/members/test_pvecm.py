@@ -6,11 +6,11 @@ import os
 import time
 import unittest
 
-from tests.lib import openapi
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import BUILD, DaemonTest, main, run, wait_until
-from tests.lib.logins import SANDBOX
-from tests.lib.machines import DEBIAN_CONF, MachinesTest, writing
+from tests.lib.api import openapi
+from tests.lib.api.logins import SANDBOX
+from tests.lib.base.harness import BUILD, DaemonTest, main, run, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.machines import DEBIAN_CONF, MachinesTest, writing
 
 # As Proxmox VE writes it.
 CREATED = """logging {

@@ -4,10 +4,10 @@
 import re
 import shutil
 
-from tests.lib.harness import Daemon, main, run, wait_until
-from tests.lib.leaving import OURS, LeavingTest, kill_at
-from tests.lib.logins import attempt, write_users
-from tests.lib.release import first_release
+from tests.lib.api.logins import attempt, write_users
+from tests.lib.base.harness import Daemon, main, run, wait_until
+from tests.lib.cluster.leaving import OURS, LeavingTest, kill_at
+from tests.lib.releases.release import first_release
 
 
 def remove(at, node):

@@ -3,7 +3,7 @@
 """The removal of storaged-clusterfs, and a new host name."""
 import os
 
-from tests.lib.harness import REPO, DaemonTest, main, run
+from tests.lib.base.harness import REPO, DaemonTest, main, run
 
 
 class Removal(DaemonTest):

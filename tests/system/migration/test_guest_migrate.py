@@ -8,12 +8,12 @@ import subprocess
 import sys
 import time
 
-from tests.lib.cluster import timed
-from tests.lib.harness import MiB, die_with_parent, main, run, trace_idle, wait_until
-from tests.lib.https import Https
-from tests.lib.libvirtd import PATIENCE
-from tests.lib.migrating import Migrating
-from tests.lib.release import first_release
+from tests.lib.api.https import Https
+from tests.lib.base.harness import MiB, die_with_parent, main, run, trace_idle, wait_until
+from tests.lib.cluster.cluster import timed
+from tests.lib.guests.libvirtd import PATIENCE
+from tests.lib.guests.migrating import Migrating
+from tests.lib.releases.release import first_release
 
 USB = "<hostdev mode='subsystem' type='usb'><source><address bus='9' device='9'/></source></hostdev>"
 

@@ -6,9 +6,9 @@ import json
 import os
 from pathlib import Path
 
-from tests.lib.harness import main, run, wait_until
-from tests.lib.libvirtd import PATIENCE
-from tests.lib.migrating import Migrating
+from tests.lib.base.harness import main, run, wait_until
+from tests.lib.guests.libvirtd import PATIENCE
+from tests.lib.guests.migrating import Migrating
 
 DISK = "<disk type='file'><driver type='{}'/><source file='{}'/><target dev='vd{}'/></disk>"
 

@@ -3,9 +3,9 @@
 """A libvirt guest with a disk on a real Ceph cluster migrates between two nodes."""
 from pathlib import Path
 
-from tests.lib.ceph import MONITOR, ceph, start_beside_nodes
-from tests.lib.harness import main, needs_program, wait_until
-from tests.lib.migrating import Migrating
+from tests.lib.base.harness import main, needs_program, wait_until
+from tests.lib.guests.migrating import Migrating
+from tests.lib.storage.ceph import MONITOR, ceph, start_beside_nodes
 
 
 @needs_program("mmdebstrap")

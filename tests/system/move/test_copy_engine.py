@@ -11,9 +11,9 @@ import signal
 import struct
 import subprocess
 
-from tests.lib.harness import DaemonTest, GiB, MiB, main, needs_program, needs_root, run, wait_until
-from tests.lib.moving import LOG, Moving
-from tests.lib.qemuguest import PATIENCE
+from tests.lib.base.harness import DaemonTest, GiB, MiB, main, needs_program, needs_root, run, wait_until
+from tests.lib.guests.moving import LOG, Moving
+from tests.lib.guests.qemuguest import PATIENCE
 
 TiB = 1024 * GiB
 

@@ -6,9 +6,9 @@ import pathlib
 import shutil
 import stat
 
-from tests.lib.harness import BUILD, REPO, DaemonTest, main, needs_root, run
-from tests.lib.moving import Moving, Writer
-from tests.lib.qemuguest import write_conf
+from tests.lib.base.harness import BUILD, REPO, DaemonTest, main, needs_root, run
+from tests.lib.guests.moving import Moving, Writer
+from tests.lib.guests.qemuguest import write_conf
 
 
 class Example(Moving, DaemonTest):

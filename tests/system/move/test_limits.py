@@ -8,9 +8,9 @@ import pathlib
 import time
 import unittest
 
-from tests.lib.accounts import AccessTest
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import MiB, main, wait_until
+from tests.lib.api.accounts import AccessTest
+from tests.lib.base.harness import MiB, main, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 
 DATA = bytes(range(256)) * (8 * MiB // 256)
 

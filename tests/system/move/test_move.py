@@ -9,11 +9,11 @@ import signal
 import subprocess
 import time
 
-from tests.lib.accounts import AccessTest
-from tests.lib.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
-from tests.lib.moving import LOG, SIZE, Moving, Writer
-from tests.lib.nodes import Nodes
-from tests.lib.qemuguest import PATIENCE, QemuGuest, write_conf
+from tests.lib.api.accounts import AccessTest
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from tests.lib.cluster.nodes import Nodes
+from tests.lib.guests.moving import LOG, SIZE, Moving, Writer
+from tests.lib.guests.qemuguest import PATIENCE, QemuGuest, write_conf
 
 
 class Case(Moving, DaemonTest):

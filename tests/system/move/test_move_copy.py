@@ -7,9 +7,9 @@ import pathlib
 import signal
 import struct
 
-from tests.lib.harness import DaemonTest, MiB, children_of, main, needs_program, needs_root, run, wait_until
-from tests.lib.moving import LOG, Moving, Writer
-from tests.lib.qemuguest import PATIENCE, QEMU, write_conf
+from tests.lib.base.harness import DaemonTest, MiB, children_of, main, needs_program, needs_root, run, wait_until
+from tests.lib.guests.moving import LOG, Moving, Writer
+from tests.lib.guests.qemuguest import PATIENCE, QEMU, write_conf
 
 SECRET = ["-object", "secret,id=key,data=x"]
 THROTTLE = ["-object", "throttle-group,id=g"]

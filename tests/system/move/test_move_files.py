@@ -7,9 +7,9 @@ import pathlib
 import shutil
 import unittest
 
-from tests.lib.harness import IS_ASAN, DaemonTest, main, qemu_img_info, qemu_write, run, wait_until
-from tests.lib.libvirtd import has_libvirt
-from tests.lib.libvirtguest import WithLibvirt
+from tests.lib.base.harness import IS_ASAN, DaemonTest, main, qemu_img_info, qemu_write, run, wait_until
+from tests.lib.guests.libvirtd import has_libvirt
+from tests.lib.guests.libvirtguest import WithLibvirt
 
 
 class Images(DaemonTest):

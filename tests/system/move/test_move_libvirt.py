@@ -7,10 +7,10 @@ import signal
 import threading
 import unittest
 
-from tests.lib.harness import BUILD, DaemonTest, MiB, main, run, wait_until
-from tests.lib.libvirtd import has_libvirt
-from tests.lib.libvirtguest import WithLibvirt
-from tests.lib.qemuguest import PATIENCE, StaleTable, small_storage
+from tests.lib.base.harness import BUILD, DaemonTest, MiB, main, run, wait_until
+from tests.lib.guests.libvirtd import has_libvirt
+from tests.lib.guests.libvirtguest import WithLibvirt
+from tests.lib.guests.qemuguest import PATIENCE, StaleTable, small_storage
 
 
 class Libraries(unittest.TestCase):

@@ -6,10 +6,10 @@ import pathlib
 import shutil
 import unittest
 
-from tests.lib.ceph import CephTest, ceph
-from tests.lib.harness import BUILD, main, run, wait_until
-from tests.lib.libvirtd import has_libvirt
-from tests.lib.libvirtguest import WithLibvirt
+from tests.lib.base.harness import BUILD, main, run, wait_until
+from tests.lib.guests.libvirtd import has_libvirt
+from tests.lib.guests.libvirtguest import WithLibvirt
+from tests.lib.storage.ceph import CephTest, ceph
 
 
 @unittest.skipUnless(has_libvirt(), "needs root, libvirtd, virsh and qemu-system-x86_64")

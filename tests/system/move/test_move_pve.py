@@ -1,16 +1,16 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Moves for guests of Proxmox VE: a real QEMU with its block graph, and a stand-in for qm (tests/lib/qm)."""
+"""Moves for guests of Proxmox VE: a real QEMU with its block graph, and a stand-in for qm (tests/lib/proxmox/qm)."""
 import fcntl
 import json
 import os
 import pathlib
 import signal
 
-from tests.lib.harness import REPO, DaemonTest, main, needs_program, wait_until
-from tests.lib.moving import Moving, Writer
-from tests.lib.pveplugin import manage, needs_perl
-from tests.lib.qemuguest import PATIENCE, write_conf
+from tests.lib.base.harness import REPO, DaemonTest, main, needs_program, wait_until
+from tests.lib.guests.moving import Moving, Writer
+from tests.lib.guests.qemuguest import PATIENCE, write_conf
+from tests.lib.proxmox.pveplugin import manage, needs_perl
 
 
 @needs_perl()
@@ -20,7 +20,7 @@ class Pve(Moving, DaemonTest):
         super().setUp()
         for folder in ("usr/sbin", "run/lock/qemu-server"):
             os.makedirs(os.path.join(self.root, folder))
-        os.symlink(REPO + "/tests/lib/qm", self.root + "/usr/sbin/qm")
+        os.symlink(REPO + "/tests/lib/proxmox/qm", self.root + "/usr/sbin/qm")
         self.add_dirs("one", "two")
         manage(self.root + "/etc/pve", "one", "two")
         self.old, self.second, self.new = self.disk("one"), self.d.alloc("one"), "two:100/vm-100-disk-0.raw"

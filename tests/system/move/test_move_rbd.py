@@ -7,10 +7,10 @@ import pathlib
 import re
 import signal
 
-from tests.lib.ceph import CephTest, ceph
-from tests.lib.harness import MiB, main, run, wait_until
-from tests.lib.moving import SIZE, Moving
-from tests.lib.qemuguest import PATIENCE
+from tests.lib.base.harness import MiB, main, run, wait_until
+from tests.lib.guests.moving import SIZE, Moving
+from tests.lib.guests.qemuguest import PATIENCE
+from tests.lib.storage.ceph import CephTest, ceph
 
 
 class Case(Moving, CephTest):

@@ -9,10 +9,10 @@ import re
 import subprocess
 import unittest
 
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import DaemonTest, MiB, main, needs_program
-from tests.lib.moving import SIZE, Moving
-from tests.lib.separating import SeparateTest
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_program
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.separating import SeparateTest
+from tests.lib.guests.moving import SIZE, Moving
 
 PHASES = {"preparing", "copying", "verifying", "switching", "finishing"}
 SLOW = 8192  # KiB/s: each pass over a disk takes several reports

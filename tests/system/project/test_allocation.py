@@ -4,7 +4,7 @@
 import pathlib
 import subprocess
 
-from tests.lib.harness import BUILD, DaemonTest, main
+from tests.lib.base.harness import BUILD, DaemonTest, main
 
 
 class Allocation(DaemonTest):

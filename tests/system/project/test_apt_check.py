@@ -5,7 +5,7 @@ import os
 import pathlib
 import shutil
 
-from tests.lib.harness import REPO, DaemonTest, main, needs_program, run
+from tests.lib.base.harness import REPO, DaemonTest, main, needs_program, run
 
 CONTROL = "Package: {}\nVersion: {}\nArchitecture: all\nMaintainer: nobody\nDescription: empty\n"
 

@@ -5,7 +5,7 @@ import os
 import pathlib
 import subprocess
 
-from tests.lib.harness import REPO, DaemonTest, main
+from tests.lib.base.harness import REPO, DaemonTest, main
 
 
 class Circles(DaemonTest):

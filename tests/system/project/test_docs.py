@@ -6,7 +6,7 @@ import os
 import re
 import unittest
 
-from tests.lib.harness import REPO, main
+from tests.lib.base.harness import REPO, main
 
 MODULES = sorted(os.path.dirname(path) for path in glob.glob("*/module.c", root_dir=os.path.join(REPO, "storaged/modules")))
 READMES = {module: f"storaged/modules/{module}/README.md" for module in MODULES}

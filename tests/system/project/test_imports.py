@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.lib.harness import REPO, main, run
+from tests.lib.base.harness import REPO, main, run
 
 TESTS = Path(REPO, "tests")
 SEARCH_PATH = re.compile(r"\bsys\.path\b|from sys import .*\bpath\b|addsitedir|PYTHONPATH")

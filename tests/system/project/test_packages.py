@@ -10,9 +10,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.lib import debs
-from tests.lib.browser import BUILT, needs_web
-from tests.lib.harness import REPO, main, needs_program, needs_root, run
+from tests.lib.base.harness import REPO, main, needs_program, needs_root, run
+from tests.lib.releases import debs
+from tests.lib.web.browser import BUILT, needs_web
 
 SLOW = 3600
 needs_clone = unittest.skipUnless(shutil.which("git") and run("git", "-C", REPO, "rev-parse", "HEAD", check=False).rc == 0, "not a git clone")

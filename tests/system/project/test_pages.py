@@ -8,9 +8,9 @@ import shutil
 import sys
 import unittest
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import REPO, main, run, wait_until
-from tests.lib.qemuguest import QemuGuest, write_conf
+from tests.lib.base.harness import REPO, main, run, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.guests.qemuguest import QemuGuest, write_conf
 
 PAGE = "docs/codes.md"
 # A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.

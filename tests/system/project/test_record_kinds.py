@@ -4,8 +4,8 @@
 import os
 import unittest
 
-from tests.lib.harness import BUILD, REPO, main, run
-from tests.lib.recordkinds import all_kinds, version
+from tests.lib.base.harness import BUILD, REPO, main, run
+from tests.lib.releases.recordkinds import all_kinds, version
 
 
 class RecordKinds(unittest.TestCase):

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import sys
 
-from tests.lib.harness import REPO, DaemonTest, main, needs_root, run, wait_until
+from tests.lib.base.harness import REPO, DaemonTest, main, needs_root, run, wait_until
 
 PARTS = """
 system/test_quick        ~1  always  -     quick/
@@ -204,7 +204,7 @@ class Project(DaemonTest):
     def test_a_failure_shows_both_ends_of_long_output(self):
         (self.top / "tests.py").symlink_to(f"{REPO}/tests/package.py")
         for command in "seq 9999", "seq 9999 >&2", "seq 3; head -c 9999 /dev/zero; echo 9999":
-            self.write("failing.py", "import unittest\nfrom tests.lib.harness import main, run\n"
+            self.write("failing.py", "import unittest\nfrom tests.lib.base.harness import main, run\n"
                                      "class Failing(unittest.TestCase):\n"
                                      f"    def test_it(self): run('sh', '-c', '{command}; false')\nmain()\n")
             r = run(sys.executable, self.top / "failing.py", check=False, env=self.env)
@@ -236,10 +236,10 @@ class Project(DaemonTest):
         self.assertEqual(self.call("tests/run", "unit").lines[-1], "1 passed, 0 failed, 0 skipped")
 
     def test_a_changed_helper_runs_the_tests_that_use_it(self):
-        self.write("tests/system/test_quick.py", TEST + 'SERVER = "lib/server"\n')
-        self.write("tests/lib/server", 'exec "$lib/story.py"\n')
+        self.write("tests/system/test_quick.py", TEST + 'SERVER = "lib/shop/server"\n')
+        self.write("tests/lib/shop/server", 'exec "$lib/story.py"\n')
         self.commit("second")
-        self.write("tests/lib/story.py", "")
+        self.write("tests/lib/shop/story.py", "")
         self.assertEqual(self.ran("commit"), {QUICK})
 
     def test_a_changed_module_runs_the_tests_that_import_it(self):

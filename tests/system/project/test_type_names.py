@@ -4,7 +4,7 @@
 import pathlib
 import shutil
 
-from tests.lib.harness import REPO, DaemonTest, main, run
+from tests.lib.base.harness import REPO, DaemonTest, main, run
 
 
 class TypeNames(DaemonTest):

@@ -11,10 +11,10 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib.ceph import MONITOR, ceph, start_beside_nodes
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import die_with_parent, main, needs_program, wait_until
-from tests.lib.qemuguest import QemuGuest, write_conf
+from tests.lib.base.harness import die_with_parent, main, needs_program, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.guests.qemuguest import QemuGuest, write_conf
+from tests.lib.storage.ceph import MONITOR, ceph, start_beside_nodes
 
 
 class Claims(ClusterTest):

@@ -7,9 +7,9 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from tests.lib.cluster import cluster_is_possible
-from tests.lib.harness import die_with_parent, main, needs_program, wait_until
-from tests.lib.qemuguest import write_conf
+from tests.lib.base.harness import die_with_parent, main, needs_program, wait_until
+from tests.lib.cluster.cluster import cluster_is_possible
+from tests.lib.guests.qemuguest import write_conf
 from tests.system.proxmox import test_claim
 
 

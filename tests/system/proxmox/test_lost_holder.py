@@ -5,12 +5,12 @@ import json
 import time
 from pathlib import Path
 
-from tests.lib import pveha
-from tests.lib.ceph import MONITOR, start_beside_nodes
-from tests.lib.fencecase import FenceCase
-from tests.lib.harness import main, needs_program, wait_until
-from tests.lib.pveplugin import manage
-from tests.lib.qemuguest import write_conf
+from tests.lib.base.harness import main, needs_program, wait_until
+from tests.lib.guests.qemuguest import write_conf
+from tests.lib.ha.fencecase import FenceCase
+from tests.lib.proxmox import pveha
+from tests.lib.proxmox.pveplugin import manage
+from tests.lib.storage.ceph import MONITOR, start_beside_nodes
 
 GONE_AFTER = 5
 

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Live migrations under Proxmox VE of which one node is lost. The guests are real QEMUs; the test acts as `qm migrate` and as HA."""
-from tests.lib import pveha
-from tests.lib.harness import main, wait_until
-from tests.lib.lostnode import LostNodeCase
-from tests.lib.qemuguest import QemuGuest, counts
+from tests.lib.base.harness import main, wait_until
+from tests.lib.guests.qemuguest import QemuGuest, counts
+from tests.lib.proxmox import pveha
+from tests.lib.proxmox.lostnode import LostNodeCase
 
 
 class Migration:

@@ -6,10 +6,10 @@ import os
 import signal
 from pathlib import Path
 
-from tests.lib import pveha, pveplugin
-from tests.lib.harness import REPO, main, run, wait_until
-from tests.lib.lostnode import LostNodeCase
-from tests.lib.qemuguest import BLOCKS, PATIENCE, QemuGuest, counts, damage, format_of, numbers, write_conf
+from tests.lib.base.harness import REPO, main, run, wait_until
+from tests.lib.guests.qemuguest import BLOCKS, PATIENCE, QemuGuest, counts, damage, format_of, numbers, write_conf
+from tests.lib.proxmox import pveha, pveplugin
+from tests.lib.proxmox.lostnode import LostNodeCase
 
 
 @pveplugin.needs_perl()
@@ -58,7 +58,7 @@ class Moves(LostWork):
     def test_each_guest_starts_on_the_copy_that_has_its_data(self):
         for folder in "usr/sbin", "run/lock/qemu-server":
             Path(self.n3.root, folder).mkdir(parents=True, exist_ok=True)
-        Path(self.n3.root, "usr/sbin/qm").symlink_to(REPO + "/tests/lib/qm")
+        Path(self.n3.root, "usr/sbin/qm").symlink_to(REPO + "/tests/lib/proxmox/qm")
         self.addCleanup(self.kill_qm)
         self.n3.d.stop()
         self.n3.start(env={"STORAGED_FAULTS": "move.pending=kill@2"})

@@ -11,11 +11,12 @@ import json
 import os
 import pathlib
 
-from tests.lib import openapi, pveplugin
-from tests.lib.cluster import ClusterTest
-from tests.lib.harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
-from tests.lib.lockd import Lockd
-from tests.lib.qemuguest import QemuGuest, counts, write_conf
+from tests.lib.api import openapi
+from tests.lib.base.harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest
+from tests.lib.guests.qemuguest import QemuGuest, counts, write_conf
+from tests.lib.proxmox import pveplugin
+from tests.lib.storage.lockd import Lockd
 
 LOADED = {"api": 15, "plugin": "0.6.0", "types": dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1), "problems": []}
 RBD = ("--pool", "p", "--monhost", "127.0.0.1:1", "--disable", 1)

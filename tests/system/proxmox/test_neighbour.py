@@ -8,7 +8,7 @@ import os
 import pathlib
 import re
 
-from tests.lib.harness import REPO, DaemonTest, main, wait_until
+from tests.lib.base.harness import REPO, DaemonTest, main, wait_until
 
 THEIRS = "btrfs: tank\n\tpath /tank\n\tnew-in-10 1\n\ndrbd: linstor\n\tresourcegroup rg\n\n"
 

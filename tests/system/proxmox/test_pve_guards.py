@@ -8,9 +8,9 @@ import select
 import signal
 import socket
 
-from tests.lib import pveha, pveplugin
-from tests.lib.harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
-from tests.lib.qemuguest import QemuGuest, counts, small_storage, write_conf
+from tests.lib.base.harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.guests.qemuguest import QemuGuest, counts, small_storage, write_conf
+from tests.lib.proxmox import pveha, pveplugin
 from tests.system.proxmox.test_claim import Claims
 from tests.system.proxmox.test_manage import Pve, install_plugin, is_managed
 

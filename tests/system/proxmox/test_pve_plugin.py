@@ -11,10 +11,10 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from tests.lib import pveplugin
-from tests.lib.harness import REPO, DaemonTest, MiB, is_stopped, main, needs_program, needs_root, run, tmpfs, wait_until
-from tests.lib.pveplugin import needs_perl
-from tests.lib.qemuguest import QemuGuest, write_conf
+from tests.lib.base.harness import REPO, DaemonTest, MiB, is_stopped, main, needs_program, needs_root, run, tmpfs, wait_until
+from tests.lib.guests.qemuguest import QemuGuest, write_conf
+from tests.lib.proxmox import pveplugin
+from tests.lib.proxmox.pveplugin import needs_perl
 
 STAND_IN = ["perl", "-T", f"-I{REPO}/tests/pve/lib"]
 MANAGED = ("one", "two", "three")

@@ -8,9 +8,9 @@ import filecmp
 import glob
 import unittest
 
-from tests.lib import pveplugin, pvereplay
-from tests.lib.cluster import cluster_is_possible
-from tests.lib.harness import REPO, DaemonTest, MiB, main, needs_program, run
+from tests.lib.base.harness import REPO, DaemonTest, MiB, main, needs_program, run
+from tests.lib.cluster.cluster import cluster_is_possible
+from tests.lib.proxmox import pveplugin, pvereplay
 
 IS_INSTALLED = pveplugin.perl_loads("PVE::Storage")
 needs_pve = unittest.skipUnless(IS_INSTALLED, "Proxmox VE's PVE::Storage is not installed")

@@ -14,8 +14,8 @@ from http.server import BaseHTTPRequestHandler
 from unittest import mock
 from urllib.parse import parse_qsl, urlsplit
 
-from tests.lib import pveplugin
-from tests.lib.harness import REPO, main, needs_program, run, seed
+from tests.lib.base.harness import REPO, main, needs_program, run, seed
+from tests.lib.proxmox import pveplugin
 
 THIN = "ibm:vm-100-disk-0.qcow2"
 

@@ -3,10 +3,10 @@
 """The recorded calls of Proxmox VE, through the plugin under perl -T, against three daemons: each step leaves the right holders."""
 import unittest
 
-from tests.lib import pvereplay
-from tests.lib.cluster import cluster_is_possible
-from tests.lib.harness import main, needs_program
-from tests.lib.pveplugin import needs_perl
+from tests.lib.base.harness import main, needs_program
+from tests.lib.cluster.cluster import cluster_is_possible
+from tests.lib.proxmox import pvereplay
+from tests.lib.proxmox.pveplugin import needs_perl
 
 
 @needs_perl()

@@ -7,8 +7,8 @@ import pathlib
 import re
 import unittest
 
-from tests.lib import pveplugin
-from tests.lib.harness import IS_ROOT, DaemonTest, MiB, main, qemu_img_info, run
+from tests.lib.base.harness import IS_ROOT, DaemonTest, MiB, main, qemu_img_info, run
+from tests.lib.proxmox import pveplugin
 
 FEATURES = "snapshot", "clone", "template", "copy", "sparseinit", "rename"
 VOLATILE = {"ctime", "used", "timestamp", "time", "approximate-size"}

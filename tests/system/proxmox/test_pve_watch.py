@@ -7,9 +7,9 @@ import os
 import pathlib
 import shlex
 
-from tests.lib import pveplugin
-from tests.lib.harness import REPO, main, needs_program, run, wait_until
-from tests.lib.qemuguest import QemuGuest, write_conf
+from tests.lib.base.harness import REPO, main, needs_program, run, wait_until
+from tests.lib.guests.qemuguest import QemuGuest, write_conf
+from tests.lib.proxmox import pveplugin
 from tests.system.proxmox.test_manage import Pve, examine, install_plugin, leases, put
 
 # Stands in for Proxmox VE's notification system, and writes each notification as a line of JSON.

@@ -9,7 +9,7 @@ import socketserver
 import struct
 import threading
 
-from tests.lib.harness import DaemonTest, main, run, wait_until
+from tests.lib.base.harness import DaemonTest, main, run, wait_until
 
 TARGET = "iqn.2026-01.example:pve"
 

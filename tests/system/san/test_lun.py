@@ -11,10 +11,10 @@ import re
 import shutil
 import time
 
-from tests.lib import openapi
-from tests.lib.harness import DaemonTest, main, wait_until
-from tests.lib.qemuguest import write_conf
-from tests.lib.recorded import DATA, FIRST, plant
+from tests.lib.api import openapi
+from tests.lib.base.harness import DaemonTest, main, wait_until
+from tests.lib.guests.qemuguest import write_conf
+from tests.lib.storage.recorded import DATA, FIRST, plant
 
 
 class Recorded(DaemonTest):

@@ -5,9 +5,9 @@ import os
 import shutil
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import main, wait_until
-from tests.lib.recorded import DATA, FIRST, plant
+from tests.lib.base.harness import main, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.storage.recorded import DATA, FIRST, plant
 
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and Corosync")

@@ -8,8 +8,8 @@ import shutil
 import tempfile
 import unittest
 
-from tests.lib.harness import main, needs_program, needs_root
-from tests.lib.lockd import Lockd
+from tests.lib.base.harness import main, needs_program, needs_root
+from tests.lib.storage.lockd import Lockd
 
 VOLUME = "vm-100-disk-0.qcow2"
 HOUR = 3600 * 1000

@@ -9,9 +9,9 @@ import os
 import pathlib
 import subprocess
 
-from tests.lib.cluster import ClusterTest
-from tests.lib.harness import DaemonTest, MiB, main, needs_program, needs_root, wait_until
-from tests.lib.lockd import Lockd
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_program, needs_root, wait_until
+from tests.lib.cluster.cluster import ClusterTest
+from tests.lib.storage.lockd import Lockd
 
 HEAD = 4 * MiB  # the label and the metadata
 

@@ -14,8 +14,8 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.harness import BUILD, Daemon, MiB, NODE, main, needs_program, needs_root, wait_until
-from tests.lib.lockd import Lockd
+from tests.lib.base.harness import BUILD, Daemon, MiB, NODE, main, needs_program, needs_root, wait_until
+from tests.lib.storage.lockd import Lockd
 
 VOLUME = "vm-100-disk-0"
 

@@ -11,8 +11,8 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.lib.harness import main, needs_program, needs_root
-from tests.lib.lockd import Lockd
+from tests.lib.base.harness import main, needs_program, needs_root
+from tests.lib.storage.lockd import Lockd
 
 MAKE = "lvcreate -y -an -Zn -Wn -L 4m -n {} {}"
 # What plugins/lvm, lvmthin and common-lvm have LVM do to volumes; each by itself after each kind of thing that leaves flags behind.

@@ -6,9 +6,9 @@ import os
 import unittest
 from pathlib import Path
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.harness import main, needs_program, run, wait_until
-from tests.lib.lockd import Lockd
+from tests.lib.base.harness import main, needs_program, run, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.storage.lockd import Lockd
 
 
 @needs_program("losetup")

@@ -10,9 +10,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tests.lib.harness import DaemonTest, MiB, main, needs_program, needs_root, run, wait_until
-from tests.lib.libvirtd import Libvirtd, has_libvirt
-from tests.lib.lockd import Lockd
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_program, needs_root, run, wait_until
+from tests.lib.guests.libvirtd import Libvirtd, has_libvirt
+from tests.lib.storage.lockd import Lockd
 
 
 @needs_root()

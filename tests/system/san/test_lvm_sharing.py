@@ -4,10 +4,10 @@
 import os
 import subprocess
 
-from tests.lib import openapi
-from tests.lib.cluster import ClusterTest
-from tests.lib.harness import DaemonTest, main, needs_program, needs_root, wait_until
-from tests.lib.lockd import Lockd
+from tests.lib.api import openapi
+from tests.lib.base.harness import DaemonTest, main, needs_program, needs_root, wait_until
+from tests.lib.cluster.cluster import ClusterTest
+from tests.lib.storage.lockd import Lockd
 
 
 def make_groups(test):

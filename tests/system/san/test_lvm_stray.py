@@ -6,11 +6,11 @@ import os
 import re
 from pathlib import Path
 
-from tests.lib.cluster import ClusterTest
-from tests.lib.harness import main, needs_program, needs_root, wait_until
-from tests.lib.lockd import Lockd
-from tests.lib.monitoring import Inbox
-from tests.lib.qemuguest import write_conf
+from tests.lib.api.monitoring import Inbox
+from tests.lib.base.harness import main, needs_program, needs_root, wait_until
+from tests.lib.cluster.cluster import ClusterTest
+from tests.lib.guests.qemuguest import write_conf
+from tests.lib.storage.lockd import Lockd
 
 LV = "vm-100-disk-0"
 EXTENT = 8192  # sectors

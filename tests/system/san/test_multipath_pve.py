@@ -9,10 +9,10 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import DaemonTest, main, wait_until
-from tests.lib.pvemultipath import MODULE, OLD_FILE, generate, read_entries
-from tests.lib.recorded import DATA, FIRST, plant
+from tests.lib.base.harness import DaemonTest, main, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.proxmox.pvemultipath import MODULE, OLD_FILE, generate, read_entries
+from tests.lib.storage.recorded import DATA, FIRST, plant
 
 A, B, C = (f"3600a098000000000000000000000ab0{i}" for i in "123")
 OLD = OLD_FILE.format(a=A, b=B)

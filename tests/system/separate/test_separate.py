@@ -10,13 +10,13 @@ import re
 import tempfile
 import unittest
 
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.fencecase import SERVER
-from tests.lib.hangfs import HangFs
-from tests.lib.harness import REPO, DaemonTest, main, needs_program, qemu_img_info, qemu_reads, qemu_write, run, tmpfs, wait_until
-from tests.lib.qemuguest import QemuGuest
-from tests.lib.release import previous_release, release
-from tests.lib.separating import PATIENCE, TARGET, SeparateTest, options
+from tests.lib.base.harness import REPO, DaemonTest, main, needs_program, qemu_img_info, qemu_reads, qemu_write, run, tmpfs, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.separating import PATIENCE, TARGET, SeparateTest, options
+from tests.lib.guests.qemuguest import QemuGuest
+from tests.lib.ha.fencecase import SERVER
+from tests.lib.releases.release import previous_release, release
+from tests.lib.storage.hangfs import HangFs
 
 ISO, BACKUP = "sh:iso/setup.iso", "sh:backup/vzdump-qemu-101-2026_01_01-10_00_00.vma"
 

@@ -6,10 +6,10 @@ import re
 import unittest
 from pathlib import Path
 
-from tests.lib.clusterfs import clusterfs_is_possible
-from tests.lib.harness import IS_ASAN, main, qemu_reads, qemu_write, wait_until
-from tests.lib.libvirtd import Libvirtd, has_libvirt
-from tests.lib.separating import PATIENCE, SeparateTest
+from tests.lib.base.harness import IS_ASAN, main, qemu_reads, qemu_write, wait_until
+from tests.lib.cluster.clusterfs import clusterfs_is_possible
+from tests.lib.cluster.separating import PATIENCE, SeparateTest
+from tests.lib.guests.libvirtd import Libvirtd, has_libvirt
 
 DOMAIN = """<domain type='qemu' xmlns:q='http://libvirt.org/schemas/domain/qemu/1.0'>
 <name>{}</name><memory unit='MiB'>16</memory><os><type arch='x86_64' machine='pc'>hvm</type></os><devices>

@@ -3,9 +3,9 @@
 """A chain of snapshot files changes under a real QEMU that takes no locks and keeps writing."""
 import os
 
-from tests.lib.harness import DaemonTest, MiB, main, needs_program, qemu_img_info
-from tests.lib.livechain import TOP, LiveChain
-from tests.lib.qemuguest import QemuGuest, damage, numbers
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_program, qemu_img_info
+from tests.lib.guests.qemuguest import QemuGuest, damage, numbers
+from tests.lib.kernel.livechain import TOP, LiveChain
 
 FILE = "vm-100-disk-0.qcow2"
 

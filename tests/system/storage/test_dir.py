@@ -5,7 +5,7 @@ import json
 import os
 import struct
 
-from tests.lib.harness import DaemonTest, GiB, KiB, MiB, main, needs_root, qemu_img_info, qemu_reads, qemu_write, run, tmpfs
+from tests.lib.base.harness import DaemonTest, GiB, KiB, MiB, main, needs_root, qemu_img_info, qemu_reads, qemu_write, run, tmpfs
 
 
 class Dir(DaemonTest):

@@ -4,8 +4,8 @@
 import hashlib
 from pathlib import Path
 
-from tests.lib.harness import BUILD, main, run, wait_until
-from tests.lib.logins import HASH, PASSWORD, SECRET, LoginTest, write
+from tests.lib.api.logins import HASH, PASSWORD, SECRET, LoginTest, write
+from tests.lib.base.harness import BUILD, main, run, wait_until
 
 LDAP = "ldap: office\n\tserver1 127.0.0.1\n\tport 1\n\tbase_dn o=x\n\tuser_attr uid\n"
 # The lines that begin with "!" have no effect.

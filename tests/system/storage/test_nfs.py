@@ -14,7 +14,7 @@ import subprocess
 import time
 import unittest
 
-from tests.lib.harness import DaemonTest, MiB, REPO, main, needs_program, needs_root, qemu_reads, qemu_write, run, wait_until
+from tests.lib.base.harness import DaemonTest, MiB, REPO, main, needs_program, needs_root, qemu_reads, qemu_write, run, wait_until
 
 FAILED = tuple(range(400, 600))
 
@@ -30,7 +30,7 @@ class Server:
         self.start()
 
     def do(self, command, *args):
-        r = run(os.path.join(REPO, "tests/lib/nfs-server"), command, "--dir", self.dir, *args, check=False)
+        r = run(os.path.join(REPO, "tests/lib/storage/nfs-server"), command, "--dir", self.dir, *args, check=False)
         if r.rc == 77:
             raise unittest.SkipTest(r.err.strip())
         if r.rc != 0:

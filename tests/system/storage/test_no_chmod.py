@@ -3,7 +3,7 @@
 """A share whose ACLs forbid chmod, as those of ZFS with aclmode=restricted do. bindfs stands for it."""
 import os
 
-from tests.lib.harness import DaemonTest, main, needs_program, needs_root, run
+from tests.lib.base.harness import DaemonTest, main, needs_program, needs_root, run
 
 
 @needs_root()

@@ -3,7 +3,7 @@
 """Secrets of storages are stored whatever the other options are; a failed change keeps the old secret."""
 import os
 
-from tests.lib.harness import DaemonTest, main, wait_until
+from tests.lib.base.harness import DaemonTest, main, wait_until
 
 KEYRING = "[client.admin]\n\tkey = QUJD\n"
 OTHER = "[client.admin]\n\tkey = REVG\n"

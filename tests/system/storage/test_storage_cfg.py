@@ -6,7 +6,7 @@ import os
 import signal
 import threading
 
-from tests.lib.harness import IS_ASAN, DaemonTest, main, wait_until
+from tests.lib.base.harness import IS_ASAN, DaemonTest, main, wait_until
 
 
 class Reading(DaemonTest):

@@ -9,8 +9,8 @@ import socketserver
 import threading
 import unittest
 
-from tests.lib import openapi
-from tests.lib.harness import DaemonTest, main, needs_root, run, start_time, tmpfs, tree, wait_until
+from tests.lib.api import openapi
+from tests.lib.base.harness import DaemonTest, main, needs_root, run, start_time, tmpfs, tree, wait_until
 
 # Forks as ceph-fuse and glusterfs do. Whoever waits for a request that it has read can't be killed.
 HUNG_CLIENT = """#!/usr/bin/python3

@@ -4,7 +4,7 @@
 import os
 from pathlib import Path
 
-from tests.lib.harness import DaemonTest, main
+from tests.lib.base.harness import DaemonTest, main
 
 
 class VolumeTypes(DaemonTest):

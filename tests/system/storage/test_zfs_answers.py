@@ -3,7 +3,7 @@
 """ZFS storages as other tools leave them. A script stands in for `zfs`; lab_zfspool.py has the real one."""
 import os
 
-from tests.lib.harness import DaemonTest, main, run, wait_until
+from tests.lib.base.harness import DaemonTest, main, run, wait_until
 
 ZFS = """#!/bin/sh
 case "$*" in *used,keystatus*) printf 'filesystem\\t9000000000\\t9\\t{}\\n' ;; *'mountpoint tank/data') echo /mnt/data ;; esac

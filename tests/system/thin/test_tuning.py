@@ -8,9 +8,9 @@ import os
 import pathlib
 import unittest
 
-from tests.lib.harness import DaemonTest, GiB, main, needs_root, run, wait_until
-from tests.lib.libvirtd import Libvirtd, has_libvirt
-from tests.lib.virtioguest import LoopDevice, VirtioGuest, call_helper
+from tests.lib.base.harness import DaemonTest, GiB, main, needs_root, run, wait_until
+from tests.lib.guests.libvirtd import Libvirtd, has_libvirt
+from tests.lib.guests.virtioguest import LoopDevice, VirtioGuest, call_helper
 
 SIZE = 300 * GiB
 FULL, PARTIAL = 128 << 10, 4 << 10  # QEMU loads whole tables only into a cache that has room for all of them

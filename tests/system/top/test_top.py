@@ -11,16 +11,16 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib import openapi
-from tests.lib.accounts import AccessTest
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.diskstats import Traffic
-from tests.lib.harness import BUILD, DaemonTest, main, needs_program, needs_root, run, wait_until
-from tests.lib.migrating import Migrating
-from tests.lib.monitoring import Clock, Inbox, RecordedSan, replace, run_round
-from tests.lib.qemuguest import QEMU, QemuGuest, write_conf
-from tests.lib.recorded import FIRST
-from tests.lib.release import ReleaseNode, release
+from tests.lib.api import openapi
+from tests.lib.api.accounts import AccessTest
+from tests.lib.api.monitoring import Clock, Inbox, RecordedSan, replace, run_round
+from tests.lib.base.harness import BUILD, DaemonTest, main, needs_program, needs_root, run, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.guests.migrating import Migrating
+from tests.lib.guests.qemuguest import QEMU, QemuGuest, write_conf
+from tests.lib.releases.release import ReleaseNode, release
+from tests.lib.storage.diskstats import Traffic
+from tests.lib.storage.recorded import FIRST
 
 SECOND = FIRST[:-1] + "2"
 

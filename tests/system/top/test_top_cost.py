@@ -7,9 +7,9 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.lib.harness import IS_ASAN, DaemonTest, MiB, children_of, die_with_parent, main, needs_program, needs_root, run, wait_until
-from tests.lib.monitoring import RecordedSan
-from tests.lib.qemuguest import QEMU
+from tests.lib.api.monitoring import RecordedSan
+from tests.lib.base.harness import IS_ASAN, DaemonTest, MiB, children_of, die_with_parent, main, needs_program, needs_root, run, wait_until
+from tests.lib.guests.qemuguest import QEMU
 
 GUESTS, DISKS_EACH = 5, 100
 

@@ -14,9 +14,9 @@ import tarfile
 import tempfile
 import threading
 
-from tests.lib import openapi
-from tests.lib.harness import DaemonTest, MiB, main, needs_root, run
-from tests.lib.https import FORM_TYPE, form_around
+from tests.lib.api import openapi
+from tests.lib.api.https import FORM_TYPE, form_around
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_root, run
 
 REFERS = "refers to another file"
 OVF = ("a.ovf", b"<Envelope/>")

@@ -3,8 +3,8 @@
 """The dirty bitmaps of a backup tool stay whole, or end whole. They are read as the tools read those of a stopped guest."""
 import subprocess
 
-from tests.lib.harness import DaemonTest, MiB, main, qemu_img_info, run, wait_until
-from tests.lib.qemuguest import QemuGuest
+from tests.lib.base.harness import DaemonTest, MiB, main, qemu_img_info, run, wait_until
+from tests.lib.guests.qemuguest import QemuGuest
 
 
 class Bitmaps(DaemonTest):

@@ -5,8 +5,8 @@ import os
 import shutil
 import struct
 
-from tests.lib.harness import DaemonTest, MiB, main, make_mutable, qemu_img_info, run
-from tests.lib.images import CORPUS, Secret, overlay
+from tests.lib.base.harness import DaemonTest, MiB, main, make_mutable, qemu_img_info, run
+from tests.lib.guests.images import CORPUS, Secret, overlay
 
 
 class Images(DaemonTest):

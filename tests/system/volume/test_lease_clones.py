@@ -4,8 +4,8 @@
 import json
 import os
 
-from tests.lib.harness import main, needs_program, wait_until
-from tests.lib.nodes import Nodes
+from tests.lib.base.harness import main, needs_program, wait_until
+from tests.lib.cluster.nodes import Nodes
 
 LONG = "sh:900/base-900-disk-0.qcow2/901/vm-901-disk-0.qcow2"
 SHORT = "sh:901/vm-901-disk-0.qcow2"

@@ -5,8 +5,8 @@ import os
 import time
 import unittest
 
-from tests.lib.cluster import ClusterTest, cluster_is_possible
-from tests.lib.harness import REPO, main, run, wait_until
+from tests.lib.base.harness import REPO, main, run, wait_until
+from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 
 GONE_AFTER = 8
 

@@ -3,7 +3,7 @@
 """A list that is read by several threads and travels in many pieces is complete and in order."""
 import os
 
-from tests.lib.harness import DaemonTest, main
+from tests.lib.base.harness import DaemonTest, main
 
 
 class LongList(DaemonTest):

@@ -7,11 +7,11 @@ import os
 import unittest
 from pathlib import Path
 
-from tests.lib.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.hangfs import dead_mount
-from tests.lib.harness import main, qemu_reads, qemu_write, run, wait_until
-from tests.lib.qemuguest import QemuGuest
-from tests.lib.release import ReleaseNode, previous_release
+from tests.lib.base.harness import main, qemu_reads, qemu_write, run, wait_until
+from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
+from tests.lib.guests.qemuguest import QemuGuest
+from tests.lib.releases.release import ReleaseNode, previous_release
+from tests.lib.storage.hangfs import dead_mount
 
 NAME = "100/vm-100-disk-0.qcow2"
 

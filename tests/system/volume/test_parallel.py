@@ -5,7 +5,7 @@ import concurrent.futures
 import os
 import re
 
-from tests.lib.harness import DaemonTest, main, qemu_img_info
+from tests.lib.base.harness import DaemonTest, main, qemu_img_info
 
 
 def at_once(n, fn, items):

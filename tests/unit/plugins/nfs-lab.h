@@ -207,7 +207,7 @@ LAB void lab_enter(void)
                 exit(1);
         (void) snprintf(server_dir, sizeof(server_dir), "%.*s/server", PATH_MAX - 16, lab_dir);
         *strrchr(self, '/') = '\0';
-        (void) snprintf(script, sizeof(script), "%.*s/../../../../tests/lib/nfs-server", PATH_MAX - 64, self);
+        (void) snprintf(script, sizeof(script), "%.*s/../../../../tests/lib/storage/nfs-server", PATH_MAX - 64, self);
 }
 
 LAB void lab_leave(void)

@@ -1,0 +1,1 @@
+../../../tools/openapi/notation.py

@@ -1,1 +1,0 @@
-../../tools/openapi/notation.py
