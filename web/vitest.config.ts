@@ -9,5 +9,7 @@ export default defineConfig({
     fileParallelism: false,
     isolate: false,
     disableConsoleIntercept: true,
+    // Its modules import folders and style sheets, which Node.js can't load by itself.
+    server: { deps: { inline: [/@patternfly/] } },
   },
 });

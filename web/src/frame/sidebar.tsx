@@ -6,7 +6,8 @@ import { StateIcon } from '../parts/state';
 import { Ago } from '../parts/time';
 import { PageContext, PageSidebar, PageSidebarBody } from '../pf';
 import { About } from './about';
-import { type Place, PLACES } from './places';
+import type { SidebarEntry } from './page';
+import { menuAddress, SIDEBAR } from './pages';
 import { t } from './texts';
 
 /** Below PatternFly's xl breakpoint the sidebar covers the page. */
@@ -29,7 +30,7 @@ function Entry({ to, isAway, children }: { to: string; isAway?: boolean; childre
   );
 }
 
-function Count({ useAttention }: Required<Pick<Place, 'useAttention'>>) {
+function Count({ useAttention }: Required<Pick<SidebarEntry, 'useAttention'>>) {
   const attention = useAttention();
   if (!attention?.count) return null;
   return (
@@ -63,9 +64,9 @@ export function Sidebar() {
         <nav className="places" aria-label={t('views')}>
           <b id="datacenter">{t('datacenter')}</b>
           <ul aria-labelledby="datacenter">
-            {PLACES.map(({ path, label, useAttention }) => (
-              <Entry key={path} to={path}>
-                {label()}
+            {SIDEBAR.map(({ page, useAttention }) => (
+              <Entry key={page.address} to={menuAddress(page)}>
+                {page.label?.()}
                 {useAttention && <Count useAttention={useAttention} />}
               </Entry>
             ))}

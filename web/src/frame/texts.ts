@@ -76,11 +76,6 @@ export const t = catalogue({
     'SAN：转到下一个问题',
     'SAN: до наступної проблеми',
   ],
-  guests: ['Guests', 'Gäste', '客户机', 'Гостьові машини'],
-  ha: ['High availability', 'Hochverfügbarkeit', '高可用', 'Висока доступність'],
-  access: ['Access', 'Zugriff', '访问控制', 'Доступ'],
-  notifications: ['Notifications', 'Benachrichtigungen', '通知', 'Сповіщення'],
-  account: ['My account', 'Mein Konto', '我的账户', 'Мій обліковий запис'],
   help: ['Help for this page', 'Hilfe zu dieser Seite', '本页帮助', 'Довідка до сторінки'],
   manual: ['Manual', 'Handbuch (englisch)', '手册（英文）', 'Посібник (англійською)'],
   notAllowed: [

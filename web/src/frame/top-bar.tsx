@@ -24,6 +24,7 @@ import {
 import { useStore } from '../store';
 import { Find } from './find';
 import { Logo } from './logo';
+import { menuAddress, USER_MENU } from './pages';
 import { chooseLanguage, isDark, toggleTheme } from './preferences';
 import { useShortcut } from './shortcut';
 import { t } from './texts';
@@ -70,7 +71,11 @@ function UserMenu() {
             </DropdownItem>
           ))}
           <Divider component="li" />
-          <DropdownItem onClick={() => navigate('/account')}>{t('account')}</DropdownItem>
+          {USER_MENU.map((page) => (
+            <DropdownItem key={page.address} onClick={() => navigate(menuAddress(page))}>
+              {page.label?.()}
+            </DropdownItem>
+          ))}
           <DropdownItem onClick={() => setShowsKeys(true)}>{t('keys')}</DropdownItem>
           <DropdownItem to="/licenses.txt">{t('licences')}</DropdownItem>
           <DropdownItem onClick={logOut}>{t('logOut')}</DropdownItem>

@@ -41,3 +41,9 @@ export function catalogue<Key extends string>(texts: Record<Key, Translations>) 
   }
   return Object.assign(translate, { texts, has: (key: string): key is Key => Object.hasOwn(texts, key) });
 }
+
+/** One text that is not in a catalogue, such as the label of a page. */
+export function translated(text: Translations): () => string {
+  const translate = catalogue({ text });
+  return () => translate('text');
+}

@@ -1,10 +1,10 @@
 import { useUser } from '../../api';
-import { t as frameText } from '../../frame/texts';
 import { Head } from '../../parts/head';
 import { ActionButtons, TabbedPage } from '../../parts/manage';
 import { PageSection } from '../../pf';
 import { Factors } from './factors';
 import { Groups } from './groups';
+import { accessPage, accountPage } from './page';
 import { usePasswordAction } from './password';
 import { Permissions } from './permissions';
 import { Pools } from './pools';
@@ -16,7 +16,7 @@ import { Users } from './users';
 
 export const AccessPage = () => (
   <TabbedPage
-    title={frameText('access')}
+    title={accessPage.label()}
     address="/access"
     tabs={[
       { name: 'users', label: t('users'), View: Users },
@@ -36,7 +36,7 @@ export function AccountPage() {
   const changePassword = usePasswordAction();
   return (
     <>
-      <Head title={frameText('account')} actions={<ActionButtons of={[changePassword(user)]} />}>
+      <Head title={accountPage.label()} actions={<ActionButtons of={[changePassword(user)]} />}>
         {user}
       </Head>
       <PageSection>

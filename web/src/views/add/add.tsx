@@ -1,5 +1,6 @@
 // Left: what is wanted. Right: what each node says to it, while one types.
 import { useEffect, useState } from 'react';
+import { useParams } from 'wouter';
 import { navigate } from 'wouter/use-browser-location';
 import { path, request, useChange, useCluster, useObstacle } from '../../api';
 import type { AddCheck, StorageType } from '../../api/types';
@@ -136,7 +137,8 @@ function AddForm({ type }: { type: StorageType }) {
   );
 }
 
-export function AddStorage({ params }: { params: { type: string } }) {
+export function AddStorage() {
+  const params = useParams<{ type: string }>();
   const types = useStorageTypes();
   const type = types.data?.find(({ type, plugin }) => plugin && type === params.type);
   return (

@@ -1,6 +1,5 @@
 import { request, useApi, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
-import { t as frameText } from '../../frame/texts';
 import { reasonText } from '../../i18n/reasons';
 import { QueryError } from '../../parts/feedback';
 import { Head } from '../../parts/head';
@@ -10,6 +9,7 @@ import { StateText } from '../../parts/state';
 import { PageSection } from '../../pf';
 import { lead } from './model';
 import { Nodes } from './nodes';
+import { haPage } from './page';
 import { Groups, Rules } from './placement';
 import { CONSOLE, type Status, useOutlook, useStatus } from './queries';
 import { Resources } from './resources';
@@ -84,7 +84,7 @@ export function HaPage() {
   if (fencing?.error) issues.push({ key: 'fencing', state: 'failed', title: reasonText(fencing.error) });
   return (
     <>
-      <Head title={frameText('ha')} actions={rows && <Switches rows={rows} mode={fencing?.mode} />}>
+      <Head title={haPage.label()} actions={rows && <Switches rows={rows} mode={fencing?.mode} />}>
         <span role="status">{rows && !error && <StateText state={state}>{sentence}</StateText>}</span>
       </Head>
       <PageSection>

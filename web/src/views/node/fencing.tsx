@@ -1,6 +1,5 @@
 import { useState } from 'react';
 import { type ClusterNode, path, request, useCluster, useObstacle } from '../../api';
-import { t as frameText } from '../../frame/texts';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ActionButton, ActionMenu } from '../../parts/actions';
@@ -9,6 +8,7 @@ import { FormDialog } from '../../parts/manage';
 import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
 import { useFence } from '../cluster/use-fence';
+import { haPage } from '../ha/page';
 import { useStatusOf } from '../ha/queries';
 import { Holdings } from './holdings';
 import { t } from './texts';
@@ -85,7 +85,7 @@ function NextStep({ node, state }: { node: string; state: string }) {
       state: 'warning',
       title: t('leftToHa', { names: underHa.map(({ sid }) => sid).join(', ') }),
       detail: reasonText(underHa[0]?.reason),
-      action: { label: frameText('ha'), to: '/ha' },
+      action: { label: haPage.label(), to: haPage.address },
     });
   return <Issues issues={issues} />;
 }

@@ -1,6 +1,5 @@
 import { path, request, useApi, useCluster, useObstacle } from '../../api';
 import type { Problem, Schema } from '../../api/types';
-import { t as frameText } from '../../frame/texts';
 import { duration, list } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
@@ -21,6 +20,7 @@ import {
 import { Named, StateText } from '../../parts/state';
 import { PageSection } from '../../pf';
 import { settingsFields, targetFields } from './fields';
+import { notificationsPage } from './page';
 import { t } from './texts';
 
 type Target = Schema<'NotificationTarget'>;
@@ -115,7 +115,7 @@ export function NotificationsPage() {
   });
   return (
     <>
-      <Head title={frameText('notifications')} actions={current && <ActionButtons of={[edit]} isMinor />}>
+      <Head title={notificationsPage.label()} actions={current && <ActionButtons of={[edit]} isMinor />}>
         {current && t('summary', { delay: duration(current.delay), full: current.full })}
       </Head>
       <PageSection>

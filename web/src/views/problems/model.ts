@@ -1,10 +1,10 @@
 // The one list of problems. What several nodes report alike stands once, with the alarms that it has raised.
 import { path } from '../../api/client';
 import type { Alarm, Problem, StorageGuests } from '../../api/types';
-import { t as frameText } from '../../frame/texts';
 import { list, percent, size, sizeOf } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
+import { guestsPage } from '../guests/page';
 import { groupBy } from '../san/model';
 import type { Storage } from '../storages/model';
 import { guestLabel, storageAddress } from '../storages/names';
@@ -60,7 +60,7 @@ function actionOf({ code, storage, lun, member, node, object = '', action }: Pro
   if (isStoppedDrain({ code, action })) return seeWhy(`${storageAddress(object)}/drain`);
   if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };
   if (code === 'GUEST_PAUSED' && object !== storage)
-    return { label: t('open', { name: frameText('guests') }), to: '/guests' };
+    return { label: t('open', { name: guestsPage.label() }), to: guestsPage.address };
   if (code === 'TARGET_FAILED') return seeWhy('/notifications');
   if (code.startsWith('HA_')) return seeWhy('/ha');
   if (member) return { label: t('open', { name: member }), to: path`/nodes/${member}` };

@@ -5,7 +5,7 @@ import { usePermissions } from '../../api/obstacle';
 import { hasPrivilege } from '../../api/permissions';
 import { apiQuery } from '../../api/queries';
 import type { Alarm, Definition, Problem, StorageGuests } from '../../api/types';
-import type { Attention } from '../../frame/places';
+import type { Attention } from '../../frame/page';
 import { healthQuery, sourcesOf } from '../ceph/sources';
 import { ROUND_MS, useDoctor } from '../cluster/use-doctor';
 import { cellsOf, isBad, worstOf } from '../san/model';

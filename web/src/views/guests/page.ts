@@ -1,0 +1,10 @@
+import { lazyView, type Page } from '../../frame/page';
+import { translated } from '../../i18n';
+
+export const guestsPage = {
+  address: '/guests',
+  View: lazyView(() => import('./guests'), 'GuestsPage'),
+  label: translated(['Guests', 'Gäste', '客户机', 'Гостьові машини']),
+  sidebar: { position: 40 },
+  manual: 'guests.html',
+} satisfies Page;

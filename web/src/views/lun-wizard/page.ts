@@ -1,0 +1,6 @@
+import { lazyView, type Page } from '../../frame/page';
+
+export const lunWizardPage: Page = {
+  address: '/storage/add/lun',
+  View: lazyView(() => import('./lun-wizard'), 'LunWizard'),
+};
