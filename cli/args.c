@@ -148,14 +148,14 @@ static const Param *find_option(const Verb *verb, const char *name, size_t len)
         unsigned exact = 0, matches = 0;
         const Param *p, *g;
 
-        p = verb ? params_match(verb->params, name, len, false, &exact) : NULL;
+        p = verb ? params_match(verb_get_params(verb), name, len, false, &exact) : NULL;
         if (!p)
                 p = params_match(global_params, name, len, false, &exact);
         if (!p && verb && verb_get_program() == &pveum_program)
                 p = params_match(pveum_params, name, len, false, &exact);
         if (p || is_open)
                 return p;
-        p = verb ? params_match(verb->params, name, len, true, &matches) : NULL;
+        p = verb ? params_match(verb_get_params(verb), name, len, true, &matches) : NULL;
         g = params_match(global_params, name, len, true, &matches);
         return matches == 1 ? (p ? p : g) : NULL;
 }
@@ -261,7 +261,7 @@ static const Param *positional_at(const Verb *v, size_t i)
 {
         const Param *last = NULL;
 
-        for (const Param *p = v->params; p && p->name && (p->flags & PARAM_POSITIONAL); p++, i--) {
+        for (const Param *p = verb_get_params(v); p->name && (p->flags & PARAM_POSITIONAL); p++, i--) {
                 if (i == 0)
                         return p;
                 last = p;
@@ -284,7 +284,7 @@ static int check_complete(const Args *a, const Verb *verb, size_t position, stru
 
         if (next && !(next->flags & PARAM_OPTIONAL))
                 return error_set(err, -EINVAL, ARGS_NOT_ENOUGH);
-        for (const Param *p = verb->params; p && p->name; p++)
+        PARAM_EACH (p, verb)
                 if ((p->flags & PARAM_REQUIRED) && !args_get(a, p->name))
                         return error_set_param(err, -EINVAL, p->name, ARGS_MISSING);
         return 0;

@@ -5,12 +5,14 @@
  */
 #include "cli/cli.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/api-route.h"
 #include "cli/complete.h"
 #include "cli/help.h"
 #include "cli/hints.h"
@@ -254,9 +256,14 @@ void cli_add_node(Cli *c, StrBuf *path)
         client_add_encoded(path, node, "");
 }
 
+static const char *get_path(const Cli *c)
+{
+        return c->path ?: c->verb->path;
+}
+
 static int build_path(Cli *c, StrBuf *path)
 {
-        const char *p = c->verb->path, *rest = str_skip(p, CLI_NODE);
+        const char *p = get_path(c), *rest = str_skip(p, CLI_NODE);
 
         if (rest) {
                 cli_add_node(c, path);
@@ -284,15 +291,11 @@ static int build_path(Cli *c, StrBuf *path)
         return strbuf_error(path) < 0 ? cli_oom() : 0;
 }
 
-static bool is_in_path(const Verb *v, const char *name)
+static bool is_sent(const Cli *c, const Arg *a)
 {
-        const char *p = v->path;
-        size_t len = strlen(name);
-
-        while ((p = strchr(p, '{')))
-                if (strncmp(++p, name, len) == 0 && p[len] == '}')
-                        return true;
-        return false;
+        if (a->param && (a->param->flags & (PARAM_LOCAL | PARAM_KEEP)))
+                return false;
+        return !api_path_has_param(get_path(c), a->name);
 }
 
 int cli_build(Cli *c, StrBuf *ret_path, StrBuf *ret_params)
@@ -301,15 +304,25 @@ int cli_build(Cli *c, StrBuf *ret_path, StrBuf *ret_params)
 
         if (r != 0)
                 return r;
-        for (size_t i = 0; i < c->args.list.n; i++) {
-                const Arg *a = &c->args.list.items[i];
-
-                if ((a->param && (a->param->flags & (PARAM_LOCAL | PARAM_KEEP))) || is_in_path(c->verb, a->name))
-                        continue;
-                client_add_param(ret_params, a->name, a->value);
-        }
+        VEC_EACH (a, &c->args.list)
+                if (is_sent(c, a))
+                        client_add_param(ret_params, a->name, a->value);
         if (c->verb->flags & VERB_SYNC)
                 client_add_param(ret_params, "sync", "1");
+        return strbuf_error(ret_params) < 0 ? cli_oom() : 0;
+}
+
+int cli_build_dry_run(Cli *c, StrBuf *ret_path, StrBuf *ret_params)
+{
+        const ApiRoute *route = api_route_find("GET", get_path(c));
+        int r = build_path(c, ret_path);
+
+        assert(route);
+        if (r != 0)
+                return r;
+        VEC_EACH (a, &c->args.list)
+                if (is_sent(c, a) && param_find(route->params, a->name))
+                        client_add_param(ret_params, a->name, a->value);
         return strbuf_error(ret_params) < 0 ? cli_oom() : 0;
 }
 

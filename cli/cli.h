@@ -17,10 +17,9 @@ enum {
         CLI_FAILED = 255 /* missing or unknown command, or it failed */
 };
 
-#define CLI_NODE "/nodes/localhost"
-
 struct Cli {
         const Verb *verb;
+        const char *path; /* replaces the path in the row of the command; or NULL */
         Args args;
         Paths paths;
         enum output_format format;
@@ -40,6 +39,8 @@ int cli_try_call(Cli *c, const Request *rq, Answer *ret, struct storaged_error *
 
 /* Path and parameters of the API call of the command. 0 or an exit code. */
 int cli_build(Cli *c, StrBuf *ret_path, StrBuf *ret_params);
+/* The same for a dry run that is a GET of the command's path. Options that this route lacks are left out. */
+int cli_build_dry_run(Cli *c, StrBuf *ret_path, StrBuf *ret_params);
 /* Appends "/nodes/NODE" for --node, or for the local node. */
 void cli_add_node(Cli *c, StrBuf *path);
 /* Makes the API call of the command. Returns as cli_call(). */

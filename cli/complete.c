@@ -146,15 +146,15 @@ static void add_verb(StrBuf *b, const Verb *v)
         if (alias_is_listed(a) && str_eq(a->target, v->name))
                 strbuf_addf(b, "'%s' | ", a->name);
         strbuf_addf(b, "'%s')\n                positional=(", v->name);
-        for (const Param *p = v->params; p && p->name; p++)
+        PARAM_EACH (p, v)
                 if (p->flags & PARAM_POSITIONAL)
                         strbuf_addf(b, " '%s'", get_kind(p));
         strbuf_adds(b, " )\n                options='");
-        for (const Param *p = v->params; p && p->name; p++)
+        PARAM_EACH (p, v)
                 if (!(p->flags & PARAM_POSITIONAL))
                         strbuf_addf(b, " --%s", p->name);
         strbuf_adds(b, "'\n");
-        for (const Param *p = v->params; p && p->name; p++)
+        PARAM_EACH (p, v)
                 if (!(p->flags & PARAM_POSITIONAL) && (p->complete || p->type != PARAM_BOOLEAN))
                         strbuf_addf(b, "                values[--%s]='%s'\n", p->name, get_kind(p));
         strbuf_adds(b, "                ;;\n");

@@ -6,63 +6,13 @@
 #include "cli/help.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "cli/codes.h"
+#include "cli/overview.h"
 #include "wire/json-rows.h"
 
 #define WIDTH 80
-#define NAME_COLUMN 12 /* where the text of the overview begins */
-#define TEXT_COLUMN 30 /* and that of commands and parameters */
-
-#define N(a) (sizeof(a) / sizeof((a)[0]))
-
-typedef struct Subject {
-        const char *name, *commands;
-        bool is_hidden; /* from the overview */
-} Subject;
-
-/* The overview. Commands and self-explanatory groups stand under a subject, which is only a word for `pvesm help`. */
-static const Subject subjects[] = {
-        { "Storages", "status, show, add, set, remove, health, repair, manage, unmanage" },
-        { "Guests", "guest, ha" },
-        { "Volumes", "list, info, path, alloc, free, resize, reclaim, rename" },
-        { "Copies", "snapshot, copy, clone, template" },
-        { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
-        { "Backups", "prune-backups, notes, protect, extractconfig" },
-        { "Activation", "activate, deactivate, holders, shared-volume, migrate" },
-        { "Nodes", "node, fence, unfence, fencing, fence-device, separate" },
-        { "Users", "user, token, group, role, acl, pool, realm, passwd" },
-        { "Monitoring", "doctor, top, work, alarm, notify, monitor" },
-        { "General", "config, option, cert, schema, apiinfo, version, help" },
-        { "Internal", "ha-gate, ha-shutdown", true }, /* systemd's units run them */
-};
-
-/* The overview of pveum. */
-static const Subject user_subjects[] = {
-        { "user", "list, show, add, modify, delete, permissions" },
-        { "user token", "list, show, add, modify, delete, permissions" },
-        { "user tfa", "list, show, add, set, delete, unlock" },
-        { "group", "list, show, add, modify, delete" },
-        { "role", "list, show, add, modify, delete" },
-        { "acl", "list, modify, delete" },
-        { "pool", "list, show, add, modify, delete" },
-        { "realm", "list, show, add, modify, delete, sync" },
-        { "Others", "passwd, ticket, help" },
-};
-
-/* The other groups. */
-static const struct {
-        const char *name, *text;
-} groups[] = {
-        { "scan", "Find storage to add: exports, shares, targets, volume groups, LUNs" },
-        { "lun", "Find, resize and remove LUNs; set up multipath" },
-        { "vg", "Create and manage volume groups on LUNs" },
-        { "ceph", "Check and repair a Ceph cluster, manage its pools" },
-        { "rbd", "Detach a linked clone from its template" },
-        { "cluster", "Create or join a cluster; manage its nodes, links and quorum" },
-        { "task", "List, follow and stop tasks" },
-};
+#define TEXT_COLUMN 30 /* where the text of commands and parameters begins */
 
 /* Text that starts at `column`, and continues there on further lines. */
 static void print_wrapped(FILE *f, const char *text, size_t len, size_t column)
@@ -104,31 +54,13 @@ static void print_summary(FILE *f, const Verb *v);
 static void print_overview(FILE *f)
 {
         (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
-        if (verb_get_program() == &pvecm_program || verb_get_program() == &ha_manager_program) {
+        if (verb_get_program() == &pvesm_program)
+                overview_print_pvesm(f);
+        else if (verb_get_program() == &pveum_program)
+                overview_print_pveum(f);
+        else
                 VERB_EACH (v)
                         print_summary(f, v);
-                return;
-        }
-        if (verb_get_program() == &pveum_program) {
-                for (size_t i = 0; i < N(user_subjects); i++)
-                        (void) fprintf(f, "%-*s%s\n", NAME_COLUMN, user_subjects[i].name, user_subjects[i].commands);
-                (void) fputs("\n`pveum help NAME` explains a command or lists a group.\n"
-                             "The words of pvesm work, too: set for modify, remove for delete.\n",
-                             f);
-                return;
-        }
-        for (size_t i = 0; i < N(subjects); i++)
-                if (!subjects[i].is_hidden)
-                        (void) fprintf(f, "%-*s%s\n", NAME_COLUMN, subjects[i].name, subjects[i].commands);
-        for (size_t i = 0; i < N(groups); i++) {
-                int n = fprintf(f, "%s ...", groups[i].name);
-
-                (void) fprintf(f, "%*s%s\n", NAME_COLUMN - n, "", groups[i].text);
-        }
-        (void) fprintf(f,
-                       "\nNouns take list, show, add, set and remove, as in `%s snapshot list`.\n"
-                       "`%s help NAME` explains a command, noun, subject or code; --verbose, all.\n",
-                       verb_program(), verb_program());
 }
 
 /* --- groups */
@@ -192,17 +124,15 @@ static void print_group(FILE *f, const char *group)
 /* False if there is no such subject. */
 static bool print_subject(FILE *f, const char *word)
 {
-        for (size_t i = 0; i < N(subjects); i++) {
-                if (!*word || verb_get_program() != &pvesm_program ||
-                    strncasecmp(subjects[i].name, word, strlen(word)) != 0)
-                        continue;
-                (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
-                VERB_EACH (v)
-                        if (verb_list_has(subjects[i].commands, v->name, strcspn(v->name, " ")))
-                                print_summary(f, v);
-                return true;
-        }
-        return false;
+        enum subject subject = overview_find_subject(word);
+
+        if (subject == SUBJECT_NONE || verb_get_program() != &pvesm_program)
+                return false;
+        (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
+        VERB_EACH (v)
+                if (overview_get_subject(v) == subject)
+                        print_summary(f, v);
+        return true;
 }
 
 /* --- one command */
@@ -224,9 +154,9 @@ static void print_command(FILE *f, const Verb *v, bool has_types)
 
         (void) fprintf(f, "USAGE: %s\n\n  ", usage ? usage : v->name);
         print_wrapped(f, v->text, strlen(v->text), 2);
-        if (v->params->name || verb_prints_data(v))
+        if (verb_get_params(v)->name || verb_prints_data(v))
                 (void) fputc('\n', f);
-        for (const Param *p = v->params; p->name; p++)
+        PARAM_EACH (p, v)
                 if (p->text && !(has_types && (p->flags & PARAM_PROPERTY)))
                         print_param(f, p);
         if (verb_prints_data(v))
@@ -428,8 +358,8 @@ static bool print_code(const char *code)
         for (size_t i = 0; i < cells.n; i++) {
                 if (!cells.items[i][0])
                         continue;
-                (void) printf("%-*s", NAME_COLUMN, labels[i]);
-                print_wrapped(stdout, cells.items[i], strlen(cells.items[i]), NAME_COLUMN);
+                (void) printf("%-*s", OVERVIEW_COLUMN, labels[i]);
+                print_wrapped(stdout, cells.items[i], strlen(cells.items[i]), OVERVIEW_COLUMN);
         }
         return true;
 }

@@ -14,7 +14,7 @@
 void hint_missing_arguments(const Cli *c)
 {
         (void) fputs("missing:", stderr);
-        for (const Param *p = c->verb->params; p->name; p++)
+        PARAM_EACH (p, c->verb)
                 if (args_is_missing(&c->args, p))
                         (void) fprintf(stderr, p->flags & PARAM_POSITIONAL ? " <%s>" : " --%s", p->name);
         (void) fputc('\n', stderr);
@@ -22,7 +22,7 @@ void hint_missing_arguments(const Cli *c)
 
 void hint_missing_options(const Cli *c)
 {
-        for (const Param *p = c->verb->params; p->name; p++)
+        PARAM_EACH (p, c->verb)
                 if (args_is_missing(&c->args, p))
                         (void) fprintf(stderr, "%s: " ARGS_MISSING "\n", p->name);
 }
@@ -41,7 +41,7 @@ static void suggest(const Cli *c, const char *typed, json_object *types)
         const char *wanted = args_get(&c->args, "type");
         Nearest n = { .word = typed };
 
-        for (const Param *p = c->verb->params; p->name; p++)
+        PARAM_EACH (p, c->verb)
                 if (!(p->flags & (PARAM_POSITIONAL | PARAM_PROPERTY)))
                         offer(&n, p->name);
         offer(&n, "output-format");

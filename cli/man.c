@@ -52,7 +52,7 @@ static void add_verb(StrBuf *b, const Verb *v)
                 strbuf_adds(b, "\\fR.");
         }
         strbuf_addc(b, '\n');
-        for (const Param *p = v->params; p->name; p++)
+        PARAM_EACH (p, v)
                 if (p->text)
                         add_param(b, p);
 }

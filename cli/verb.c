@@ -231,14 +231,6 @@ bool verb_list_has(const char *list, const char *name, size_t len)
         return false;
 }
 
-const Param *verb_find_param(const Verb *v, const char *name)
-{
-        for (const Param *p = v->params; p && p->name; p++)
-                if (str_eq(p->name, name))
-                        return p;
-        return NULL;
-}
-
 bool verb_prints_data(const Verb *v)
 {
         return v->show || (v->run && (v->flags & VERB_DATA));
@@ -248,7 +240,7 @@ bool verb_has_options(const Verb *v)
 {
         if (v->flags & VERB_OPEN)
                 return true;
-        for (const Param *p = v->params; p && p->name; p++)
+        PARAM_EACH (p, v)
                 if (!(p->flags & PARAM_POSITIONAL))
                         return true;
         return verb_prints_data(v);
@@ -278,7 +270,7 @@ char *verb_usage(const Verb *v)
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         strbuf_addf(&b, "%s %s", verb_program(), v->name);
-        for (const Param *p = v->params; p && p->name; p++) {
+        PARAM_EACH (p, v) {
                 if (p->flags & PARAM_POSITIONAL)
                         strbuf_addf(&b, p->flags & PARAM_OPTIONAL ? " [<%s>]" : " <%s>", p->name);
                 else if (p->flags & PARAM_REQUIRED)

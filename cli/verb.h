@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The table of commands: each row has the parameters, the API call and how the answer is shown. The parser, help, the
- * manual page and completion read the same rows.
+ * The table of commands: each row has the API call and how the answer is shown. The parameters of that call's route are
+ * the command's options, so a row says only what is special to the command line. The parser, help, the manual page and
+ * completion read the same rows.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,10 +13,12 @@
 
 #include "base/str.h"
 
+#define CLI_NODE "/nodes/localhost"
+
 typedef struct Cli Cli;
 
 enum param_type {
-        PARAM_STRING,
+        PARAM_STRING = 1,
         PARAM_BOOLEAN, /* a bare flag means 1 */
         PARAM_INTEGER,
         PARAM_LIST,   /* given several times: joined by commas */
@@ -26,15 +29,20 @@ enum param_type {
 };
 
 enum param_flags {
-        PARAM_POSITIONAL = 1 << 0,
-        PARAM_OPTIONAL = 1 << 1, /* a positional one that may be left out */
-        PARAM_REQUIRED = 1 << 2, /* an option that may not be left out */
-        PARAM_LOCAL = 1 << 3,    /* for pvesm itself, never sent */
-        PARAM_AUTOGEN = 1 << 4,  /* also takes the word `autogen` instead of a file */
-        PARAM_KEEP = 1 << 5,     /* a keep-… option: becomes part of prune-backups */
-        PARAM_PROPERTY = 1 << 6, /* a storage's property: help shows it with the types that have it */
+        PARAM_POSITIONAL = 1 << 0,  /* follows from Verb.arguments */
+        PARAM_OPTIONAL = 1 << 1,    /* may be left out; in a row: an option, although the route requires it */
+        PARAM_REQUIRED = 1 << 2,    /* an option that may not be left out */
+        PARAM_LOCAL = 1 << 3,       /* for pvesm itself, never sent */
+        PARAM_AUTOGEN = 1 << 4,     /* also takes the word `autogen` instead of a file */
+        PARAM_KEEP = 1 << 5,        /* a keep-… option: becomes part of prune-backups */
+        PARAM_PROPERTY = 1 << 6,    /* a storage's property: help shows it with the types that have it */
+        PARAM_ALSO_OPTION = 1 << 7, /* in a row: an argument that is an option, too */
 };
 
+/*
+ * In a command's row, a Param either changes the route's parameter of that name, or adds one that the route lacks. A
+ * change has only the members that differ from the route's.
+ */
 typedef struct Param {
         const char *name;
         uint8_t type;         /* enum param_type */
@@ -56,16 +64,38 @@ enum verb_flags {
         VERB_ON_HOLDER = 1 << 8, /* changes its volume, so it runs on the node that holds the volume; see holder.h */
 };
 
+/* The lines of the overview in `pvesm help`. */
+enum subject {
+        SUBJECT_NONE,
+        SUBJECT_STORAGES,
+        SUBJECT_GUESTS,
+        SUBJECT_VOLUMES,
+        SUBJECT_COPIES,
+        SUBJECT_MOVING,
+        SUBJECT_BACKUPS,
+        SUBJECT_ACTIVATION,
+        SUBJECT_NODES,
+        SUBJECT_USERS,
+        SUBJECT_MONITORING,
+        SUBJECT_GENERAL,
+        SUBJECT_INTERNAL, /* systemd's units run these commands, and the overview leaves them out */
+};
+
 typedef struct Verb {
-        const char *name;                        /* "status", "scan nfs" */
-        const char *text;                        /* help; its first sentence is the summary in lists of commands */
-        const Param *params;                     /* ends with name NULL; the positional ones come first */
-        uint32_t flags;                          /* enum verb_flags */
-        const char *method;                      /* of the call behind it; NULL if `run` is all there is */
-        const char *path;                        /* below /api2/json; {storage} and {volume} come from the parameters */
+        const char *name;      /* "status", "scan nfs" */
+        const char *text;      /* help; its first sentence is the summary in lists of commands */
+        const char *arguments; /* the positional parameters, as "volume [target-storage]"; or NULL */
+        const char *omits;     /* parameters of the route that are no options, as "pid, daemon"; or NULL */
+        const Param *params;   /* changes and additions to the route's parameters; ends with name NULL; or NULL */
+        uint32_t flags;        /* enum verb_flags */
+        const char *method;    /* of the call behind it; NULL if `run` is all there is */
+        const char *path;      /* below /api2/json; {storage} and {volume} come from the parameters */
         void (*show)(Cli *c, json_object *data); /* the answer as text; NULL: prints nothing */
         int (*run)(Cli *c);                      /* instead of the plain call; returns the exit code */
         const char *empty;                       /* what a terminal shows instead of an empty list */
+        /* Of all commands with the same first word, exactly one row sets one of these, for the overview. */
+        enum subject subject;   /* the line that lists the word */
+        const char *group_text; /* the word has a line of its own, with this text */
 } Verb;
 
 /* Another name of a command. */
@@ -74,23 +104,33 @@ typedef struct Alias {
         uint32_t flags; /* VERB_EXACT, VERB_LISTED */
 } Alias;
 
+enum program_id {
+        PROGRAM_PVESM = 1 << 0,
+        PROGRAM_PVECM = 1 << 1,
+        PROGRAM_PVEUM = 1 << 2,
+        PROGRAM_HA_MANAGER = 1 << 3,
+};
+
 /* The commands depend on the name that this program was called by. */
 typedef struct Program {
         const char *name;
-        const Verb *const *verbs;    /* tables that end with name NULL, then NULL */
-        const Alias *const *aliases; /* the same */
+        enum program_id id;
 } Program;
 
 extern const Program pvesm_program, pvecm_program, pveum_program, ha_manager_program;
 /* storagectl, and any other name, has the commands of pvesm. */
 const Program *verb_get_program(void);
+/* The tables of this program, followed by NULL. Each ends with name NULL. */
+const Verb *const *verb_get_tables(void);
+const Alias *const *alias_get_tables(void);
 
-#define VERB_EACH(v)                                                                            \
-        for (const Verb *const *v##_table = verb_get_program()->verbs; *v##_table; v##_table++) \
+#define VERB_EACH(v)                                                                    \
+        for (const Verb *const *v##_table = verb_get_tables(); *v##_table; v##_table++) \
                 for (const Verb *v = *v##_table; v->name; v++)
-#define ALIAS_EACH(a)                                                                              \
-        for (const Alias *const *a##_table = verb_get_program()->aliases; *a##_table; a##_table++) \
+#define ALIAS_EACH(a)                                                                     \
+        for (const Alias *const *a##_table = alias_get_tables(); *a##_table; a##_table++) \
                 for (const Alias *a = *a##_table; a->name; a++)
+#define PARAM_EACH(p, v) for (const Param *p = verb_get_params(v); p->name; p++)
 
 enum verb_answer {
         VERB_FOUND = 0,
@@ -125,7 +165,11 @@ bool nearest_offer(Nearest *n, const char *name, size_t len);
 const char *verb_suggest(const char *group, const char *word, size_t *ret_len);
 /* True if `name` (of `len` bytes) is in a list such as "scan, set". */
 bool verb_list_has(const char *list, const char *name, size_t len);
+/* All parameters of a command, from its row and its route. The positional ones come first; ends with name NULL. */
+const Param *verb_get_params(const Verb *v);
 const Param *verb_find_param(const Verb *v, const char *name);
+/* `params` may be NULL. */
+const Param *param_find(const Param *params, const char *name);
 /* The name for usage and hints: "storagectl", "pvecm" or "pveum" if we were called so, otherwise "pvesm". */
 const char *verb_program(void);
 /* The same for a hint at a command that pvecm and pveum lack. */

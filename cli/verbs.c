@@ -1,45 +1,91 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * All commands: first those of Proxmox VE, with its names and order of arguments, then ours. The daemon checks the
- * values; a row only says which arguments there are and how they are sent.
- */
+/* Collects the tables of commands that each program has. */
 #include "cli/verbs.h"
 
+#include <stdlib.h>
+
+#include "base/macro.h"
+#include "base/vec.h"
 #include "cli/run.h"
 
-const Param no_params[] = { P_END };
-const Param node_params[] = { P_NODE_END };
-const Param volume_params[] = { P_VOLUME, P_NODE_END };
+const Program pvesm_program = { "pvesm", PROGRAM_PVESM };
+const Program pvecm_program = { "pvecm", PROGRAM_PVECM };
+const Program pveum_program = { "pveum", PROGRAM_PVEUM };
+const Program ha_manager_program = { "ha-manager", PROGRAM_HA_MANAGER };
 
 static const Param help_params[] = {
-        { .name = "command", .type = PARAM_LIST, .flags = POS | PARAM_OPTIONAL, .text = "Command to explain." },
+        { .name = "command", .type = PARAM_LIST, .text = "Command to explain." },
         { .name = "verbose", .type = PARAM_BOOLEAN, .text = "Explain all commands." },
         P_END,
 };
 
 /* Of pvecm, pveum and ha-manager, which know no storage types. */
-static const Verb help_verbs[] = { { "help", "Explain the commands.", help_params, .run = run_help }, { 0 } };
+static const Verb help_verbs[] = {
+        { "help", "Explain the commands.", .arguments = "[command]", .params = help_params, .run = run_help },
+        { 0 },
+};
+static const CommandTable help_commands[] = {
+        { PROGRAM_PVECM | PROGRAM_PVEUM | PROGRAM_HA_MANAGER, help_verbs },
+        { 0 },
+};
 
-static const Verb *const pvesm_verbs[] = { pve_verbs,    volume_verbs, move_verbs,    drain_verbs,    upload_verbs,
-                                           manage_verbs, san_verbs,    ceph_verbs,    cluster_verbs,  separate_verbs,
-                                           member_verbs, fence_verbs,  monitor_verbs, cert_verbs,     access_verbs,
-                                           login_verbs,  guest_verbs,  work_verbs,    ha_agent_verbs, ha_verbs,
-                                           top_verbs,    NULL };
-static const Alias *const pvesm_aliases[] = { storage_aliases, access_aliases, ha_aliases, NULL };
+extern const CommandTable alias_commands[]; /* commands/aliases.c */
 
-const Program pvesm_program = { "pvesm", pvesm_verbs, pvesm_aliases };
+/* The Makefile defines ALL_COMMANDS as `COMMANDS(access) COMMANDS(backup) ...`. */
+#define COMMANDS(name) extern const CommandTable name##_commands[];
+ALL_COMMANDS
+#undef COMMANDS
 
-static const Verb *const pvecm_verbs[] = { pvecm_member_verbs, pvecm_only_verbs, help_verbs, NULL };
-static const Alias *const no_aliases[] = { NULL };
+#define COMMANDS(name) name##_commands,
+static const CommandTable *const files[] = { alias_commands, ALL_COMMANDS help_commands };
 
-const Program pvecm_program = { "pvecm", pvecm_verbs, no_aliases };
+typedef struct Collection {
+        const Program *program;
+        VEC(const Verb *) verbs;
+        VEC(const Alias *) aliases;
+} Collection;
 
-static const Verb *const pveum_verbs[] = { access_verbs, login_verbs, ticket_verbs, help_verbs, NULL };
-static const Alias *const pveum_aliases[] = { access_aliases, pveum_only_aliases, NULL };
+static void add_table(Collection *c, const CommandTable *table)
+{
+        if (table->verbs && VEC_PUSH(&c->verbs, table->verbs) < 0)
+                abort();
+        if (table->aliases && VEC_PUSH(&c->aliases, table->aliases) < 0)
+                abort();
+}
 
-const Program pveum_program = { "pveum", pveum_verbs, pveum_aliases };
+static void add_tables(Collection *c, bool is_basic)
+{
+        for (size_t i = 0; i < ELEMENTSOF(files); i++)
+                for (const CommandTable *table = files[i]; table->programs; table++)
+                        if ((table->programs & c->program->id) && table->is_basic == is_basic)
+                                add_table(c, table);
+}
 
-static const Verb *const ha_manager_tables[] = { ha_manager_verbs, help_verbs, NULL };
-static const Alias *const ha_manager_alias_tables[] = { ha_manager_aliases, NULL };
+static const Collection *get_collection(void)
+{
+        static Collection collections[] = {
+                { &pvesm_program }, { &pvecm_program }, { &pveum_program }, { &ha_manager_program }
+        };
+        const Program *program = verb_get_program();
+        Collection *c = collections;
 
-const Program ha_manager_program = { "ha-manager", ha_manager_tables, ha_manager_alias_tables };
+        while (c->program != program)
+                c++;
+        if (c->verbs.n > 0)
+                return c;
+        add_tables(c, true);
+        add_tables(c, false);
+        if (VEC_PUSH(&c->verbs, NULL) < 0 || VEC_PUSH(&c->aliases, NULL) < 0)
+                abort();
+        return c;
+}
+
+const Verb *const *verb_get_tables(void)
+{
+        return get_collection()->verbs.items;
+}
+
+const Alias *const *alias_get_tables(void)
+{
+        return get_collection()->aliases.items;
+}

@@ -5,7 +5,7 @@
  */
 #include "cli/verbs.h"
 
-const Alias storage_aliases[] = {
+static const Alias storage_aliases[] = {
         /* Names of the form OBJECT VERB for commands whose main name is different. */
         { "storage list", "status", VERB_EXACT | VERB_LISTED },
         { "storage show", "show", VERB_EXACT | VERB_LISTED },
@@ -78,7 +78,7 @@ const Alias storage_aliases[] = {
 };
 
 /* The command names of Proxmox VE's pveum. */
-const Alias access_aliases[] = {
+static const Alias access_aliases[] = {
         { "user modify", "user set", VERB_EXACT },
         { "user delete", "user remove", VERB_EXACT },
         { "token modify", "token set", VERB_EXACT },
@@ -105,11 +105,18 @@ const Alias access_aliases[] = {
         { 0 },
 };
 
-const Alias pveum_only_aliases[] = {
+static const Alias pveum_only_aliases[] = {
         { "useradd", "user add", VERB_EXACT },    { "usermod", "user set", VERB_EXACT },
         { "userdel", "user remove", VERB_EXACT }, { "groupadd", "group add", VERB_EXACT },
         { "groupmod", "group set", VERB_EXACT },  { "groupdel", "group remove", VERB_EXACT },
         { "roleadd", "role add", VERB_EXACT },    { "rolemod", "role set", VERB_EXACT },
         { "roledel", "role remove", VERB_EXACT }, { "aclmod", "acl add", VERB_EXACT },
         { "acldel", "acl remove", VERB_EXACT },   { 0 },
+};
+
+const CommandTable alias_commands[] = {
+        { PROGRAM_PVESM, .aliases = storage_aliases },
+        { PROGRAM_PVESM | PROGRAM_PVEUM, .aliases = access_aliases },
+        { PROGRAM_PVEUM, .aliases = pveum_only_aliases },
+        { 0 },
 };

@@ -144,35 +144,42 @@ static int run_restore(Cli *c)
         return r != 0 ? r : cli_show(c, a.data);
 }
 
-#define P_FILE(what) { .name = "file", .flags = POS | PARAM_LOCAL, .complete = "file", .text = (what) }
-
-static const Param backup_params[] = { P_FILE("The tar.gz file to write. It gets mode 0600."), P_END };
-
-static const Param restore_params[] = {
-        P_FILE("A file of config backup, or a tar archive of /etc/pve."),
-        { .name = "only", .type = PARAM_LIST, .text = "Only these files or directories, such as storage.cfg." },
-        { .name = "dry-run", .type = PARAM_BOOLEAN, .text = "Only print what would happen to each file." },
+static const Param config_backup_params[] = {
+        { .name = "file",
+          .flags = PARAM_LOCAL,
+          .complete = "file",
+          .text = "The tar.gz file to write. It gets mode 0600." },
         P_END,
 };
 
-const Verb work_verbs[] = {
+static const Param config_restore_params[] = {
+        { .name = "file",
+          .flags = PARAM_LOCAL,
+          .complete = "file",
+          .text = "A file of config backup, or a tar archive of /etc/pve." },
+        P_END,
+};
+
+static const Verb work_verbs[] = {
         { .name = "work list",
           .text = "List unfinished work of all nodes. Each has the commands that continue or undo it.",
-          .params = no_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/work",
-          .show = show_work },
+          .show = show_work,
+          .subject = SUBJECT_MONITORING },
         { .name = "config backup",
           .text = "Save the cluster's configuration in a file. It contains keys and passwords.",
-          .params = backup_params,
+          .arguments = "file",
+          .params = config_backup_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/config-backup",
           .run = run_backup },
         { .name = "config restore",
           .text = "Restore the cluster's configuration. Leases, locks and unfinished work stay as they are now.",
-          .params = restore_params,
+          .arguments = "file",
+          .params = config_restore_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = "/cluster/config-backup",
@@ -180,3 +187,5 @@ const Verb work_verbs[] = {
           .run = run_restore },
         { 0 },
 };
+
+const CommandTable backup_commands[] = { { PROGRAM_PVESM, work_verbs }, { 0 } };

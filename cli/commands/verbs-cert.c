@@ -42,32 +42,27 @@ static void show_certificates(Cli *c, json_object *rows)
         }
 }
 
-static const Param set_params[] = {
+static const Param cert_set_params[] = {
         { .name = "certificates",
           .type = PARAM_FILE,
-          .flags = POS,
-          .complete = "file",
           .text = "PEM file with the certificate, followed by its issuers." },
-        { .name = "key",
-          .type = PARAM_FILE,
-          .flags = POS,
-          .complete = "file",
-          .text = "PEM file with the private key, without a passphrase." },
-        { .name = "force", .type = PARAM_BOOLEAN, .text = "Replace an existing custom certificate." },
-        P_NODE_END,
+        { .name = "key", .type = PARAM_FILE, .text = "PEM file with the private key, without a passphrase." },
+        P_END,
 };
 
-const Verb cert_verbs[] = {
+static const Verb cert_verbs[] = {
         { .name = "cert show",
           .text = "Show the node's certificates for HTTPS.",
-          .params = node_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = NODE "/certificates/info",
-          .show = show_certificates },
+          .show = show_certificates,
+          .subject = SUBJECT_GENERAL },
         { .name = "cert set",
           .text = "Use your own certificate for HTTPS. New connections get it at once.",
-          .params = set_params,
+          .arguments = "certificates key",
+          .omits = "restart",
+          .params = cert_set_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/certificates/custom",
@@ -75,9 +70,11 @@ const Verb cert_verbs[] = {
           .run = run_add },
         { .name = "cert remove",
           .text = "Delete the custom certificate. The node then uses its own again.",
-          .params = node_params,
+          .omits = "restart",
           .flags = VERB_EXACT,
           .method = "DELETE",
           .path = NODE "/certificates/custom" },
         { 0 },
 };
+
+const CommandTable cert_commands[] = { { PROGRAM_PVESM, cert_verbs }, { 0 } };

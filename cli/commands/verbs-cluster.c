@@ -6,60 +6,6 @@
 #include "cli/show.h"
 #include "cli/verbs.h"
 
-#define P_FULL(text_) { .name = "full", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = (text_) }
-
-static const Param doctor_params[] = {
-        { .name = "all",
-          .type = PARAM_BOOLEAN,
-          .flags = PARAM_LOCAL,
-          .text = "Check all nodes, and compare their clocks, versions and storages." },
-        P_FULL("On a terminal: list all checks, not only the problems."),
-        { .name = "human", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = "Print as on a terminal." },
-        P_NODE_END,
-};
-
-static const Param check_params[] = {
-        { .name = "file",
-          .flags = POS | PARAM_OPTIONAL | PARAM_LOCAL,
-          .complete = "file",
-          .text = "File to check, or - for standard input; default: the cluster's storage.cfg." },
-        P_END,
-};
-
-static const Param tasks_params[] = {
-        { .name = "errors", .type = PARAM_BOOLEAN, .text = "Only failed tasks." },
-        P_FULL("On a terminal: show the UPIDs, and shorten nothing."),
-        { .name = "limit", .type = PARAM_INTEGER, .text = "Maximum number of tasks." },
-        { .name = "since", .type = PARAM_INTEGER, .text = "Started at or after this Unix time." },
-        { .name = "source",
-          .hint = "active | all | archive",
-          .complete = "active all archive",
-          .text = "Running, all or finished tasks; default all." },
-        { .name = "start", .type = PARAM_INTEGER, .text = "Number of tasks to skip." },
-        { .name = "typefilter", .text = "Only tasks of this type." },
-        { .name = "until", .type = PARAM_INTEGER, .text = "Started at or before this Unix time." },
-        { .name = "userfilter", .text = "Only tasks of users whose name contains this." },
-        { .name = "vmid", .type = PARAM_INTEGER, .text = "Only tasks of this guest." },
-        P_NODE_END,
-};
-
-#define P_UPID { .name = "upid", .flags = POS, .complete = "task", .text = "The UPID, or the short id from task list." }
-
-static const Param task_params[] = { P_UPID, P_NODE_END };
-
-static const Param task_log_params[] = {
-        P_UPID,
-        { .name = "limit", .type = PARAM_INTEGER, .text = "Maximum number of lines." },
-        { .name = "start", .type = PARAM_INTEGER, .text = "Number of lines to skip." },
-        P_NODE_END,
-};
-
-static const Param limit_params[] = {
-        P_UPID,
-        { .name = "bwlimit", .type = PARAM_KIB, .flags = POS, .text = "Limit in KiB/s, or as 100M; 0: none." },
-        P_NODE_END,
-};
-
 /* In the form that `option set` takes. */
 static void show_options(Cli *c, json_object *data)
 {
@@ -88,58 +34,94 @@ static void show_options(Cli *c, json_object *data)
                 output_text(stdout, b.data);
 }
 
-static const Param option_params[] = {
-        { .name = "ha",
-          .complete = "shutdown_policy=conditional shutdown_policy=freeze shutdown_policy=failover "
-                      "shutdown_policy=migrate",
-          .text = "What happens to the HA guests of a node that shuts down, as shutdown_policy=migrate." },
-        { .name = "migration", .text = "How guests migrate: secure or insecure, and optionally ,network=CIDR." },
-        { .name = "bwlimit", .text = "Limits in KiB/s, as default=204800,migration=102400." },
-        { .name = "max_workers", .type = PARAM_INTEGER, .text = "Guests that migrate-all moves at a time." },
-        { .name = "delete", .type = PARAM_LIST, .text = "Options to delete." },
+#define P_UPID { .name = "upid", .text = "The UPID, or the short id from task list." }
+
+static const Param config_check_params[] = {
+        { .name = "file",
+          .flags = PARAM_LOCAL,
+          .complete = "file",
+          .text = "File to check, or - for standard input; default: the cluster's storage.cfg." },
         P_END,
 };
 
-const Verb cluster_verbs[] = {
+static const Param task_list_params[] = {
+        { .name = "full",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_LOCAL,
+          .text = "On a terminal: show the UPIDs, and shorten nothing." },
+        { .name = "source", .text = "Running, all or finished tasks; default all." },
+        P_END,
+};
+
+static const Param upid_params[] = { P_UPID, P_END };
+
+static const Param task_limit_params[] = {
+        P_UPID,
+        P_BWLIMIT,
+        P_END,
+};
+
+static const Param doctor_params[] = {
+        { .name = "all",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_LOCAL,
+          .text = "Check all nodes, and compare their clocks, versions and storages." },
+        { .name = "full",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_LOCAL,
+          .text = "On a terminal: list all checks, not only the problems." },
+        { .name = "human", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = "Print as on a terminal." },
+        P_END,
+};
+
+static const Verb cluster_verbs[] = {
         { .name = "option list",
           .text = "List the options of the cluster, from datacenter.cfg.",
-          .params = no_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/options",
-          .show = show_options },
+          .show = show_options,
+          .subject = SUBJECT_GENERAL },
         { .name = "option set",
           .text = "Set the options of migration and high availability.",
-          .params = option_params,
           .flags = VERB_EXACT,
           .method = "PUT",
           .path = "/cluster/options" },
         { .name = "config check",
           .text = "Check a storage.cfg. The exit code is 0 if it is correct, 1 if there are warnings (storaged ignores "
                   "what it can't use), and 2 if it can't be read.",
-          .params = check_params,
+          .arguments = "[file]",
+          .omits = "text, node",
+          .params = config_check_params,
           .flags = VERB_OFFLINE | VERB_DATA,
           .method = "POST",
           .path = NODE "/config/check",
-          .run = run_config_check },
+          .run = run_config_check,
+          .subject = SUBJECT_GENERAL },
         { .name = "task list",
           .text = "List tasks.",
-          .params = tasks_params,
+          .omits = "statusfilter",
+          .params = task_list_params,
           .method = "GET",
           .path = NODE "/tasks",
           .show = show_tasks,
           .run = run_tasks,
-          .empty = "No tasks were found." },
+          .empty = "No tasks were found.",
+          .group_text = "List, follow and stop tasks" },
         { .name = "task log",
           .text = "Show the log of a task.",
-          .params = task_log_params,
+          .arguments = "upid",
+          .omits = "download",
+          .params = upid_params,
           .method = "GET",
           .path = NODE "/tasks/{upid}/log",
           .show = show_task_log,
           .run = run_on_task },
         { .name = "task show",
           .text = "Show the state of a task.",
-          .params = task_params,
+          .arguments = "upid",
+          .omits = "wait, seen",
+          .params = upid_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = NODE "/tasks/{upid}/status",
@@ -147,20 +129,21 @@ const Verb cluster_verbs[] = {
           .run = run_on_task },
         { .name = "task stop",
           .text = "Stop a task.",
-          .params = task_params,
+          .arguments = "upid",
+          .params = upid_params,
           .method = "DELETE",
           .path = NODE "/tasks/{upid}",
           .run = run_on_task },
         { .name = "task limit",
           .text = "Change the bandwidth limit of a running task.",
-          .params = limit_params,
+          .arguments = "upid bwlimit",
+          .params = task_limit_params,
           .flags = VERB_EXACT,
           .method = "PUT",
           .path = NODE "/tasks/{upid}",
           .run = run_on_task },
         { .name = "cluster lock list",
           .text = "List cluster locks and who waits for them.",
-          .params = no_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/locks",
@@ -168,39 +151,43 @@ const Verb cluster_verbs[] = {
           .empty = "No cluster lock is held." },
         { .name = "node list",
           .text = "List the nodes with their state, processors and memory.",
-          .params = no_params,
+          .omits = "type",
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/resources?type=node",
-          .show = show_nodes },
+          .show = show_nodes,
+          .subject = SUBJECT_NODES },
         { .name = "cluster status",
           .text = "Show quorum, nodes and storages. Storages are listed as each node sees them.",
-          .params = no_params,
           .method = "GET",
           .path = "/cluster/status",
           .show = show_cluster,
-          .run = run_cluster_status },
+          .run = run_cluster_status,
+          .group_text = "Create or join a cluster; manage its nodes, links and quorum" },
         { .name = "cluster upgrade-check",
           .text = "Check whether this node may be upgraded now. The exit code is 1 if a node is not ready, or if a "
                   "task or a migration is under way.",
-          .params = no_params,
           .method = "GET",
           .path = "/cluster/upgrade-check",
           .show = show_upgrade_check,
           .run = run_doctor },
         { .name = "doctor",
           .text = "Find problems and say what to do about them. The exit code is 1 if there are any.",
+          .omits = "affects, shared",
           .params = doctor_params,
           .method = "GET",
           .path = NODE "/doctor",
           .show = show_doctor,
-          .run = run_doctor },
+          .run = run_doctor,
+          .subject = SUBJECT_MONITORING },
         { .name = "schema",
           .text = "List all calls of the API and all storage types.",
-          .params = no_params,
           .flags = VERB_OFFLINE,
           .method = "GET",
           .path = "/schema",
-          .show = show_schema },
+          .show = show_schema,
+          .subject = SUBJECT_GENERAL },
         { 0 },
 };
+
+const CommandTable cluster_commands[] = { { PROGRAM_PVESM, cluster_verbs }, { 0 } };

@@ -96,16 +96,13 @@ static int explain_idle(Cli *c)
 
 static int run_drain(Cli *c)
 {
-        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, all = STRBUF_INIT, params = STRBUF_INIT;
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, params = STRBUF_INIT;
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         int r;
 
         if (!args_get_bool(&c->args, "dry-run"))
                 return run_task(c);
-        if (args_get(&c->args, "to"))
-                client_add_param(&params, "to", args_get(&c->args, "to"));
-        client_add_param(&params, "drop-snapshots", args_get_bool(&c->args, "drop-snapshots") ? "1" : "0");
-        r = strbuf_error(&params) < 0 ? cli_oom() : cli_build(c, &path, &all);
+        r = cli_build_dry_run(c, &path, &params);
         if (r == 0)
                 r = cli_call(c, "GET", path.data, &params, &a);
         if (r == 0 && output_is_for_people() && is_idle(a.data))
@@ -116,46 +113,38 @@ static int run_drain(Cli *c)
 }
 
 static const Param drain_params[] = {
-        P_STORAGE,
         { .name = "to",
-          .type = PARAM_LIST,
-          .flags = POS | PARAM_OPTIONAL,
-          .complete = "storage",
-          .text = "More targets, as in --to A B." },
-        { .name = "to", .type = PARAM_LIST, .complete = "storage", .text = "Storages that get the volumes." },
-        { .name = "parallel",
-          .type = PARAM_INTEGER,
-          .text = "Number of moves at a time; they share the bandwidth limit. Default: 1." },
+          .flags = PARAM_OPTIONAL | PARAM_ALSO_OPTION,
+          .text = "Storages that get the volumes, as in --to A B." },
         P_BWLIMIT,
-        { .name = "partial", .type = PARAM_BOOLEAN, .text = "Start even if some volumes can't move." },
-        { .name = "drop-snapshots",
-          .type = PARAM_BOOLEAN,
-          .text = "Also move volumes whose snapshots no target can keep. Those snapshots are lost." },
         { .name = "dry-run",
           .type = PARAM_BOOLEAN,
           .flags = PARAM_LOCAL,
           .text = "Only print the plan; without --to, what is left of an unfinished drain. The exit code is 1 if a "
                   "volume can't move." },
         P_HUMAN,
-        P_NODE_END,
+        P_END,
 };
 
-static const Param undrain_params[] = { P_STORAGE, P_NODE_END };
-
-const Verb drain_verbs[] = {
+static const Verb drain_verbs[] = {
         { .name = "drain",
           .text = "Move all volumes away and disable the storage. Guests keep running.",
+          .arguments = "storage [to]",
           .params = drain_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = STORAGE "/drain",
           .show = show_plan,
-          .run = run_drain },
+          .run = run_drain,
+          .subject = SUBJECT_MOVING },
         { .name = "undrain",
           .text = "Stop a drain and enable the storage. Volumes do not move back.",
-          .params = undrain_params,
+          .arguments = "storage",
           .flags = VERB_EXACT,
           .method = "DELETE",
-          .path = STORAGE "/drain" },
+          .path = STORAGE "/drain",
+          .subject = SUBJECT_MOVING },
         { 0 },
 };
+
+const CommandTable drain_commands[] = { { PROGRAM_PVESM, drain_verbs }, { 0 } };

@@ -152,10 +152,9 @@ static void show_device(Cli *c, json_object *data)
         }
 }
 
-#define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "Name of the node." }
+#define DEVICES "/cluster/ha/fence-devices"
 
 static const Param fence_params[] = {
-        P_MEMBER,
         { .name = "yes",
           .type = PARAM_BOOLEAN,
           .flags = PARAM_LOCAL,
@@ -163,87 +162,37 @@ static const Param fence_params[] = {
         P_END,
 };
 
-static const Param unfence_params[] = {
-        P_MEMBER,
-        { .name = "force",
-          .type = PARAM_BOOLEAN,
-          .text = "Also if it has not reported a reboot. Make sure that it is powered off." },
-        { .name = "dead-node",
-          .type = PARAM_LIST,
-          .complete = "node",
-          .text = "With --force, on the fenced node itself: all unfenced nodes. Make sure that they are powered off." },
+static const Param device_params[] = {
+        { .name = "community", .type = PARAM_SECRET },
+        { .name = "password", .type = PARAM_SECRET },
         P_END,
 };
 
-/* clang-format off */
-#define P_DEVICE \
-        { .name = "auth", .hint = "md5 | none | password", .text = "IPMI 1.5: type of authentication." }, \
-        { .name = "cipher", .type = PARAM_INTEGER, .text = "IPMI: cipher suite." }, \
-        { .name = "comment", .text = "Free text." }, \
-        { .name = "community", .type = PARAM_SECRET, .text = "SNMP: the community." }, \
-        { .name = "ip", .text = "Address or host name of the device." }, \
-        { .name = "ipport", .type = PARAM_INTEGER, .text = "Port of the device." }, \
-        { .name = "lanplus", .type = PARAM_BOOLEAN, .text = "IPMI: use version 2.0." }, \
-        { .name = "login-timeout", .type = PARAM_INTEGER, .text = "Seconds to wait for the login." }, \
-        { .name = "password", .type = PARAM_SECRET, .text = "Password at the device." }, \
-        { .name = "plug", .text = "Outlet, blade or machine, if the device has several." }, \
-        { .name = "power-timeout", .type = PARAM_INTEGER, .text = "Seconds to wait for the power to change." }, \
-        { .name = "power-wait", .type = PARAM_INTEGER, .text = "Seconds to pause after switching." }, \
-        { .name = "privlvl", .text = "IPMI: privilege level, such as operator." }, \
-        { .name = "snmp-version", .hint = "1 | 2c | 3", .text = "SNMP: the version." }, \
-        { .name = "ssh", .type = PARAM_BOOLEAN, .text = "Connect with SSH." }, \
-        { .name = "ssl", .type = PARAM_BOOLEAN, .text = "Connect with TLS." }, \
-        { .name = "ssl-insecure", .type = PARAM_BOOLEAN, .text = "Connect with TLS, and accept any certificate." }, \
-        { .name = "systems-uri", .text = "Redfish: path of the system." }, \
-        { .name = "username", .text = "User at the device." }
-/* clang-format on */
+static const Param unfence_params[] = { { .name = "dead-node", .type = PARAM_LIST }, P_END };
 
-static const Param member_params[] = { P_MEMBER, P_END };
-
-static const Param device_add_params[] = {
-        P_MEMBER,
-        { .name = "agent", .flags = PARAM_REQUIRED, .text = "A fence agent, such as fence_ipmilan." },
-        P_DEVICE,
-        P_END,
-};
-
-static const Param device_set_params[] = {
-        P_MEMBER,
-        { .name = "agent", .text = "A fence agent, such as fence_ipmilan." },
-        { .name = "delete", .type = PARAM_LIST, .text = "Properties to remove." },
-        P_DEVICE,
-        P_END,
-};
-
-static const Param mode_params[] = {
-        { .name = "mode",
-          .flags = PARAM_REQUIRED,
-          .text = "manual, or auto: fence lost nodes, and arm the watchdogs." },
-        P_END,
-};
-
-#define DEVICES "/cluster/ha/fence-devices"
-
-const Verb fence_verbs[] = {
+static const Verb fence_verbs[] = {
         { .name = "fence",
           .text = "Cut a node off all shared storages. Its volumes can then be taken over at once with activate "
                   "--force. "
                   "Fails unless every storage proves it.",
+          .arguments = "member",
           .params = fence_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = "/cluster/fence/{member}",
-          .run = run_fence },
+          .run = run_fence,
+          .subject = SUBJECT_NODES },
         { .name = "fence-device add",
           .text = "Give a node a fence device, with which HA switches it off when it is lost.",
-          .params = device_add_params,
+          .arguments = "member",
+          .params = device_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = DEVICES,
-          .run = run_add },
+          .run = run_add,
+          .subject = SUBJECT_NODES },
         { .name = "fence-device list",
           .text = "List the fence devices.",
-          .params = no_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = DEVICES,
@@ -251,50 +200,54 @@ const Verb fence_verbs[] = {
           .empty = "No node has a fence device." },
         { .name = "fence-device remove",
           .text = "Remove a node's fence device.",
-          .params = member_params,
+          .arguments = "member",
           .flags = VERB_EXACT,
           .method = "DELETE",
           .path = DEVICES "/{member}" },
         { .name = "fence-device set",
           .text = "Change a node's fence device.",
-          .params = device_set_params,
+          .arguments = "member",
+          .params = device_params,
           .flags = VERB_EXACT,
           .method = "PUT",
           .path = DEVICES "/{member}",
           .run = run_add },
         { .name = "fence-device show",
           .text = "Show a node's fence device, without its secrets.",
-          .params = member_params,
+          .arguments = "member",
           .flags = VERB_EXACT,
           .method = "GET",
           .path = DEVICES "/{member}",
           .show = show_device },
         { .name = "fence-device test",
           .text = "Ask a node's fence device whether the power is on. It switches nothing.",
-          .params = member_params,
+          .arguments = "member",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = DEVICES "/{member}/test",
           .show = show_device },
         { .name = "fencing list",
           .text = "Show which nodes are fenced, with the proofs.",
-          .params = no_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/fence",
-          .show = show_fencing },
+          .show = show_fencing,
+          .subject = SUBJECT_NODES },
         { .name = "fencing set",
           .text = "Turn automatic fencing on or off.",
-          .params = mode_params,
           .flags = VERB_EXACT,
           .method = "PUT",
           .path = "/cluster/fence" },
         { .name = "unfence",
           .text = "Let a fenced node use the shared storages again. Reboot it first.",
+          .arguments = "member",
           .params = unfence_params,
           .flags = VERB_EXACT,
           .method = "DELETE",
           .path = "/cluster/fence/{member}",
-          .run = run_task },
+          .run = run_task,
+          .subject = SUBJECT_NODES },
         { 0 },
 };
+
+const CommandTable fencing_commands[] = { { PROGRAM_PVESM, fence_verbs }, { 0 } };

@@ -126,112 +126,37 @@ static int run_on_its_node(Cli *c)
         return cli_show(c, answer.data);
 }
 
-#define P_GUEST { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node." }
-#define P_SNAPNAME { .name = "snapname", .flags = POS, .text = "Name of the snapshot." }
-
-static const Param list_params[] = {
+static const Param guest_list_params[] = {
         { .name = "all", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = "List the guests of all nodes." },
-        P_NODE_END,
-};
-static const Param show_params[] = {
-        { .name = "guest", .flags = POS | PARAM_LOCAL, .text = "VMID, name or UUID of a guest on any node." },
-        P_NODE_END,
-};
-static const Param guest_params[] = { P_GUEST, P_NODE_END };
-static const Param export_params[] = {
-        P_GUEST,
-        { .name = "directory", .flags = POS, .text = "The absolute path of a new or empty directory on its node." },
-        P_NODE_END,
-};
-static const Param recover_params[] = {
-        P_GUEST,
-        { .name = "force",
-          .type = PARAM_BOOLEAN,
-          .text = "State that its node is powered off, and that it has not switched to a copy of a disk. If the node "
-                  "still runs, the disks can be corrupted." },
-        { .name = "start", .type = PARAM_BOOLEAN, .text = "0: only define it and take its disks; default: 1." },
-        P_NODE_END,
-};
-static const Param snapshot_params[] = { P_GUEST, P_SNAPNAME, P_NODE_END };
-static const Param snapshot_remove_params[] = {
-        P_GUEST,
-        P_SNAPNAME,
-        { .name = "bwlimit", .type = PARAM_INTEGER, .text = "Bandwidth limit in KiB/s (default: that for moves)." },
-        P_NODE_END,
-};
-
-#define P_MIGRATION                                                                                  \
-        { .name = "migration_type",                                                                  \
-          .hint = "<secure|insecure>",                                                               \
-          .complete = "secure insecure",                                                             \
-          .text = "Whether the memory is encrypted (default: as in datacenter.cfg, else secure)." }, \
-                { .name = "migration_network",                                                       \
-                  .hint = "<CIDR>",                                                                  \
-                  .text = "The network to use (default: as in datacenter.cfg)." },                   \
-                { .name = "with-local-disks",                                                        \
-                  .type = PARAM_BOOLEAN,                                                             \
-                  .text = "Take a running guest's local volumes along, encrypted." },                \
-                { .name = "bwlimit",                                                                 \
-                  .type = PARAM_INTEGER,                                                             \
-                  .text = "Bandwidth limit in KiB/s (default: as in datacenter.cfg)." }
-
-static const Param migrate_params[] = {
-        { .name = "guest", .flags = POS, .text = "Name of a libvirt guest on any node." },
-        { .name = "target", .flags = POS, .complete = "node", .text = "Target node." },
-        { .name = "online", .type = PARAM_BOOLEAN, .text = "Migrate it live if it runs." },
-        { .name = "force", .type = PARAM_BOOLEAN, .text = "Also if it uses devices of its node." },
-        P_MIGRATION,
-        P_NODE_END,
-};
-
-static const Param migrate_all_params[] = {
-        { .name = "target", .flags = POS, .complete = "node", .text = "Target node." },
-        { .name = "vms", .type = PARAM_LIST, .text = "Only these guests." },
-        { .name = "max-workers",
-          .type = PARAM_INTEGER,
-          .text = "Migrations at a time (default: as in datacenter.cfg, else 1)." },
-        P_MIGRATION,
-        P_NODE_END,
-};
-
-static const Param check_params[] = {
-        P_GUEST,
-        { .name = "target", .flags = PARAM_REQUIRED, .complete = "node", .text = "Target node." },
         P_END,
 };
 
-static const Param disk_xml_params[] = {
-        P_VOLUME,
-        { .name = "target",
-          .text = "The disk's name: vda (default), vdb and so on for virtio, or sda and so on for SCSI." },
-        P_NODE_END,
-};
-
-static const Param resume_params[] = {
-        { .name = "dry-run", .type = PARAM_BOOLEAN, .text = "Only show which guests would be resumed." },
-        P_NODE_END,
-};
-
-static const Param policy_params[] = {
-        { .name = "auto", .type = PARAM_BOOLEAN, .text = "Resume guests when their storage is back (default: 1)." },
-        { .name = "order", .type = PARAM_LIST, .text = "VMIDs or names of the guests to resume first, in this order." },
-        { .name = "skip", .type = PARAM_LIST, .text = "Guests that are never resumed." },
-        { .name = "delay", .type = PARAM_INTEGER, .text = "Seconds between two guests (default: 0)." },
+static const Param guest_show_params[] = {
+        { .name = "guest", .flags = PARAM_LOCAL, .text = "VMID, name or UUID of a guest on any node." },
         P_END,
 };
 
-const Verb guest_verbs[] = {
+static const Param guest_migrate_params[] = {
+        { .name = "guest", .text = "Name of a libvirt guest on any node." },
+        P_END,
+};
+
+static const Verb guest_verbs[] = {
         { .name = "guest list",
           .text = "List the guests of a node and their volumes.",
-          .params = list_params,
+          .omits = "volume, name, depth, part, layers, others",
+          .params = guest_list_params,
           .method = "GET",
           .path = NODE "/guests",
           .show = show_guests,
           .run = run_guest_list,
-          .empty = "No guests were found." },
+          .empty = "No guests were found.",
+          .subject = SUBJECT_GUESTS },
         { .name = "guest show",
           .text = "Show a guest's node, state and disks.",
-          .params = show_params,
+          .arguments = "guest",
+          .omits = "volume, name, depth, part, layers, others",
+          .params = guest_show_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = NODE "/guests",
@@ -239,90 +164,91 @@ const Verb guest_verbs[] = {
           .run = run_guest_show },
         { .name = "guest start",
           .text = "Start a libvirt guest.",
-          .params = guest_params,
+          .arguments = "guest",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/status/start",
           .run = run_on_its_node },
         { .name = "guest recover",
           .text = "Start the libvirt guest of an offline node here.",
-          .params = recover_params,
+          .arguments = "guest",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/status/recover",
           .run = run_guest_task },
         { .name = "guest shutdown",
           .text = "Shut a libvirt guest down, and wait for that.",
-          .params = guest_params,
+          .arguments = "guest",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/status/shutdown",
           .run = run_on_its_node },
         { .name = "guest stop",
           .text = "Switch a libvirt guest off, as a power cut would.",
-          .params = guest_params,
+          .arguments = "guest",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/status/stop",
           .run = run_on_its_node },
         { .name = "guest disk-xml",
           .text = "Print a volume as a disk in libvirt's XML. It is for `virsh attach-device`.",
-          .params = disk_xml_params,
+          .arguments = "volume",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/guests/disk-xml",
           .show = show_xml },
         { .name = "guest export",
           .text = "Back up a running libvirt guest. Each disk becomes a qcow2 file.",
-          .params = export_params,
+          .arguments = "guest directory",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/export",
           .run = run_on_its_node },
         { .name = "guest migrate",
           .text = "Migrate a libvirt guest to another node.",
-          .params = migrate_params,
+          .arguments = "guest target",
+          .omits = "with-conntrack-state, targetstorage",
+          .params = guest_migrate_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/migrate",
           .run = run_guest_migrate },
         { .name = "guest migrate-all",
           .text = "Migrate the guests of a node to another one. Those that run are migrated live.",
-          .params = migrate_all_params,
+          .arguments = "target",
+          .omits = "maxworkers",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/migrateall",
           .run = run_guest_task },
         { .name = "guest policy show",
           .text = "Show how guests are resumed after an I/O error.",
-          .params = no_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/guests/policy",
           .show = show_policy },
         { .name = "guest policy set",
           .text = "Change how guests are resumed after an I/O error.",
-          .params = policy_params,
           .flags = VERB_EXACT,
           .method = "PUT",
           .path = "/cluster/guests/policy",
           .show = show_policy },
         { .name = "guest resume",
           .text = "Resume the guests that an I/O error has paused. Their storages must be back.",
-          .params = resume_params,
           .method = "POST",
           .path = NODE "/guests/resume",
           .show = show_paused },
         { .name = "guest snapshot add",
           .text = "Take a snapshot of all its disks at one instant.",
-          .params = snapshot_params,
+          .arguments = "guest snapname",
+          .omits = "description",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/snapshot",
           .run = run_on_its_node },
         { .name = "guest snapshot list",
           .text = "List the snapshots of a guest's disks.",
-          .params = guest_params,
+          .arguments = "guest",
           .flags = VERB_EXACT,
           .method = "GET",
           .path = NODE "/qemu/{guest}/snapshot",
@@ -331,21 +257,21 @@ const Verb guest_verbs[] = {
           .empty = "The guest has no snapshots." },
         { .name = "guest snapshot remove",
           .text = "Remove a snapshot from all disks of a guest.",
-          .params = snapshot_remove_params,
+          .arguments = "guest snapname",
           .flags = VERB_EXACT,
           .method = "DELETE",
           .path = NODE "/qemu/{guest}/snapshot/{snapname}",
           .run = run_on_its_node },
         { .name = "guest snapshot rollback",
           .text = "Roll a stopped guest's disks back. libvirt's UEFI variables and TPM state stay.",
-          .params = snapshot_params,
+          .arguments = "guest snapname",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/snapshot/{snapname}/rollback",
           .run = run_on_its_node },
         { .name = "migrate check",
           .text = "Check whether a guest's disks allow a live migration. Exits with 1 if they don't.",
-          .params = check_params,
+          .arguments = "guest",
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/migrate/check",
@@ -353,3 +279,5 @@ const Verb guest_verbs[] = {
           .run = run_migration_check },
         { 0 },
 };
+
+const CommandTable guest_commands[] = { { PROGRAM_PVESM, guest_verbs }, { 0 } };

@@ -179,110 +179,57 @@ static int run_maintenance(Cli *c)
         return send_change(c, str_ends_with(c->verb->name, "enable") ? "1" : "0", &a);
 }
 
-#define P_DRY_RUN { "dry-run", PARAM_BOOLEAN, .text = "Only check it, and warn if a failover would end." }
-#define P_SID { .name = "sid", .flags = POS, .text = "Resource: vm:ID or unit:NAME; the default type is vm." }
-#define P_GROUP { .name = "group", .flags = POS, .text = "Name of the group." }
-#define P_RULE { .name = "rule", .flags = POS, .text = "Name of the rule." }
-#define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "Name of the node." }
-#define P_RULE_TYPE(flags_) \
-        { .name = "type", .flags = (flags_), .complete = "node-affinity resource-affinity", .text = "Type of rule." }
-#define P_COMMENT { .name = "comment", .text = "Description." }
-#define P_NODES { "nodes", PARAM_LIST, .text = "Nodes with optional priorities, as n1:2,n2. The highest wins." }
-#define P_CHANGE \
-        { "delete", PARAM_LIST, .text = "Keys to delete." }, { "digest", .text = "Refuse if the file has changed." }
-#define P_RESOURCE_KEYS                                                                                            \
-        { "state", .complete = "started stopped disabled ignored", .text = "Requested state. Default: started." }, \
-                { "group", .text = "HA group." },                                                                  \
-                { "failback", PARAM_BOOLEAN, .text = "Move back to a node with a higher priority. Default: 1." },  \
-                { "max_restart", PARAM_INTEGER, .text = "Further tries after a failed start. Default: 1." },       \
-                { "max_relocate", PARAM_INTEGER, .text = "Other nodes to try after that. Default: 1." },           \
-                { "volumes", PARAM_LIST, .text = "The volumes of a unit." }, { "type", .text = "vm or unit." },    \
-                P_COMMENT
-#define P_GROUP_KEYS                                                                                          \
-        P_NODES, { "restricted", PARAM_BOOLEAN, .text = "Run only on these nodes." },                         \
-                { "nofailback", PARAM_BOOLEAN, .text = "Don't move back to a node with a higher priority." }, \
-                P_COMMENT
-#define P_RULE_KEYS                                                                                  \
-        { "resources", PARAM_LIST, .text = "Resources, as vm:100,unit:web." }, P_NODES,              \
-                { "strict", PARAM_BOOLEAN, .text = "Run only on these nodes." },                     \
-                { "affinity", .complete = "positive negative", .text = "Keep together, or apart." }, \
-                { "disable", PARAM_BOOLEAN, .text = "Switch the rule off." }, P_COMMENT
+static const Param ha_status_params[] = {
+        { .name = "verbose", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = "Add the full state as JSON." },
+        P_END,
+};
 
-static const Param status_params[] = {
-        { "verbose", PARAM_BOOLEAN, PARAM_LOCAL, .text = "Add the full state as JSON." },
-        P_END,
-};
-static const Param config_params[] = { { "type", .complete = "vm unit", .text = "Only this type." }, P_END };
-static const Param add_params[] = {
-        P_SID,     P_RESOURCE_KEYS, { "domain", .text = "Name of the libvirt domain, if it is not the id." },
-        P_DRY_RUN, P_END,
-};
-static const Param set_params[] = { P_SID, P_RESOURCE_KEYS, P_CHANGE, P_DRY_RUN, P_END };
-static const Param remove_params[] = {
-        P_SID,
-        { "purge", PARAM_BOOLEAN, .text = "Also remove it from the rules. Default: 1." },
-        P_END,
-};
-static const Param move_params[] = { P_SID, { "node", .flags = POS, .complete = "node", .text = "Target." }, P_END };
-static const Param stop_params[] = {
-        P_SID,
-        { "timeout", PARAM_INTEGER, POS, .text = "Seconds until it is killed; 0: at once." },
-        P_END,
-};
-static const Param member_params[] = { P_MEMBER, P_END };
-static const Param maintenance_params[] = { P_MEMBER, P_DRY_RUN, P_END };
-static const Param disarm_params[] = {
-        { "resource-mode", .flags = POS, .complete = "freeze ignore",
-          .text = "freeze: resources stay as they are; ignore: they may be managed by hand." },
-        P_END,
-};
-static const Param plan_params[] = {
-        { "fail", PARAM_LIST, .complete = "node", .text = "Nodes that fail together. Default: each in turn." },
-        P_END,
-};
-static const Param group_params[] = { P_GROUP, P_END };
-static const Param group_add_params[] = { P_GROUP, P_GROUP_KEYS, P_DRY_RUN, P_END };
-static const Param group_set_params[] = { P_GROUP, P_GROUP_KEYS, P_CHANGE, P_DRY_RUN, P_END };
-static const Param rule_params[] = { P_RULE, P_END };
-static const Param rule_list_params[] = { P_RULE_TYPE(0), { "resource", .text = "Only its rules." }, P_END };
-static const Param rule_add_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, P_DRY_RUN, P_END };
-static const Param rule_set_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, P_CHANGE, P_DRY_RUN, P_END };
+static const Param ha_config_params[] = { { .name = "type", .text = "Only this type." }, P_END };
 
 #define COMMANDS(ROW)                                                                                                  \
-        ROW("status", "Show the manager, the nodes and the resources.", status_params, "GET", "/status/current",       \
-            .show = show_ha_status, .run = run_status)                                                                 \
-        ROW("plan", "Show what would happen if a node failed now.", plan_params, "GET", "/plan", .show = show_plan)    \
-        ROW("config", "List the resources.", config_params, "GET", "/resources", .show = show_sections)                \
-        ROW("add", "Put a guest under HA.", add_params, "POST", "/resources", .run = run_change)                       \
-        ROW("set", "Change a resource, or request a state.", set_params, "PUT", "/resources/{sid}", .run = run_change) \
-        ROW("remove", "Remove a resource. The guest stays as it is.", remove_params, "DELETE", "/resources/{sid}")     \
-        ROW("crm-command migrate", "Migrate it live.", move_params, "POST", "/resources/{sid}/migrate",                \
+        ROW("status", "Show the manager, the nodes and the resources.", "GET", "/status/current",                      \
+            .params = ha_status_params, .show = show_ha_status, .run = run_status, .subject = SUBJECT_GUESTS)          \
+        ROW("plan", "Show what would happen if a node failed now.", "GET", "/plan", .show = show_plan)                 \
+        ROW("config", "List the resources.", "GET", "/resources", .params = ha_config_params, .show = show_sections)   \
+        ROW("add", "Put a guest under HA.", "POST", "/resources", .arguments = "sid", .omits = "auto-rebalance, warn", \
+            .run = run_change)                                                                                         \
+        ROW("set", "Change a resource, or request a state.", "PUT", "/resources/{sid}", .arguments = "sid",            \
+            .omits = "auto-rebalance, domain, warn", .run = run_change)                                                \
+        ROW("remove", "Remove a resource. The guest stays as it is.", "DELETE", "/resources/{sid}",                    \
+            .arguments = "sid")                                                                                        \
+        ROW("crm-command migrate", "Migrate it live.", "POST", "/resources/{sid}/migrate", .arguments = "sid node",    \
             .show = show_move)                                                                                         \
-        ROW("crm-command relocate", "Restart it on another node.", move_params, "POST", "/resources/{sid}/relocate",   \
-            .show = show_move)                                                                                         \
-        ROW("crm-command stop", "Stop it, with a timeout.", stop_params, "POST", "/resources/{sid}/stop")              \
-        ROW("crm-command node-maintenance enable", "Move its resources away.", maintenance_params, "PUT",              \
-            "/nodes/{member}", .run = run_maintenance)                                                                 \
-        ROW("crm-command node-maintenance disable", "Let them return.", member_params, "PUT", "/nodes/{member}",       \
-            .run = run_maintenance)                                                                                    \
-        ROW("crm-command disarm-ha", "Stop recovering guests.", disarm_params, "POST", "/status/disarm-ha")            \
-        ROW("crm-command arm-ha", "Recover guests again.", no_params, "POST", "/status/arm-ha")                        \
+        ROW("crm-command relocate", "Restart it on another node.", "POST", "/resources/{sid}/relocate",                \
+            .arguments = "sid node", .show = show_move)                                                                \
+        ROW("crm-command stop", "Stop it, with a timeout.", "POST", "/resources/{sid}/stop",                           \
+            .arguments = "sid timeout")                                                                                \
+        ROW("crm-command node-maintenance enable", "Move its resources away.", "PUT", "/nodes/{member}",               \
+            .arguments = "member", .omits = "maintenance, warn", .run = run_maintenance)                               \
+        ROW("crm-command node-maintenance disable", "Let them return.", "PUT", "/nodes/{member}",                      \
+            .arguments = "member", .omits = "maintenance, dry-run, warn", .run = run_maintenance)                      \
+        ROW("crm-command disarm-ha", "Stop recovering guests.", "POST", "/status/disarm-ha",                           \
+            .arguments = "resource-mode")                                                                              \
+        ROW("crm-command arm-ha", "Recover guests again.", "POST", "/status/arm-ha")                                   \
         ROW("confirm-off",                                                                                             \
             "State that a lost node is powered off. Its guests restart at once: if it still runs, their disks can be " \
             "corrupted.",                                                                                              \
-            member_params, "POST", "/nodes/{member}/confirm-off")                                                      \
-        ROW("groupconfig", "List the groups.", no_params, "GET", "/groups", .show = show_sections)                     \
-        ROW("groupadd", "Add a group of nodes.", group_add_params, "POST", "/groups", .run = run_change)               \
-        ROW("groupset", "Change a group.", group_set_params, "PUT", "/groups/{group}", .run = run_change)              \
-        ROW("groupremove", "Remove a group.", group_params, "DELETE", "/groups/{group}")                               \
-        ROW("rules list", "List the rules.", rule_list_params, "GET", "/rules", .show = show_rules)                    \
-        ROW("rules add", "Add a rule.", rule_add_params, "POST", "/rules", .run = run_change)                          \
-        ROW("rules set", "Change a rule.", rule_set_params, "PUT", "/rules/{rule}", .run = run_change)                 \
-        ROW("rules remove", "Remove a rule.", rule_params, "DELETE", "/rules/{rule}")
+            "POST", "/nodes/{member}/confirm-off", .arguments = "member")                                              \
+        ROW("groupconfig", "List the groups.", "GET", "/groups", .show = show_sections)                                \
+        ROW("groupadd", "Add a group of nodes.", "POST", "/groups", .arguments = "group", .omits = "type, warn",       \
+            .run = run_change)                                                                                         \
+        ROW("groupset", "Change a group.", "PUT", "/groups/{group}", .arguments = "group", .omits = "type, warn",      \
+            .run = run_change)                                                                                         \
+        ROW("groupremove", "Remove a group.", "DELETE", "/groups/{group}", .arguments = "group")                       \
+        ROW("rules list", "List the rules.", "GET", "/rules", .show = show_rules)                                      \
+        ROW("rules add", "Add a rule.", "POST", "/rules", .arguments = "type rule", .omits = "warn",                   \
+            .run = run_change)                                                                                         \
+        ROW("rules set", "Change a rule.", "PUT", "/rules/{rule}", .arguments = "type rule", .omits = "warn",          \
+            .run = run_change)                                                                                         \
+        ROW("rules remove", "Remove a rule.", "DELETE", "/rules/{rule}", .arguments = "rule")
 
-#define IN_PVESM(name, text, params, method, path, ...) \
-        { "ha " name, text, params, VERB_EXACT, method, HA path, __VA_ARGS__ },
-#define IN_MANAGER(name, text, params, method, path, ...) { name, text, params, 0, method, HA path, __VA_ARGS__ },
+#define IN_PVESM(name, text, method_, path_, ...) \
+        { "ha " name, text, .flags = VERB_EXACT, .method = method_, .path = HA path_, __VA_ARGS__ },
+#define IN_MANAGER(name, text, method_, path_, ...) { name, text, .method = method_, .path = HA path_, __VA_ARGS__ },
 #define ALIASES(group)                                                                        \
         { group "migrate", group "crm-command migrate", VERB_EXACT | VERB_LISTED },           \
                 { group "relocate", group "crm-command relocate", VERB_EXACT | VERB_LISTED }, \
@@ -290,7 +237,13 @@ static const Param rule_set_params[] = { P_RULE_TYPE(POS), P_RULE, P_RULE_KEYS, 
                 group "rules config", group "rules list", VERB_EXACT | VERB_LISTED            \
         }
 
-const Verb ha_verbs[] = { COMMANDS(IN_PVESM){ 0 } };
-const Verb ha_manager_verbs[] = { COMMANDS(IN_MANAGER){ 0 } };
-const Alias ha_aliases[] = { ALIASES("ha "), { 0 } };
-const Alias ha_manager_aliases[] = { ALIASES(""), { 0 } };
+static const Verb ha_verbs[] = { COMMANDS(IN_PVESM){ 0 } };
+static const Verb ha_manager_verbs[] = { COMMANDS(IN_MANAGER){ 0 } };
+static const Alias ha_aliases[] = { ALIASES("ha "), { 0 } };
+static const Alias ha_manager_aliases[] = { ALIASES(""), { 0 } };
+
+const CommandTable ha_commands[] = {
+        { PROGRAM_PVESM, ha_verbs, ha_aliases },
+        { PROGRAM_HA_MANAGER, ha_manager_verbs, ha_manager_aliases },
+        { 0 },
+};

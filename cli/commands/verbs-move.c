@@ -61,10 +61,7 @@ static int run_dry(Cli *c)
 
         if (args_get(&c->args, "with"))
                 return cli_param_error(c, "with", "a dry run checks one volume at a time");
-        for (Arg *arg = c->args.list.items; arg < c->args.list.items + c->args.list.n; arg++)
-                if (verb_list_has("bwlimit, delete, verify", arg->name, strlen(arg->name)))
-                        arg->param = &local; /* don't send these options, which do not change the plan */
-        r = cli_build(c, &path, &params);
+        r = cli_build_dry_run(c, &path, &params);
         if (r != 0)
                 return r;
         r = cli_call(c, "GET", path.data, &params, &a);
@@ -94,9 +91,6 @@ static int run_move(Cli *c)
 {
         const char *source = args_get(&c->args, "volume");
         AUTO(freep) char *cwd = getcwd(NULL, 0), *path = NULL;
-        const Verb *verb = c->verb;
-        Verb of_file = *verb;
-        int r;
 
         if (source[strcspn(source, ":/")] == ':' || (!strchr(source, '/') && access(source, F_OK) < 0))
                 return run_move_or_plan(c);
@@ -106,11 +100,8 @@ static int run_move(Cli *c)
         VEC_EACH (arg, &c->args.list)
                 if (str_eq(arg->name, "volume"))
                         arg->param = &local;
-        of_file.path = NODE "/move";
-        c->verb = &of_file;
-        r = run_move_or_plan(c);
-        c->verb = verb;
-        return r;
+        c->path = NODE "/move";
+        return run_move_or_plan(c);
 }
 
 /* Moves the disks of a guest. With --all, the only positional argument is the storage. */
@@ -149,76 +140,49 @@ static void show_moves(Cli *c, json_object *data)
                 (void) cli_oom();
 }
 
-#define P_HOW                                                                                             \
-        { .name = "format",                                                                               \
-          .hint = "raw|qcow2|vmdk",                                                                       \
-          .complete = "raw qcow2 vmdk",                                                                   \
-          .text = "Default: the present format if the target has it, or one that keeps the snapshots." }, \
-                P_BWLIMIT,                                                                                \
-                { .name = "delete",                                                                       \
-                  .type = PARAM_BOOLEAN,                                                                  \
-                  .text = "Delete the old volume afterwards. Default: keep and mark it." },               \
-                { .name = "drop-snapshots",                                                               \
-                  .type = PARAM_BOOLEAN,                                                                  \
-                  .text = "Move the volume even if its snapshots can't go along." }
 #define P_DRY_RUN                \
         { .name = "dry-run",     \
           .type = PARAM_BOOLEAN, \
           .flags = PARAM_LOCAL,  \
           .text = "Only show whether and how it can move. The exit code is 1 if it can't." }
 
-static const Param guest_params[] = {
-        { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node. Leave it out with --all." },
-        { .name = "target-storage",
-          .flags = POS | PARAM_OPTIONAL,
-          .complete = "storage",
-          .text = "Storage to move to." },
-        { .name = "all", .type = PARAM_BOOLEAN, .text = "All guests of the node." },
-        P_HOW,
-        P_DRY_RUN,
-        P_NODE_END,
-};
-
 static const Param move_params[] = {
-        { .name = "volume",
-          .flags = POS,
-          .complete = "volume",
-          .text = "Volume id, or the path of an image, a device or an OVA." },
-        { .name = "target-storage",
-          .flags = POS | PARAM_OPTIONAL,
-          .complete = "storage",
-          .text = "Storage to move to. Without it, a dry run checks all storages." },
-        P_HOW,
-        { .name = "vmid", .type = PARAM_INTEGER, .text = "VMID for the new name of a file, an upload or a whole LUN." },
-        { .name = "verify",
-          .type = PARAM_BOOLEAN,
-          .text = "Read the copy of a stopped volume back and compare checksums. Default: 1." },
-        { .name = "with",
-          .type = PARAM_LIST,
-          .complete = "volume",
-          .text = "More volumes. The disks of a running guest switch together." },
+        { .name = "volume", .text = "Volume id, or the path of an image, a device or an OVA." },
+        { .name = "target-storage", .text = "Storage to move to. Without it, a dry run checks all storages." },
+        P_BWLIMIT,
         P_DRY_RUN,
-        P_NODE_END,
+        P_END,
 };
 
-const Verb move_verbs[] = {
+static const Param guest_move_params[] = {
+        { .name = "guest", .text = "VMID or name of a guest on any node. Leave it out with --all." },
+        { .name = "all", .text = "All guests of the node." },
+        P_BWLIMIT,
+        P_DRY_RUN,
+        P_END,
+};
+
+static const Verb move_verbs[] = {
         { .name = "move",
           .text = "Move a volume to another storage, also while its guest runs.",
+          .arguments = "volume [target-storage]",
           .params = move_params,
           .flags = VERB_DATA | VERB_EXACT | VERB_ON_HOLDER,
           .method = "POST",
           .path = STORAGE "/content/{volume}/move",
-          .run = run_move },
+          .run = run_move,
+          .subject = SUBJECT_MOVING },
         { .name = "guest move",
           .text = "Move all its disks to a storage, also live.",
-          .params = guest_params,
+          .arguments = "guest [target-storage]",
+          .omits = "file, vmid, verify",
+          .params = guest_move_params,
           .flags = VERB_DATA | VERB_EXACT,
           .method = "POST",
           .path = NODE "/move",
           .run = run_guest_move },
         { .name = "move list",
           .text = "List unfinished moves and the old volumes that moves have kept.",
-          .params = node_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = NODE "/moves",
@@ -226,9 +190,12 @@ const Verb move_verbs[] = {
           .empty = "No move is unfinished or has kept an old volume." },
         { .name = "unmark",
           .text = "Make a volume usable again that a move has left behind. Its data may be outdated.",
-          .params = volume_params,
+          .arguments = "volume",
           .flags = VERB_EXACT,
           .method = "DELETE",
-          .path = NODE "/moves" },
+          .path = NODE "/moves",
+          .subject = SUBJECT_MOVING },
         { 0 },
 };
+
+const CommandTable move_commands[] = { { PROGRAM_PVESM, move_verbs }, { 0 } };

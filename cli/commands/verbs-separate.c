@@ -89,54 +89,65 @@ static int run_release(Cli *c)
                              "The node can write to the LUNs again unless they are unmapped from it");
 }
 
-#define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "The node that leaves." }
-#define P_LIMIT \
-        { .name = "bwlimit", .type = PARAM_KIB, .text = "Limit for moving volumes, in KiB/s or as 100M; 0: none." }
-
 static const Param target_params[] = {
-        P_MEMBER,
-        { .name = "storage", .complete = "storage", .text = "Id of the node's own storage." },
-        { .name = "type", .complete = "type", .text = "Create that storage; its properties are options, as for add." },
-        { .name = "wwid", .text = "With --type lvm: create the volume group on this empty LUN." },
-        { .name = "keyring", .type = PARAM_FILE, .complete = "file", .text = "With --type rbd: the keyring file." },
-        P_LIMIT,
+        { .name = "member", .text = "The node that leaves." },
+        { .name = "keyring", .type = PARAM_FILE, .text = "With --type rbd: the keyring file." },
+        P_BWLIMIT,
         P_END,
 };
-static const Param member_params[] = { P_MEMBER, P_END };
-static const Param move_params[] = { P_MEMBER, P_LIMIT, P_END };
-static const Param isolate_params[] = {
-        P_MEMBER, { .name = "confirm", .text = "The node's name again, instead of typing it when asked." }, P_END
+
+static const Param separate_move_params[] = {
+        { .name = "member", .text = "The node that leaves." },
+        P_BWLIMIT,
+        P_END,
 };
-static const Param status_params[] = { { .name = "member",
-                                         .flags = POS | PARAM_OPTIONAL,
-                                         .complete = "node",
-                                         .text = "The node; default: list all separations." },
-                                       P_END };
+
+static const Param member_params[] = {
+        { .name = "member", .text = "The node that leaves." },
+        P_END,
+};
+
+static const Param confirm_params[] = {
+        { .name = "member", .text = "The node that leaves." },
+        { .name = "confirm",
+          .flags = PARAM_OPTIONAL,
+          .text = "The node's name again, instead of typing it when asked." },
+        P_END,
+};
+
+static const Param separate_status_params[] = {
+        { .name = "member", .complete = "node", .text = "The node; default: list all separations." },
+        P_END,
+};
 
 #define COMMAND(word) .name = "separate " word, .method = "POST", .path = "/cluster/separate/{member}/" word
 
-const Verb separate_verbs[] = {
+static const Verb separate_verbs[] = {
         { COMMAND("plan"),
           .text = "Show what separating a node would do. Changes nothing; exits with 1 if there are blockers.",
-          .params = target_params, .flags = VERB_EXACT | VERB_OPEN, .show = show_separate_plan, .run = run_plan },
+          .arguments = "member", .omits = "content", .params = target_params, .flags = VERB_EXACT | VERB_OPEN,
+          .show = show_separate_plan, .run = run_plan, .subject = SUBJECT_NODES },
         { COMMAND("prepare"), .text = "Create the node's own storage. Proves that nothing else reaches it.",
-          .params = target_params, .flags = VERB_EXACT | VERB_OPEN, .show = show_separate_proof, .run = run_proof },
+          .arguments = "member", .omits = "content", .params = target_params, .flags = VERB_EXACT | VERB_OPEN,
+          .show = show_separate_proof, .run = run_proof },
         { COMMAND("move"), .text = "Move its guests' volumes to that storage. The guests keep running.",
-          .params = move_params, .flags = VERB_EXACT, .run = run_task },
-        { COMMAND("detach"), .text = "Take all shared storages away from the node.", .params = member_params,
-          .flags = VERB_EXACT, .run = run_task },
+          .arguments = "member", .params = separate_move_params, .flags = VERB_EXACT, .run = run_task },
+        { COMMAND("detach"), .text = "Take all shared storages away from the node.", .arguments = "member",
+          .params = member_params, .flags = VERB_EXACT, .run = run_task },
         { COMMAND("verify"), .text = "Try every storage from both sides. Fails if one side can write to the other's.",
-          .params = member_params, .flags = VERB_EXACT, .show = show_separate_proof, .run = run_proof },
+          .arguments = "member", .params = member_params, .flags = VERB_EXACT, .show = show_separate_proof,
+          .run = run_proof },
         { COMMAND("isolate"), .text = "Take the node out of the cluster, for good. Run it on a node that stays.",
-          .params = isolate_params, .flags = VERB_EXACT, .run = run_isolate },
+          .arguments = "member", .params = confirm_params, .flags = VERB_EXACT, .run = run_isolate },
         { COMMAND("release"),
           .text = "End the reservations of the LUNs, once they are unmapped from the node that has left.",
-          .params = isolate_params, .flags = VERB_EXACT, .run = run_release },
+          .arguments = "member", .params = confirm_params, .flags = VERB_EXACT, .run = run_release },
         { COMMAND("abort"), .text = "Undo a separation. Works until isolate has told the node to leave.",
-          .params = move_params, .flags = VERB_EXACT, .run = run_task },
+          .arguments = "member", .params = separate_move_params, .flags = VERB_EXACT, .run = run_task },
         { .name = "separate status",
           .text = "Show the steps of a separation, and the next command.",
-          .params = status_params,
+          .arguments = "[member]",
+          .params = separate_status_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/separate",
@@ -144,3 +155,5 @@ const Verb separate_verbs[] = {
           .run = run_status },
         { 0 },
 };
+
+const CommandTable separate_commands[] = { { PROGRAM_PVESM, separate_verbs }, { 0 } };

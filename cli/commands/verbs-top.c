@@ -82,33 +82,30 @@ static int run_top(Cli *c)
 
 static const Param top_params[] = {
         { .name = "table",
-          .flags = POS | PARAM_OPTIONAL | PARAM_LOCAL,
+          .flags = PARAM_LOCAL,
           .complete = "disks luns paths",
           .text = "Print only this table: disks, luns or paths. JSON and YAML always have all three." },
-        { .name = "guest", .text = "Show only the guest with this id or name, and the LUNs of its storages." },
         P_HUMAN,
-        { .name = "node", .complete = "node", .text = "Show only this node." },
         { .name = "once",
           .type = PARAM_BOOLEAN,
           .flags = PARAM_LOCAL,
           .text = "Print all rows once, also on a terminal." },
-        { .name = "sort",
-          .hint = "iops | latency | throughput",
-          .complete = "iops latency throughput",
-          .text = "The figure whose largest values come first; default latency." },
-        { .name = "storage", .complete = "storage", .text = "Show only the disks and LUNs of this storage." },
         P_END,
 };
 
-const Verb top_verbs[] = {
+static const Verb top_verbs[] = {
         { .name = "top",
           .text = "Show IOPS, throughput and latency of disks, LUNs and paths. The figures are those of all nodes. "
                   "On a terminal, they are refreshed every two seconds until you press q.",
+          .arguments = "[table]",
           .params = top_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/io",
           .show = show_top,
-          .run = run_top },
+          .run = run_top,
+          .subject = SUBJECT_MONITORING },
         { 0 },
 };
+
+const CommandTable top_commands[] = { { PROGRAM_PVESM, top_verbs }, { 0 } };

@@ -18,27 +18,32 @@ static void show_uploads(Cli *c, json_object *data)
         output_array(columns, sizeof(columns) / sizeof(columns[0]), data);
 }
 
-static const Param list_params[] = { P_STORAGE, P_HUMAN, P_NODE_END };
-static const Param discard_params[] = {
-        P_STORAGE,
-        { .name = "id", .flags = POS, .text = "ID of the upload, as in the list." },
-        P_NODE_END,
+static const Param human_params[] = { P_HUMAN, P_END };
+
+static const Param transfer_remove_params[] = {
+        { .name = "id", .text = "ID of the upload, as in the list." },
+        P_END,
 };
 
-const Verb upload_verbs[] = {
+static const Verb upload_verbs[] = {
         { .name = "transfer list",
           .text = "List unfinished uploads and downloads.",
-          .params = list_params,
+          .arguments = "storage",
+          .params = human_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = STORAGE "/uploads",
           .show = show_uploads,
-          .empty = "No upload or download is unfinished." },
+          .empty = "No upload or download is unfinished.",
+          .subject = SUBJECT_MOVING },
         { .name = "transfer remove",
           .text = "Remove an unfinished upload or download.",
-          .params = discard_params,
+          .arguments = "storage id",
+          .params = transfer_remove_params,
           .flags = VERB_EXACT,
           .method = "DELETE",
           .path = STORAGE "/uploads/{id}" },
         { 0 },
 };
+
+const CommandTable upload_commands[] = { { PROGRAM_PVESM, upload_verbs }, { 0 } };

@@ -37,7 +37,15 @@ enum {
         PARAM_ROOT = 1 << 5,        /* only root@pam may give it: it names a file on the node, for example */
 };
 
-/* One row of a route's table; name NULL ends it. */
+/* Where a parameter goes in a struct. The macros of api/params-decode.h set this. */
+typedef struct ParamMember {
+        const char *struct_name; /* NULL: the row has no member */
+        size_t offset, size;
+        size_t presence; /* 1 + the offset of a bool that says whether the parameter was given; or 0 */
+        bool is_negated;
+} ParamMember;
+
+/* One row of a route's table; name NULL ends it. The row is also an option of each command that calls the route. */
 typedef struct ParamSpec {
         const char *name;
         ParamType type;
@@ -47,6 +55,9 @@ typedef struct ParamSpec {
         const char *const *values; /* ENUM; ends with NULL */
         const char *description;
         const char *arg; /* its name in core, for handlers that pass all parameters on; NULL: not passed */
+        /* What a shell offers as the value, unless it is an ENUM: storage, volume, node, type, task, file, or words. */
+        const char *complete;
+        ParamMember member;
 } ParamSpec;
 
 typedef struct Param {

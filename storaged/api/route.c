@@ -20,11 +20,21 @@ static const ParamSpec path_params[] = {
           .flags = PARAM_REQUIRED,
           .max_length = 63,
           .description = "Name of a node, or localhost for the one that gets the request." },
-        { .name = "member", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Name of a node." },
-        { .name = "storage", .flags = PARAM_REQUIRED, .max_length = STORAGE_ID_MAX - 1, .description = "Storage id." },
+        { .name = "member",
+          .flags = PARAM_REQUIRED,
+          .max_length = 63,
+          .complete = "node",
+          .description = "Name of a node." },
+        { .name = "storage",
+          .flags = PARAM_REQUIRED,
+          .max_length = STORAGE_ID_MAX - 1,
+          .complete = "storage",
+          .description = "Storage id." },
         { .name = "volume",
           .flags = PARAM_REQUIRED,
-          .description = "Volume id or name of a volume; slashes need not be percent-encoded." },
+          .complete = "volume",
+          .description = "Volume id: STORAGE:NAME. The API also takes the name alone, and slashes that are not "
+                         "percent-encoded." },
         { .name = "guest", .flags = PARAM_REQUIRED, .max_length = 255, .description = "VMID or name of a guest." },
         { .name = "snapname", .flags = PARAM_REQUIRED, .max_length = 40, .description = "Name of a snapshot." },
         { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
@@ -34,7 +44,7 @@ static const ParamSpec path_params[] = {
         { .name = "poolid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of a resource pool." },
         { .name = "realm", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of a realm." },
         { .name = "id", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Id of the entry." },
-        { .name = "upid", .flags = PARAM_REQUIRED, .max_length = 512, .description = "Task id." },
+        { .name = "upid", .flags = PARAM_REQUIRED, .max_length = 512, .complete = "task", .description = "Task id." },
         { .name = "type", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Storage type." },
         { .name = "action",
           .flags = PARAM_REQUIRED,
@@ -52,7 +62,7 @@ static const ParamSpec path_params[] = {
         { .name = "pool", .flags = PARAM_REQUIRED, .max_length = 128, .description = "Name of a Ceph pool." },
         { .name = "alarm", .flags = PARAM_REQUIRED, .max_length = 512, .description = "Id of an alarm." },
         { .name = "name", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of a notification target." },
-        { "link", PARAM_INTEGER, PARAM_REQUIRED, 0, 7, .description = "Number of a link of Corosync." },
+        { "link", PARAM_INTEGER, PARAM_REQUIRED, 0, 7, .description = "Number of the link, 0 to 7." },
         { .name = "sid",
           .flags = PARAM_REQUIRED,
           .max_length = 140,
@@ -68,6 +78,11 @@ static const ParamSpec path_params[] = {
         { .name = "kind", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Storage type to scan for." },
         { 0 },
 };
+
+const ParamSpec *route_get_path_params(void)
+{
+        return path_params;
+}
 
 const Route *route_next(RouteIterator *i)
 {

@@ -60,6 +60,9 @@ typedef struct RouteIterator {
 /* NULL at the end. */
 const Route *route_next(RouteIterator *i);
 
+/* The parameters that paths have in braces; ends with name NULL. */
+const ParamSpec *route_get_path_params(void);
+
 /* -EINVAL if a row has no valid permission. */
 int routes_verify(struct storaged_error *err);
 

@@ -21,17 +21,6 @@ static const char members[] =
         " action advice content_reason detail doubt error errors exitstatus failed findings fix "
         "identity_reason message node_reason problem problems reason remedy resume status summary t "
         "text undo warning warnings ";
-static const char commands[] =
-        " acl activate add alarm alloc apiinfo ceph cert cifsscan clone cluster config copy deactivate delsnapshot "
-        "discard-upload doctor drain export extractconfig fence fence-device fence-status fencing free group guest "
-        "health help "
-        "ha ha-gate ha-shutdown "
-        "holders import info iscsiscan list lun lvmscan lvmthinscan manage migrate monitor move moves nfsscan node "
-        "notes "
-        "notify option passwd path pool protect prune-backups rbd realm reclaim remove rename repair resize role "
-        "rollback scan schema separate set share shared-disks shared-volume show snapshot snapshots status task "
-        "template token top "
-        "transfer undrain unfence unmanage unmark unshare upload uploads user version vg work zfsscan ";
 static const char advising[] = " run see until with ", possessive[] = " VE's its own ";
 
 typedef struct Span {
@@ -69,7 +58,7 @@ static bool is_command_at(Span s, const char *p)
         verb.begin = verb.end = p + strlen(WORD);
         while (verb.end < s.end && is_word_char(*verb.end))
                 verb.end++;
-        return is_in(commands, verb);
+        return is_in(command_words, verb);
 }
 
 static bool follows(Span s, const char *p, const char *list)

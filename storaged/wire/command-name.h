@@ -11,6 +11,9 @@
 #define COMMAND_NAME "pvesm"
 #define COMMAND_NAME_BESIDE_PVE "storagectl"
 
+/* The first words of all commands, with a space before and after each. The build generates it: cli/cli.mk. */
+extern const char command_words[];
+
 /* Quickly tests whether the text has the command's name. If not, there is nothing to replace. */
 bool command_name_occurs(const char *text, size_t len);
 /*

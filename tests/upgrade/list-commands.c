@@ -12,6 +12,11 @@
 
 #define MAX_WORDS 8
 
+/* Up to 0.5.0, a command's row had all its parameters. */
+#ifndef PARAM_EACH
+#define verb_get_params(verb) ((verb)->params)
+#endif
+
 static bool resolves_to(const Verb *verb, const char *const *words, size_t n_words)
 {
         const Verb *found = NULL;
@@ -52,8 +57,8 @@ static void print_command(const char *name, const Verb *verb)
         for (size_t i = 0; i < n_words; i++)
                 print_word(verb, words, n_words, i);
         printf("|%s %s|", verb->method ?: "-", verb->path ?: "-");
-        for (const Param *param = verb->params; param->name; param++) {
-                if (param != verb->params)
+        for (const Param *param = verb_get_params(verb); param->name; param++) {
+                if (param != verb_get_params(verb))
                         printf(" ");
                 printf("%s%s", (param->flags & PARAM_POSITIONAL) ? "" : "--", param->name);
         }

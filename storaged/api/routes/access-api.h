@@ -53,6 +53,6 @@ void tokens_write(StrBuf *b, const UserConfig *u, const User *user, bool as_arra
         { .name = "expire",      \
           .type = PARAM_INTEGER, \
           .max = INT64_MAX,      \
-          .description = "When it expires, as Unix time; 0: never." }
+          .description = "When it expires, as Unix time from `date -d DATE +%s`; 0: never." }
 #define WORDS_PARAM(name_, text_) { .name = (name_), .flags = PARAM_LIST | PARAM_EMPTY, .description = (text_) }
 #define FLAG_PARAM(name_, text_) { .name = (name_), .type = PARAM_BOOLEAN, .description = (text_) }

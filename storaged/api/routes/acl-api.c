@@ -263,7 +263,10 @@ static void get_index(Request *r)
 }
 
 static const ParamSpec change_params[] = {
-        { .name = "path", .flags = PARAM_REQUIRED, .max_length = 500, .description = "ACL path, such as /storage/ID." },
+        { .name = "path",
+          .flags = PARAM_REQUIRED,
+          .max_length = 500,
+          .description = "ACL path, such as / or /storage/ID." },
         { .name = "roles", .flags = PARAM_REQUIRED | PARAM_LIST, .description = "Roles." },
         WORDS_PARAM("users", "Users."),
         WORDS_PARAM("groups", "Groups."),

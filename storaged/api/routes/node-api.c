@@ -225,9 +225,10 @@ static const ParamSpec status_params[] = {
         { .name = "format",
           .type = PARAM_BOOLEAN,
           .description = "Also return the image formats that each storage supports." },
-        { .name = "storage", .max_length = 255, .description = "Only this one." },
+        { .name = "storage", .max_length = 255, .complete = "storage", .description = "Only this storage." },
         { .name = "target",
           .max_length = 63,
+          .complete = "node",
           .description = "Only shared storages that are also available on that node." },
         { 0 },
 };
@@ -238,7 +239,7 @@ static const ParamSpec one_status_params[] = {
 };
 
 static const ParamSpec info_params[] = {
-        { .name = "volume", .flags = PARAM_REQUIRED, .description = "Volume id." },
+        { .name = "volume", .flags = PARAM_REQUIRED, .complete = "volume", .description = "Volume id." },
         { 0 },
 };
 

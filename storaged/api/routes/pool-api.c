@@ -318,7 +318,11 @@ static int permit_change(const Request *r, struct storaged_error *err)
 
 static const char *const types[] = { "qemu", "lxc", "storage", NULL };
 
-#define POOLID(flags_) { .name = "poolid", .flags = (flags_), .max_length = 255, .description = "Name of the pool." }
+#define POOLID(flags_)       \
+        { .name = "poolid",  \
+          .flags = (flags_), \
+          .max_length = 255, \
+          .description = "Name of the pool; OUTER/INNER for a nested one." }
 #define TYPE { .name = "type", .type = PARAM_ENUM, .values = types, .description = "Only members of this type." }
 #define CHANGES                                                                                          \
         COMMENT_PARAM, WORDS_PARAM("vms", "Guests to add."), WORDS_PARAM("storage", "Storages to add."), \

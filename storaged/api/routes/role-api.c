@@ -105,11 +105,11 @@ static void change_role(Request *r)
 
 static const ParamSpec add_params[] = {
         { .name = "roleid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of the role." },
-        WORDS_PARAM("privs", "Its privileges."),
+        WORDS_PARAM("privs", "Privileges, such as Datastore.Audit."),
         { 0 },
 };
 static const ParamSpec modify_params[] = {
-        WORDS_PARAM("privs", "Its privileges."),
+        WORDS_PARAM("privs", "Privileges, such as Datastore.Audit."),
         FLAG_PARAM("append", "Add the privileges to the current ones."),
         { 0 },
 };

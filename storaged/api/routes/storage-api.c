@@ -196,14 +196,20 @@ static void list_storages(Request *r)
                   .flags = PARAM_MULTILINE,                         \
                   .max_length = 65536,                              \
                   .description = "Public key (PEM)." }
-#define PROPERTY_LISTS                                                                                        \
-        { .name = "content", .flags = PARAM_LIST | PARAM_EMPTY, .description = "What may be stored there." }, \
-                { .name = "nodes",                                                                            \
-                  .flags = PARAM_LIST | PARAM_EMPTY,                                                          \
+#define PROPERTY_LISTS                                                                                \
+        { .name = "content",                                                                          \
+          .flags = PARAM_LIST | PARAM_EMPTY,                                                          \
+          .complete = "images rootdir iso vztmpl backup snippets import vm-vol vm-state ct-vol none", \
+          .description = "What the storage can hold." },                                              \
+                { .name = "nodes",                                                                    \
+                  .flags = PARAM_LIST | PARAM_EMPTY,                                                  \
+                  .complete = "node",                                                                 \
                   .description = "Nodes that use it. Default: all." }
 
-#define FORCE \
-        { .name = "force", .type = PARAM_BOOLEAN, .description = "Don't check that all nodes reach the same storage." }
+#define FORCE                    \
+        { .name = "force",       \
+          .type = PARAM_BOOLEAN, \
+          .description = "Skip the check that all nodes reach the same shared storage." }
 
 static const ParamSpec announce_params[] = {
         { .name = "type", .flags = PARAM_REQUIRED, .description = "The type of the storage." },
@@ -211,8 +217,15 @@ static const ParamSpec announce_params[] = {
 };
 
 static const ParamSpec add_params[] = {
-        { .name = "type", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Type of storage." },
-        { .name = "storage", .max_length = 255, .description = "Id of the new storage; only a dry run may omit it." },
+        { .name = "type",
+          .flags = PARAM_REQUIRED,
+          .max_length = 63,
+          .complete = "type",
+          .description = "Storage type: dir, nfs, lvm, rbd, ..." },
+        { .name = "storage",
+          .max_length = 255,
+          .complete = "storage",
+          .description = "Id of the new storage; only a dry run may omit it." },
         { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only check all fields and try it on each node." },
         PROPERTY_LISTS,
         PROPERTY_FILES,

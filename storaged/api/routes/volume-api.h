@@ -19,8 +19,11 @@ void volume_handle_without_guest(Request *r);
 int content_check_target(const Request *r, const char *content, const char *name, struct storaged_error *err);
 extern const char *const upload_contents[], *const checksum_algorithms[];
 
-#define VOLUME_PARAM \
-        { .name = "volume", .flags = PARAM_REQUIRED, .description = "Volume id, or the volume's name on this storage." }
+#define VOLUME_PARAM               \
+        { .name = "volume",        \
+          .flags = PARAM_REQUIRED, \
+          .complete = "volume",    \
+          .description = "Volume id: STORAGE:NAME. The API also takes the name alone." }
 #define SYNC_PARAM               \
         { .name = "sync",        \
           .type = PARAM_BOOLEAN, \
@@ -31,13 +34,14 @@ extern const char *const upload_contents[], *const checksum_algorithms[];
           .arg = "if-unused",    \
           .description = "Refuse if the configuration of a stopped guest names the volume." }
 #define BWLIMIT_MAX (INT64_C(1) << 40)
+#define BWLIMIT_TEXT "Bandwidth limit in KiB/s; 0: none. Default: from storage.cfg and datacenter.cfg."
 #define BWLIMIT_PARAM            \
         { .name = "bwlimit",     \
           .type = PARAM_INTEGER, \
           .min = 0,              \
           .max = BWLIMIT_MAX,    \
           .arg = "bwlimit",      \
-          .description = "Bandwidth limit in KiB/s; 0: none. Default: from storage.cfg and datacenter.cfg." }
+          .description = BWLIMIT_TEXT }
 /* Sets r->upload, before the body arrives. `length`: that of the body, or 0. */
 int content_begin_upload(Request *r, uint64_t length, struct storaged_error *err);
 /* The arguments for the worker of a request that sends the rest of a resumable upload, before its body is read. */

@@ -220,17 +220,21 @@ static void get_index(Request *r)
 #define NUMBER(name_, arg_, min_, max_, text_) \
         { .name = (name_), .type = PARAM_INTEGER, .arg = (arg_), .min = (min_), .max = (max_), .description = (text_) }
 /* These choose which of the node's keys is used, and where. */
-#define ROOT_TEXT(name_, max_, text_) \
-        { .name = (name_),            \
-          .flags = PARAM_ROOT,        \
-          .arg = (name_),             \
-          .max_length = (max_),       \
-          .description = text_ " Only for root@pam." }
-#define CONNECTION                                                                                                   \
-        TEXT("storage", NULL, "Storage whose Ceph cluster is used. Default: the cluster of this node's ceph.conf."), \
-                ROOT_TEXT("monhost", 255, "Monitors of the Ceph cluster."),                                          \
-                ROOT_TEXT("username", 255, "Ceph user without 'client.'; default: admin."),                          \
-                ROOT_TEXT("keyring", 0, "File with that user's key, on the node.")
+#define ROOT_TEXT(name_, text_, ...)                  \
+        { .name = (name_),                            \
+          .flags = PARAM_ROOT,                        \
+          .arg = (name_),                             \
+          .description = text_ " Only for root@pam.", \
+          __VA_ARGS__ }
+#define CLUSTER_STORAGE          \
+        { .name = "storage",     \
+          .max_length = 255,     \
+          .complete = "storage", \
+          .description = "Storage whose Ceph cluster is used. Default: the cluster of this node's ceph.conf." }
+#define CONNECTION                                                                                        \
+        CLUSTER_STORAGE, ROOT_TEXT("monhost", "Monitors of the Ceph cluster.", .max_length = 255),        \
+                ROOT_TEXT("username", "Ceph user without 'client.'; default: admin.", .max_length = 255), \
+                ROOT_TEXT("keyring", "File with that user's key, on the node.", .complete = "file")
 
 static const char *const application_values[] = { "rbd", "cephfs", "rgw", NULL };
 
@@ -318,7 +322,10 @@ static const ParamSpec create_params[] = {
           .type = PARAM_BOOLEAN,
           .description = "Also add a storage with the name of the pool." },
         TEXT("add-storage", NULL, "Also add a storage with this id."),
-        { .name = "content", .flags = PARAM_LIST, .description = "What that storage may hold." },
+        { .name = "content",
+          .flags = PARAM_LIST,
+          .complete = "images rootdir",
+          .description = "What that storage may hold." },
         TEXT("client", "client", "Also create this Ceph user for the pool."),
         { 0 },
 };

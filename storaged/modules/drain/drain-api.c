@@ -53,8 +53,12 @@ static int permit_storages(const Request *r, struct storaged_error *err)
         return 0;
 }
 
-#define TO(required) \
-        { .name = "to", .flags = PARAM_LIST | (required), .arg = "to", .description = "Storages that get the volumes." }
+#define TO(required)                        \
+        { .name = "to",                     \
+          .flags = PARAM_LIST | (required), \
+          .arg = "to",                      \
+          .complete = "storage",            \
+          .description = "Storages that get the volumes." }
 #define DROP_SNAPSHOTS              \
         { .name = "drop-snapshots", \
           .type = PARAM_BOOLEAN,    \
@@ -69,7 +73,7 @@ static const ParamSpec begin_params[] = {
           .min = 1,
           .max = DRAIN_PARALLEL_MAX,
           .arg = "parallel",
-          .description = "Number of moves at a time. Default 1." },
+          .description = "Number of moves at a time; they share the bandwidth limit. Default: 1." },
         { .name = "partial",
           .type = PARAM_BOOLEAN,
           .arg = "partial",

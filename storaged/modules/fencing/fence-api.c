@@ -73,15 +73,19 @@ static const ParamSpec mode_params[] = {
           .type = PARAM_ENUM,
           .flags = PARAM_REQUIRED,
           .values = modes,
-          .description = "auto: fence lost nodes, and arm the watchdog on each node." },
+          .description = "manual, or auto: fence lost nodes, and arm the watchdogs." },
         { 0 },
 };
 
 static const ParamSpec unfence_params[] = {
-        { .name = "force", .type = PARAM_BOOLEAN, .description = "Also if the node has not reported a reboot." },
+        { .name = "force",
+          .type = PARAM_BOOLEAN,
+          .description = "Also if it has not reported a reboot. Make sure that it is powered off." },
         { .name = "dead-node",
           .max_length = 4096,
-          .description = "With force, on the fenced node itself: all unfenced nodes, which are powered off." },
+          .complete = "node",
+          .description =
+                  "With force, on the fenced node itself: all unfenced nodes. Make sure that they are powered off." },
         { 0 },
 };
 

@@ -63,14 +63,14 @@ static void handle(Request *r)
 /* clang-format off */
 #define P_DEVICE \
         { .name = "ip", .description = "Address or host name of the device." }, \
-        P_NUMBER("ipport", 65535, "Its port."), \
+        P_NUMBER("ipport", 65535, "Port of the device."), \
         { .name = "username", .description = "User to log in as." }, \
         { .name = "password", .description = "That user's password. Never shown." }, \
         { .name = "plug", .description = "Outlet, blade or machine, if the device has several." }, \
         P_FLAG("lanplus", "IPMI: use version 2.0."), \
         P_NUMBER("cipher", 255, "IPMI: cipher suite."), \
-        { .name = "privlvl", .description = "IPMI: privilege level." }, \
-        { .name = "auth", .description = "IPMI 1.5: type of authentication." }, \
+        { .name = "privlvl", .description = "IPMI: privilege level, such as operator." }, \
+        { .name = "auth", .description = "IPMI 1.5: authentication by md5, password or none." }, \
         P_FLAG("ssh", "Connect with SSH."), \
         P_FLAG("ssl", "Connect with TLS."), \
         P_FLAG("ssl-insecure", "Connect with TLS, and accept any certificate."), \
@@ -84,7 +84,11 @@ static void handle(Request *r)
 /* clang-format on */
 
 static const ParamSpec add_params[] = {
-        { .name = "member", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The node that it switches." },
+        { .name = "member",
+          .flags = PARAM_REQUIRED,
+          .max_length = 255,
+          .complete = "node",
+          .description = "The node that it switches." },
         { .name = "agent", .flags = PARAM_REQUIRED, .description = "A fence agent, such as fence_ipmilan." },
         P_DEVICE,
         { 0 },

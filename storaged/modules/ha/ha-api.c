@@ -276,7 +276,8 @@ static void list_index(Request *r)
 #define COMMENT KEY("comment", "Description.", .flags = PARAM_EMPTY | PARAM_MULTILINE)
 #define NODES LIST("nodes", "Nodes, each with an optional priority: n1:2,n2. The highest wins.")
 #define ID(name_, text) { .name = name_, .flags = PARAM_REQUIRED, .max_length = 260, .description = text }
-#define TYPE(flags_, ...) { "type", PARAM_ENUM, flags_, .values = WORDS(__VA_ARGS__), .description = "Type." }
+#define TYPE(flags_, ...) \
+        { "type", PARAM_ENUM, flags_, .values = WORDS(__VA_ARGS__), .description = "Type of the entry." }
 #define WARN { "warn", PARAM_BOOLEAN, .description = "Answer with a warning for each failover that the change ends." }
 #define DRY_RUN { "dry-run", PARAM_BOOLEAN, .description = "Only check it, and warn if a failover would end." }
 #define CHANGE                                                                                     \
@@ -327,9 +328,13 @@ static const ParamSpec rule_add[] = {
         ID("rule", "Name of the rule."), RULE_TYPE(PARAM_REQUIRED), RULE_KEYS, DRY_RUN, WARN, { 0 }
 };
 static const ParamSpec rule_set[] = { RULE_TYPE(0), RULE_KEYS, CHANGE, DRY_RUN, WARN, { 0 } };
-static const ParamSpec move_params[] = { ID("node", "Target node."), { 0 } };
+static const ParamSpec move_params[] = {
+        { "node", .flags = PARAM_REQUIRED, .max_length = 260, .complete = "node", .description = "Target node." },
+        { 0 },
+};
 static const ParamSpec stop_params[] = {
-        { "timeout", PARAM_INTEGER, PARAM_REQUIRED, 0, INT32_MAX, .description = "Seconds until it is killed." },
+        { "timeout", PARAM_INTEGER, PARAM_REQUIRED, 0, INT32_MAX,
+          .description = "Seconds until it is killed; 0: at once." },
         { 0 },
 };
 static const ParamSpec node_params[] = {
@@ -340,11 +345,14 @@ static const ParamSpec node_params[] = {
 };
 static const ParamSpec disarm_params[] = {
         { "resource-mode", PARAM_ENUM, PARAM_REQUIRED, .values = WORDS("freeze", "ignore"),
-          .description = "Resources stay as they are, or may be managed by hand." },
+          .description = "freeze: resources stay as they are; ignore: they may be managed by hand." },
         { 0 },
 };
 static const ParamSpec plan_params[] = {
-        { .name = "fail", .flags = PARAM_LIST, .description = "Nodes that fail together. Default: each in turn." },
+        { .name = "fail",
+          .flags = PARAM_LIST,
+          .complete = "node",
+          .description = "Nodes that fail together. Default: each in turn." },
         { 0 },
 };
 

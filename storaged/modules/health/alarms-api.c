@@ -156,19 +156,23 @@ static const char *const types[] = { "webhook", "smtp", "script", NULL };
 #define P_TARGET \
         { .name = "comment", .description = "Free text." }, \
         { .name = "disable", .type = PARAM_BOOLEAN, .description = "Send no alarms to this target." }, \
-        { .name = "severity", .description = "Lowest severity to send: warning (default) or error." }, \
+        { .name = "severity", .complete = "error warning", \
+          .description = "Lowest severity to send: warning (default) or error." }, \
         { .name = "url", .description = "webhook: where to post the message." }, \
         { .name = "authorization", .description = "webhook: value of the Authorization header. Never shown." }, \
         { .name = "ca-file", .flags = PARAM_ROOT, \
+          .complete = "file", \
           .description = "webhook, smtp: file with the only authorities to trust." }, \
         { .name = "server", .description = "smtp: host name or address." }, \
         { .name = "port", .type = PARAM_INTEGER, .description = "smtp: default 465, 587 or 25, by mode." }, \
-        { .name = "mode", .description = "smtp: tls (default), starttls or insecure." }, \
+        { .name = "mode", .complete = "insecure starttls tls", \
+          .description = "smtp: tls (default), starttls or insecure." }, \
         { .name = "username", .description = "smtp: user to log in as." }, \
         { .name = "password", .description = "smtp: that user's password. Never shown." }, \
         { .name = "from-address", .description = "smtp: the sender." }, \
         { .name = "mailto", .flags = PARAM_LIST, .description = "smtp: the recipients." }, \
-        { .name = "path", .flags = PARAM_ROOT, .description = "script: the program; it runs as root." }
+        { .name = "path", .flags = PARAM_ROOT, .complete = "file", \
+          .description = "script: the program; it runs as root." }
 /* clang-format on */
 
 static const ParamSpec add_params[] = {
@@ -188,12 +192,18 @@ static const ParamSpec settings_params[] = {
         { .name = "always",
           .type = PARAM_BOOLEAN,
           .description = "Monitor even without targets, listeners or scrapes." },
-        { .name = "interval", .type = PARAM_INTEGER, .description = "Seconds between two rounds of checks." },
+        { .name = "interval",
+          .type = PARAM_INTEGER,
+          .description = "Seconds between two rounds of checks; default 60." },
         { .name = "delay",
           .type = PARAM_INTEGER,
-          .description = "Seconds that a problem must last to raise an alarm." },
-        { .name = "repeat", .type = PARAM_INTEGER, .description = "Seconds until an alarm is sent again; 0: never." },
-        { .name = "full", .type = PARAM_INTEGER, .description = "Percentage from which a storage counts as full." },
+          .description = "Seconds that a problem must last to raise an alarm; default 50." },
+        { .name = "repeat",
+          .type = PARAM_INTEGER,
+          .description = "Seconds until an alarm is sent again, 0 for never; default 14400." },
+        { .name = "full",
+          .type = PARAM_INTEGER,
+          .description = "Percentage from which a storage counts as full; default 85." },
         { .name = "metrics-from",
           .flags = PARAM_LIST,
           .description = "Addresses and networks that may read /metrics without a token." },

@@ -172,9 +172,12 @@ static void get_options(Request *r)
 /* The options that can be set. `delete` must stay the last row. */
 static const ParamSpec option_params[] = {
         { .name = "ha",
-          .description = "shutdown_policy= with conditional, freeze, failover or migrate; then overcommit=1 to start "
+          .complete = "shutdown_policy=conditional shutdown_policy=freeze shutdown_policy=failover "
+                      "shutdown_policy=migrate",
+          .description = "What happens to the HA guests of a node that shuts down: "
+                         "shutdown_policy= with conditional, freeze, failover or migrate; then overcommit=1 to start "
                          "guests without enough memory." },
-        { .name = "migration", .description = "secure or insecure, and optionally ,network=CIDR." },
+        { .name = "migration", .description = "How guests migrate: secure or insecure, and optionally ,network=CIDR." },
         { .name = "bwlimit", .description = "Limits in KiB/s, as default=204800,migration=102400." },
         { "max_workers", PARAM_INTEGER, 0, 1, 1024, .description = "Guests that migrate-all moves at a time." },
         { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Options to delete." },

@@ -188,8 +188,14 @@ static void describe_disk(Request *r)
 }
 
 static const ParamSpec disk_xml_params[] = {
-        { .name = "volume", .flags = PARAM_REQUIRED, .max_length = 1024, .description = "The volume id." },
-        { .name = "target", .max_length = 8, .description = "The disk's name: vda (default) or sdb, for example." },
+        { .name = "volume",
+          .flags = PARAM_REQUIRED,
+          .max_length = 1024,
+          .complete = "volume",
+          .description = "Volume id: STORAGE:NAME." },
+        { .name = "target",
+          .max_length = 8,
+          .description = "The disk's name: vda (default), vdb and so on for virtio, or sda and so on for SCSI." },
         { 0 },
 };
 
@@ -250,6 +256,7 @@ static const ParamSpec check_params[] = {
           .type = PARAM_NAME,
           .flags = PARAM_REQUIRED,
           .max_length = 63,
+          .complete = "node",
           .description = "Target node." },
         { 0 },
 };
@@ -265,9 +272,13 @@ static const ParamSpec policy_params[] = {
           .description = "Resume guests when their storage is back; default: 1." },
         { .name = "order",
           .flags = PARAM_LIST | PARAM_EMPTY,
-          .description = "Guests that are resumed first, in this order." },
+          .description = "VMIDs or names of the guests to resume first, in this order." },
         { .name = "skip", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Guests that are never resumed." },
-        { .name = "delay", .type = PARAM_INTEGER, .min = 0, .max = 600, .description = "Seconds between two guests." },
+        { .name = "delay",
+          .type = PARAM_INTEGER,
+          .min = 0,
+          .max = 600,
+          .description = "Seconds between two guests (default: 0)." },
         { 0 },
 };
 
@@ -310,7 +321,8 @@ static void recover(Request *r)
 static const ParamSpec recover_params[] = {
         { .name = "force",
           .type = PARAM_BOOLEAN,
-          .description = "State that its node is powered off, and that it has not switched to a copy of a disk." },
+          .description = "State that its node is powered off, and that it has not switched to a copy of a disk. If the "
+                         "node still runs, the disks can be corrupted." },
         { .name = "start", .type = PARAM_BOOLEAN, .description = "0: only define it and take its disks; default: 1." },
         { 0 },
 };
@@ -319,7 +331,7 @@ static const ParamSpec export_params[] = {
         { .name = "directory",
           .flags = PARAM_REQUIRED,
           .max_length = 2048,
-          .description = "A new or empty directory on that node." },
+          .description = "The absolute path of a new or empty directory on its node." },
         { 0 },
 };
 

@@ -86,7 +86,8 @@ static void handle_join_info(Request *r)
 #define VOTES_MAX 1000
 #define BASE64_MAX (256u << 10)
 #define LINK(n) { "link" #n, .description = "Address on link " #n ": ADDRESS[,priority=N]." }
-#define NODEID { "nodeid", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "The node's id." }
+#define NODEID \
+        { "nodeid", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "The node's id; default: the next unused one." }
 #define VOTES(min) { "votes", PARAM_INTEGER, 0, min, VOTES_MAX, .description = "The node's votes; default 1." }
 #define MEMBER(min_votes) \
         NODEID, VOTES(min_votes), LINK(0), LINK(1), LINK(2), LINK(3), LINK(4), LINK(5), LINK(6), LINK(7)
@@ -95,7 +96,8 @@ static const char *const views[] = { "status", "nodes", NULL };
 static const char *const qdevice_states[] = { "installed", "connected", "started", "stopped", "removed", NULL };
 
 static const ParamSpec create_params[] = {
-        { "clustername", .flags = PARAM_REQUIRED, .max_length = 15, .description = "Name of the cluster." },
+        { "clustername", .flags = PARAM_REQUIRED, .max_length = 15,
+          .description = "Name of the cluster, at most 15 characters." },
         MEMBER(1),
         { "token-coefficient", PARAM_INTEGER, 0, 0, 100000,
           .description = "Milliseconds that each node beyond two adds to Corosync's timeout; default 125." },
@@ -141,12 +143,14 @@ static const ParamSpec join_info_params[] = {
 
 static const ParamSpec join_params[] = {
         { "token", .description = "A join token. It replaces hostname, port, fingerprint and password." },
-        { "hostname", .description = "Name or address of a member." },
-        { "port", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "Its HTTPS port; default 8006." },
-        { "fingerprint", .max_length = 95, .description = "SHA-256 fingerprint of its certificate." },
+        { "hostname", .description = "Name or address of a member; not needed with a token." },
+        { "port", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "HTTPS port of the member; default 8006." },
+        { "fingerprint", .max_length = 95, .description = "SHA-256 fingerprint of the member's certificate." },
         { "password", .max_length = 128, .description = "Password of root@pam there." },
         MEMBER(0),
-        { "force", PARAM_BOOLEAN, .description = "Join although this node has guests or a cluster configuration." },
+        { "force", PARAM_BOOLEAN,
+          .description = "Join although this node has guests or a cluster configuration, or members are offline; "
+                         "replace a reinstalled node." },
         { "timeout", PARAM_INTEGER, 0, 1, 3600,
           .description = "Seconds to wait for the cluster in each step; default 120." },
         { 0 },
@@ -154,7 +158,7 @@ static const ParamSpec join_params[] = {
 
 static const ParamSpec fingerprint_params[] = {
         { "hostname", .flags = PARAM_REQUIRED, .description = "Name or address of a member." },
-        { "port", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "Its HTTPS port; default 8006." },
+        { "port", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "HTTPS port of the member; default 8006." },
         { 0 },
 };
 
@@ -176,7 +180,8 @@ static const ParamSpec certificate_params[] = {
 
 static const ParamSpec link_params[] = {
         { "addresses", .flags = PARAM_LIST, .description = "NODE=ADDRESS for each node." },
-        { "priority", PARAM_INTEGER, 0, 0, 255, .description = "The working link with the highest priority is used." },
+        { "priority", PARAM_INTEGER, 0, 0, 255,
+          .description = "0 to 255; the working link with the highest one is used." },
         { 0 },
 };
 
@@ -193,7 +198,7 @@ static const ParamSpec qdevice_request_params[] = {
 };
 
 static const ParamSpec qdevice_params[] = {
-        { "address", .flags = PARAM_REQUIRED, .description = "Address of the server." },
+        { "address", .flags = PARAM_REQUIRED, .description = "Address of the machine that runs corosync-qnetd." },
         { "ca", .flags = PARAM_REQUIRED, .max_length = BASE64_MAX,
           .description = "Certificate of the server's authority, in Base64." },
         { "certificate", .flags = PARAM_REQUIRED, .max_length = BASE64_MAX,

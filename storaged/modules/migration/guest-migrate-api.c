@@ -102,6 +102,7 @@ static const char *const types[] = { "secure", "insecure", NULL };
           .type = PARAM_NAME,                                                                                        \
           .flags = PARAM_REQUIRED,                                                                                   \
           .max_length = 63,                                                                                          \
+          .complete = "node",                                                                                        \
           .description = "Target node." },                                                                           \
                 { .name = "migration_type",                                                                          \
                   .type = PARAM_ENUM,                                                                                \

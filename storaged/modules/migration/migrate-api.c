@@ -72,6 +72,7 @@ static const ParamSpec migrate_params[] = {
         { .name = "target",
           .type = PARAM_NAME,
           .max_length = 63,
+          .complete = "node",
           .description = "Target node; commit and abort only check it." },
         { .name = "uuid",
           .max_length = 36,

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "access/access.h"
+#include "api/params-decode.h"
 #include "api/routes/volume-api.h"
 #include "api/visible.h"
 #include "base/alloc.h"
@@ -110,21 +111,9 @@ static void move(Request *r)
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         int n = read_volumes(r, &volumes, &err);
-        MoveSpec spec = {
-                .volumes = (const char *const *) volumes.items,
-                .storage = request_get(r, "target-storage"),
-                .format = request_get(r, "format"),
-                .user = r->user,
-                .round = request_get(r, "round"),
-                .guest = request_get(r, "guest"),
-                .has_bwlimit = request_get(r, "bwlimit") != NULL,
-                .bwlimit = (uint64_t) params_get_int(&r->params, "bwlimit", 0),
-                .vmid = (uint32_t) params_get_int(&r->params, "vmid", 0),
-                .delete_source = params_get_bool(&r->params, "delete", false),
-                .drop_snapshots = params_get_bool(&r->params, "drop-snapshots", false),
-                .skip_verify = !params_get_bool(&r->params, "verify", true),
-        };
+        MoveSpec spec = { .volumes = (const char *const *) volumes.items, .user = r->user };
 
+        PARAMS_DECODE(&r->params, r->route->params, MoveSpec, &spec);
         if (n < 0)
                 request_fail(r, n, &err);
         else if (str_eq(r->route->method, "GET"))
@@ -161,67 +150,51 @@ static int unmark_volume(Job *j, Request *r, json_object **ret, struct storaged_
 
 static const char *const formats[] = { "raw", "qcow2", "vmdk", NULL };
 
-#define FORMAT_PARAM          \
-        { .name = "format",   \
-          .type = PARAM_ENUM, \
-          .values = formats,  \
-          .description = "Default: the present format if the target has it, or one that keeps the snapshots." }
-#define OWNER_PARAM           \
-        { .name = "vmid",     \
-          .type = PARAM_VMID, \
-          .description = "VMID for the new name of a file, an upload or a whole LUN." }
-#define DROP_PARAM                  \
-        { .name = "drop-snapshots", \
-          .type = PARAM_BOOLEAN,    \
-          .description = "Move the volume even if its snapshots can't go along." }
+#define TARGET_PARAM(flags_, text)                                                       \
+        OPTION(MoveSpec, storage, "target-storage", PARAM_NAME, text, .flags = (flags_), \
+               .max_length = STORAGE_ID_MAX - 1, .complete = "storage")
+
+/* clang-format off */
+/* These parameters can change the plan, so the dry run takes them, too. */
+#define PLAN_PARAMS \
+        OPTION(MoveSpec, format, "format", PARAM_ENUM, \
+               "Default: the present format if the target has it, or one that keeps the snapshots.", \
+               .values = formats), \
+        OPTION(MoveSpec, drop_snapshots, "drop-snapshots", PARAM_BOOLEAN, \
+               "Move the volume even if its snapshots can't go along."), \
+        OPTION(MoveSpec, vmid, "vmid", PARAM_VMID, "VMID for the new name of a file, an upload or a whole LUN.")
+
+#define MOVE_PARAMS \
+        TARGET_PARAM(PARAM_REQUIRED, "Storage to move to."), \
+        PLAN_PARAMS, \
+        OPTION_INTEGER(MoveSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT, \
+                       OPTION_GIVEN(MoveSpec, has_bwlimit)), \
+        OPTION(MoveSpec, delete_source, "delete", PARAM_BOOLEAN, \
+               "Delete the old volume afterwards; default: keep and mark it."), \
+        OPTION(MoveSpec, skip_verify, "verify", PARAM_BOOLEAN, \
+               "Read the copy of a stopped volume back and compare checksums; default: 1.", OPTION_NEGATED)
+
+#define SOURCE_PARAMS \
+        { .name = "file", .max_length = 4095, \
+          .description = "The path of an image, a device or an OVA on that node." }, \
+        OPTION(MoveSpec, guest, "guest", PARAM_STRING, "Instead: all disks of this guest.", .max_length = 255), \
+        { .name = "all", .type = PARAM_BOOLEAN, .description = "Instead: all disks of all guests of that node." }
+/* clang-format on */
 
 static const ParamSpec plan_params[] = {
-        { .name = "target-storage",
-          .type = PARAM_NAME,
-          .max_length = STORAGE_ID_MAX - 1,
-          .description = "Only this storage." },
-        FORMAT_PARAM,
-        DROP_PARAM,
-        OWNER_PARAM,
-        { .name = "round",
-          .max_length = 128,
-          .description =
-                  "For planning many volumes of a storage: for up to a minute, requests with the same text share "
-                  "one look at the guests." },
+        TARGET_PARAM(0, "Only this storage."),
+        PLAN_PARAMS,
+        OPTION(MoveSpec, round, "round", PARAM_STRING,
+               "For planning many volumes of a storage: for up to a minute, requests with the same text share "
+               "one look at the guests.",
+               .max_length = 128),
         { 0 },
 };
 
-#define MOVE_PARAMS                                                                                \
-        { .name = "target-storage",                                                                \
-          .type = PARAM_NAME,                                                                      \
-          .flags = PARAM_REQUIRED,                                                                 \
-          .max_length = STORAGE_ID_MAX - 1,                                                        \
-          .description = "Storage to move to." },                                                  \
-                FORMAT_PARAM, DROP_PARAM, OWNER_PARAM, BWLIMIT_PARAM,                              \
-                { .name = "delete",                                                                \
-                  .type = PARAM_BOOLEAN,                                                           \
-                  .description = "Delete the old volume afterwards; default: keep and mark it." }, \
-                { .name = "verify",                                                                \
-                  .type = PARAM_BOOLEAN,                                                           \
-                  .description = "Read the copy of a stopped volume back and compare checksums; default: 1." }
-#define SOURCE_PARAMS                                                                                       \
-        { .name = "file",                                                                                   \
-          .max_length = 4095,                                                                               \
-          .description = "The path of an image, a device or an OVA on that node." },                        \
-                { .name = "guest", .max_length = 255, .description = "Instead: all disks of this guest." }, \
-                { .name = "all",                                                                            \
-                  .type = PARAM_BOOLEAN,                                                                    \
-                  .description = "Instead: all disks of all guests of that node." }
-
 static const ParamSpec source_plan_params[] = {
         SOURCE_PARAMS,
-        { .name = "target-storage",
-          .type = PARAM_NAME,
-          .max_length = STORAGE_ID_MAX - 1,
-          .description = "Optional for a file." },
-        FORMAT_PARAM,
-        DROP_PARAM,
-        OWNER_PARAM,
+        TARGET_PARAM(0, "Optional for a file."),
+        PLAN_PARAMS,
         { 0 },
 };
 
@@ -231,12 +204,13 @@ static const ParamSpec move_params[] = {
         MOVE_PARAMS,
         { .name = "with",
           .flags = PARAM_LIST,
+          .complete = "volume",
           .description = "Ids of more volumes. The disks of a running guest switch together." },
         { 0 },
 };
 
 static const ParamSpec unmark_params[] = {
-        { .name = "volume", .flags = PARAM_REQUIRED, .description = "Volume id." },
+        { .name = "volume", .flags = PARAM_REQUIRED, .complete = "volume", .description = "Volume id." },
         { 0 },
 };
 

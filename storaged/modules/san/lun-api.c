@@ -228,7 +228,7 @@ static const ParamSpec scan_params[] = {
           .min = 0,
           .max = 65535,
           .description = "Scan only this LUN number of the target." },
-        { .name = "on", .max_length = 63, .description = "Scan only on this node." },
+        { .name = "on", .max_length = 63, .complete = "node", .description = "Scan only on this node." },
         { 0 },
 };
 

@@ -120,8 +120,8 @@ static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
           .type = PARAM_NAME,      \
           .max_length = 127,       \
           .flags = PARAM_REQUIRED, \
-          .description = "The volume group." }
-#define P_WWID { .name = "wwid", .max_length = 128, .flags = PARAM_REQUIRED, .description = "The LUN." }
+          .description = "Name of the volume group." }
+#define P_WWID { .name = "wwid", .max_length = 128, .flags = PARAM_REQUIRED, .description = "WWID of the LUN." }
 #define P_LOCKING             \
         { .name = "locking",  \
           .type = PARAM_ENUM, \
@@ -131,7 +131,7 @@ static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
         { .name = "force", .type = PARAM_BOOLEAN, .description = "With wipe-signature: erase the data on the LUN." }, \
                 { .name = "wipe-signature",                                                                           \
                   .max_length = 64,                                                                                   \
-                  .description = "The signature on the LUN that may be erased." }
+                  .description = "Type of the signature that may be wiped." }
 #define P_PATHS                  \
         { .name = "paths",       \
           .type = PARAM_INTEGER, \
@@ -149,11 +149,13 @@ static const ParamSpec convert_params[] = { P_LOCKING, { 0 } };
 static const ParamSpec accept_params[] = {
         { .name = "wwid",
           .max_length = 4096,
-          .description = "Its LUNs, with commas, if the node sees several groups or copies." },
+          .description = "Its LUNs or devices, separated by commas, if this node sees several groups or copies." },
         { 0 },
 };
 static const ParamSpec protect_params[] = {
-        { .name = "off", .type = PARAM_BOOLEAN, .description = "Clear the flags instead." },
+        { .name = "off",
+          .type = PARAM_BOOLEAN,
+          .description = "Clear the flags, before you use the group without storaged." },
         { 0 },
 };
 static const ParamSpec setup_params[] = {

@@ -132,9 +132,14 @@ static void run_work(Request *r)
           .arg = "bwlimit" }
 
 static const ParamSpec target_params[] = {
-        { .name = "storage", .max_length = 255, .description = "The node's own storage.", .arg = "storage" },
+        { .name = "storage",
+          .max_length = 255,
+          .complete = "storage",
+          .description = "The node's own storage.",
+          .arg = "storage" },
         { .name = "type",
           .max_length = 63,
+          .complete = "type",
           .description = "Create it with this type, and the properties given.",
           .arg = "type" },
         { .name = "wwid",

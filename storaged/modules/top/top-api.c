@@ -54,12 +54,15 @@ static const ParamSpec cluster_params[] = {
         { .name = "guest",
           .max_length = 255,
           .description = "Only the guest with this id or name, and its storages' LUNs." },
-        { .name = "node", .max_length = 255, .description = "Only this node." },
+        { .name = "node", .max_length = 255, .complete = "node", .description = "Only this node." },
         { .name = "sort",
           .type = PARAM_ENUM,
           .values = sort_keys,
           .description = "The figure to sort by; default latency." },
-        { .name = "storage", .type = PARAM_NAME, .description = "Only the disks and LUNs of this storage." },
+        { .name = "storage",
+          .type = PARAM_NAME,
+          .complete = "storage",
+          .description = "Only the disks and LUNs of this storage." },
         { 0 },
 };
 

@@ -8,7 +8,7 @@ import os
 import pathlib
 import re
 
-from tests.lib.base.harness import REPO, DaemonTest, main, wait_until
+from tests.lib.base.harness import DaemonTest, main, wait_until
 
 THEIRS = "btrfs: tank\n\tpath /tank\n\tnew-in-10 1\n\ndrbd: linstor\n\tresourcegroup rg\n\n"
 
@@ -66,12 +66,6 @@ class Beside(Site):
         pathlib.Path(self.d.path(backup)).touch()
         self.d.pvesm("notes", backup, "run pvesm status")
         self.assertEqual(self.d.content("st")[0]["notes"], "run pvesm status")
-
-    def test_every_command_is_known(self):
-        known = re.search(r"commands\[\] =(.*?);", pathlib.Path(REPO, "storaged/wire/command-name.c").read_text(), re.S)[1]
-        commands = set(re.findall(r"^(?:USAGE: | +)pvesm ([a-z-]+)", self.d.pvesm("help", "--verbose").out, re.M))
-        self.assertGreater(len(commands), 50)
-        self.assertEqual(commands - set(re.findall(r"[a-z-]+", known)), set())
 
     def test_its_lock_of_a_local_storage_is_waited_for(self):
         os.makedirs(self.root + "/var/lock/pve-manager", exist_ok=True)

@@ -331,6 +331,16 @@ static void scan_pads_the_first_column(void **state)
         gave(255, "", "no plugin for lvm\n");
 }
 
+static void a_dry_run_sends_only_what_its_route_takes(void **state)
+{
+        SCRIPT({ "GET " NODE "/move", 200, "{\"data\":[{\"storage\":\"new\",\"possible\":1}]}" });
+
+        (void) state;
+        PVESM("move", "/a.raw", "new", "--dry-run", "--delete", "--bwlimit", "1M", "--verify", "0", "--vmid", "100");
+        was_asked("GET " NODE "/move?target-storage=new&vmid=100&file=/a.raw\n");
+        assert_int_equal(result.rc, 0);
+}
+
 static void prune_dry_run(void **state)
 {
         SCRIPT({ "GET " NODE "/storage/st/prunebackups", 200,
@@ -910,6 +920,7 @@ int main(void)
                 CASE(vg_show_lists_active_volumes_of_each_node),
                 CASE(status_has_the_columns_of_proxmox_ve),
                 CASE(scan_pads_the_first_column),
+                CASE(a_dry_run_sends_only_what_its_route_takes),
                 CASE(prune_dry_run),
                 CASE(list_in_all_formats),
                 CASE(alloc_sends_a_form),

@@ -132,9 +132,8 @@ static void rows_are_complete(void **state)
                 bool options_began = false;
 
                 assert_non_null(v->text);
-                assert_non_null(v->params);
                 assert_true(v->run || (v->method && v->path));
-                for (const Param *p = v->params; p->name; p++) {
+                PARAM_EACH (p, v) {
                         options_began |= !(p->flags & PARAM_POSITIONAL);
                         if (options_began && (p->flags & PARAM_POSITIONAL))
                                 fail_msg("%s: <%s> comes after an option", v->name, p->name);
@@ -203,7 +202,7 @@ static void nouns_leave_arguments_alone(void **state)
 
 static void check_parameters(const Verb *v, const char *line, char *names)
 {
-        const Param *next = v->params;
+        const Param *next = verb_get_params(v);
 
         for (char *name; (name = strsep(&names, " ")) && *name;) {
                 const char *option = str_skip(name, "--");
