@@ -5,7 +5,8 @@ GENERATED := $(B)/generated
 # Each cli/commands/verbs-NAME.c defines NAME_commands: cli/verbs.h.
 COMMAND_FILES := $(sort $(wildcard cli/commands/verbs-*.c))
 %/obj/cli/verbs.o: private CPPFLAGS_OURS += -DALL_COMMANDS='$(foreach f,$(COMMAND_FILES:cli/commands/verbs-%.c=%),COMMANDS($(subst -,_,$(f))))'
-$(B)/obj/cli/verbs.o build-fuzz/obj/cli/verbs.o: $(COMMAND_FILES)
+# The time of the folder changes when a file is added, renamed or removed.
+$(B)/obj/cli/verbs.o build-fuzz/obj/cli/verbs.o: cli/commands
 
 $(B)/obj/tools/%.o: tools/%.c
 	$(Q)mkdir -p $(@D)
