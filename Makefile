@@ -209,6 +209,6 @@ check-layers: ## check that includes respect the layers
 	$(Q)./tools/check-layers
 
 clean: ## remove all build output
-	rm -rf build build-asan build-fuzz build-clang build-debian12 build-debian13
+	rm -rf build build-asan build-fuzz build-clang build-debian12 build-debian13 $(PVE_PROPERTIES)
 
 -include $(shell find $(B)/obj $(B)/tests -name '*.d' 2>/dev/null)

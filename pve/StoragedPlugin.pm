@@ -48,11 +48,9 @@ sub type {
     return !$registered || $registered->isa(__PACKAGE__) ? 'multipath' : 'storaged-multipath';
 }
 
+# Storaged::Properties adds them.
 sub properties { return {} }
-
-sub options {
-    return { map { $_ => { optional => 1 } } qw(content disable nodes shared) };
-}
+sub options    { return {} }
 
 sub plugindata {
     return {

@@ -7,19 +7,21 @@ package PVE::Storage::Custom::Storaged::Glusterfs;
 use strict;
 use warnings;
 
+use Storaged::Properties;
+
 sub derive_from {
     our @ISA = @_; ## no critic (ProhibitExplicitISA RequireArgUnpacking)
     return __PACKAGE__;
 }
 
-sub type       { return 'glusterfs' }
-sub properties { return {} } # see Storaged::Properties
+sub type { return 'glusterfs' }
 
+# Storaged::Properties defines the properties, and adds the optional ones.
+sub properties { return {} }
+
+# A build without storaged's plugin for this type defines none, and Proxmox VE does not start if a type uses such a name.
 sub options {
-    my @optional = qw(bwlimit content create-base-path create-subdirs disable format max-protected-backups mkdir nodes
-        preallocation prune-backups server);
-
-    return { path => { fixed => 1 }, volume => { fixed => 1 }, map { $_ => { optional => 1 } } @optional };
+    return { map { $_ => { fixed => 1 } } grep { Storaged::Properties::is_added(type(), $_) } qw(path volume) };
 }
 
 sub plugindata {

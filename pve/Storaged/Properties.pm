@@ -10,29 +10,15 @@ package Storaged::Properties;
 use strict;
 use warnings;
 
-my %BOOLEAN = (type => 'boolean');
-my %STRING  = (type => 'string');
+use Storaged::AddedProperties;
 
-# By type: the properties that storaged adds.
-my %ADDED = (
-    lvm => {
-        thin              => {%BOOLEAN},
-        'thin-overcommit' => { type => 'integer', minimum => 100, maximum => 100_000 },
-        'thin-step'       => { type => 'integer', minimum => 8,   maximum => 65_536 },
-    },
-    rbd       => { 'auto-repair' => {%BOOLEAN} },
-    iscsi     => { map { $_ => {%STRING} } qw(portals username mutual-username discovery-username discovery-mutual-username) },
-    zfs       => { portals => {%STRING} },
-    glusterfs => { map { $_ => {%STRING} } qw(volume server2 transport) },
-);
-
-# The other properties of the plugin's own types belong to Proxmox VE. The plugin defines one only if no type shares it.
-my %IS_BOOLEAN = map { $_ => 1 } qw(create-base-path create-subdirs disable mkdir shared);
+# By type and name: the properties that storaged adds. The build takes them from the tables of storaged's plugins.
+my %ADDED = Storaged::AddedProperties::by_type()->%*;
 
 # The names that the base class of all types defines.
 my %in_base_class;
 
-# By type: { class => the class that the plugin derives from, is_own => that class is the plugin's }.
+# By type: the class that the plugin derives from.
 my %extended;
 
 sub registry { return PVE::Storage::Plugin->private() }
@@ -44,9 +30,9 @@ sub note_base_properties {
 }
 
 sub note_extended_type {
-    my ($type, $class, $is_own) = @_;
+    my ($type, $class) = @_;
 
-    $extended{$type} = { class => $class, is_own => $is_own };
+    $extended{$type} = $class;
     return;
 }
 
@@ -58,7 +44,7 @@ sub is_added {
 # Returns what a type declares without the plugin's additions. An error of another plugin is Proxmox VE's to report.
 sub declared {
     my ($type, $method) = @_;
-    my $class = $extended{$type} ? $extended{$type}{class} : registry()->{plugins}{$type};
+    my $class = $extended{$type} // registry()->{plugins}{$type};
     local $@ = undef;
     my $result = eval { $class->$method() };
 
@@ -84,18 +70,36 @@ sub would_share {
     return ref $exposed eq 'HASH' ? $exposed->{$name} : $exposed;
 }
 
-# Returns the schemas of the properties that the plugin wants for a type, by name.
-sub wanted_by {
-    my ($type) = @_;
-    my %wanted = %{ $ADDED{$type} // {} };
+# Returns the types of Proxmox VE that lack a property which storaged adds. A third party's type is not one of storaged's.
+sub incomplete_types {
+    my @incomplete;
 
-    if ($extended{$type}{is_own}) {
-        $wanted{$_} //= $IS_BOOLEAN{$_} ? {%BOOLEAN} : {%STRING} for keys declared($type, 'options')->%*;
+    for my $type (sort keys %ADDED) {
+        my $class = registry()->{plugins}{$type};
+        next if !$class || $class =~ /\APVE::Storage::Custom::/;
+        my %known = (declared($type, 'properties')->%*, declared($type, 'options')->%*);
+
+        push @incomplete, $type if grep { !$known{$_} } keys $ADDED{$type}->%*;
     }
-    return \%wanted;
+    return @incomplete;
 }
 
-# Decides for each wanted property of each type whether it is 'available' already, 'defined' by the plugin, or 'left out'.
+# Returns what Proxmox VE's method properties tells of an added property.
+sub schema_of {
+    my ($type, $name) = @_;
+    my %schema = ($ADDED{$type}{$name}->%*, optional => 1, description => "See storaged-$type(7).");
+
+    delete $schema{fixed};
+    return \%schema;
+}
+
+# Returns what Proxmox VE's method options tells of it.
+sub option_of {
+    my ($type, $name) = @_;
+    return { optional => 1, $ADDED{$type}{$name}{fixed} ? (fixed => 1) : () };
+}
+
+# Decides for each added property of each type whether it is 'available' already, 'defined' by the plugin, or 'left out'.
 sub plan {
     my @types = sort keys registry()->{plugins}->%*;
     my (%is_shared, %plan);
@@ -106,7 +110,7 @@ sub plan {
     for my $type (grep { $extended{$_} } @types) {
         my $own = declared($type, 'properties');
 
-        for my $name (keys wanted_by($type)->%*) {
+        for my $name (keys %{ $ADDED{$type} // {} }) {
             if ($in_base_class{$name} || $own->{$name} || ($is_shared{$name} && !is_isolated($type))) {
                 $plan{$type}{$name} = 'available';
             } elsif ($is_shared{$name} && would_share($type, $name)) {
@@ -123,18 +127,17 @@ sub plan {
 # Stands for the method properties.
 sub properties_of {
     my ($type) = @_;
-    my ($plan, $wanted) = (plan()->{$type} // {}, wanted_by($type));
-    my %defined = map { $_ => { $wanted->{$_}->%*, optional => 1, description => "See storaged-$type(7)." } }
-        grep { $plan->{$_} eq 'defined' } keys %$plan;
+    my $plan    = plan()->{$type} // {};
+    my %defined = map { $_ => schema_of($type, $_) } grep { $plan->{$_} eq 'defined' } keys %$plan;
 
-    return { %defined, %{ $extended{$type}{class}->properties() // {} } };
+    return { %defined, %{ $extended{$type}->properties() // {} } };
 }
 
 # Stands for the method options.
 sub options_of {
     my ($type) = @_;
     my $plan    = plan()->{$type} // {};
-    my %options = ((map { $_ => { optional => 1 } } keys %$plan), $extended{$type}{class}->options()->%*);
+    my %options = ((map { $_ => option_of($type, $_) } keys %$plan), $extended{$type}->options()->%*);
 
     delete @options{ grep { $plan->{$_} eq 'left out' } keys %$plan };
     return \%options;

@@ -16,6 +16,7 @@ use Storaged::MoveSwitch;
 use Storaged::Properties;
 use Storaged::Subclass;
 
+# These types are always replaced. Another type is replaced only if it lacks one of storaged's properties.
 my @BUILTIN_TYPES = qw(dir nfs cifs glusterfs iscsi lvm rbd zfs);
 
 # By type: the plugin's subclass, and the class that was there before.
@@ -40,12 +41,12 @@ sub name_of_subclass {
 }
 
 sub build_subclass {
-    my ($type, $original, $is_own) = @_;
+    my ($type, $original, $is_served) = @_;
     my $parent = $type eq 'lvm' ? Storaged::Lvm::derive_from($original) : $original;
 
-    $subclasses{$type} = Storaged::Subclass::build(name_of_subclass($type, $original), $type, $parent);
+    $subclasses{$type} = Storaged::Subclass::build(name_of_subclass($type, $original), $type, $parent, $is_served);
     $originals{$type}  = $original;
-    Storaged::Properties::note_extended_type($type, $parent, $is_own);
+    Storaged::Properties::note_extended_type($type, $parent);
     return;
 }
 
@@ -60,14 +61,16 @@ sub install {
     my @missing = grep { !$types->{$_} } sort keys %own;
     my @new     = grep { $types->{$_} && !$subclasses{$_} } @BUILTIN_TYPES;
 
-    build_subclass($_, $types->{$_}, 0) for @new;
-    build_subclass($_, $own{$_},     1) for grep { !$subclasses{$_} } @missing;
+    build_subclass($_, $types->{$_}, $_ ne 'zfs') for @new; # guests on zfs never wait for storaged
+    build_subclass($_, $own{$_}, 1) for grep { !$subclasses{$_} } @missing;
+    my @extended = grep { !$own{$_} && !$subclasses{$_} } Storaged::Properties::incomplete_types();
+    build_subclass($_, $types->{$_}, 0) for @extended;
 
     for my $type (@missing) {
         PVE::Storage::Plugin->can('register')->($own{$type});
         push @PVE::Storage::Plugin::SHARED_STORAGE, $type if !grep { $_ eq $type } @PVE::Storage::Plugin::SHARED_STORAGE;
     }
-    $types->{$_} = $subclasses{$_} for @new, @missing;
+    $types->{$_} = $subclasses{$_} for @new, @extended, @missing;
     return;
 }
 

@@ -129,10 +129,10 @@ sub add_property_methods {
     return;
 }
 
-# Defines $class as a subclass of $builtin, and returns it.
+# Defines $class as a subclass of $builtin, and returns it. Unless storaged serves the type, it only adds properties.
 sub build {
-    my ($class, $type, $builtin) = @_;
-    my %methods = $type eq 'zfs' ? () : volume_methods($builtin); # guests on zfs never wait for storaged
+    my ($class, $type, $builtin, $is_served) = @_;
+    my %methods = $is_served ? volume_methods($builtin) : ();
 
     %methods = (%methods, rbd_methods($builtin)) if $type eq 'rbd';
     add_property_methods(\%methods, $type, $builtin);

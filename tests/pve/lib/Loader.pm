@@ -84,4 +84,21 @@ sub load {
     return { options => initialize($release->{base}), classes => $registry->{plugins} };
 }
 
+# Reads and writes storage.cfg after load(). Like Proxmox VE, it drops the types and properties that it does not know.
+sub rewrite {
+    my ($text) = @_;
+    my $sections = PVE::Storage::Plugin->parse_config('storage.cfg', $text)->{ids};
+    my $written  = '';
+
+    for my $id (sort keys %$sections) {
+        my $section = $sections->{$id};
+        my $class   = $registry->{plugins}{ $section->{type} } or next;
+        my $options = $class->options();
+        my @lines   = map { "\t$_ $section->{$_}\n" } grep { $options->{$_} } sort keys %$section;
+
+        $written .= join '', "$section->{type}: $id\n", @lines, "\n";
+    }
+    return $written;
+}
+
 1;
