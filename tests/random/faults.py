@@ -39,6 +39,10 @@ def is_off(w, step):
     return not is_on(w, step)
 
 
+def can_run_guests(w, step):
+    return w.node_of(step) in w.site.hosts
+
+
 def is_new(w, step):
     return step.verb not in faults_of_victim(w, step)
 
@@ -152,7 +156,7 @@ def dead_mount(w, step, hold):
             "{ sleep infinity & echo $! > /run/dead-mount.pid; }", shown=f"# {folder} hangs")
 
 
-@fault(quiet, on_files, weight=0.3)
+@fault(quiet, on_files, can_run_guests, weight=0.3)
 def stall(w, step, hold):
     """The storage answers late on one node. A start that begins meanwhile must wait for it."""
     @contextlib.contextmanager
