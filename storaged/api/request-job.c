@@ -16,6 +16,15 @@ static void release_request(void *request)
         (void) request_unref(request);
 }
 
+/* Passes the job's reply on, unless the job's function has answered the request itself. */
+static void on_job_reply(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        AUTO(request_unrefp) Request *r = request;
+
+        if (!r->is_done)
+                request_on_reply(r, reply, err);
+}
+
 static const char *get_job_id(const Request *r)
 {
         const char *id = r->route->job.id;
@@ -37,5 +46,6 @@ void request_begin_job(Request *r)
                                .data = request_ref(r),
                                .free_data = release_request };
 
-        job_begin(r->core, &spec, request_on_reply, r);
+        /* The reply has a reference of its own, because it comes before or after the job has freed its data. */
+        job_begin(r->core, &spec, on_job_reply, request_ref(r));
 }

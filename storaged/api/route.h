@@ -28,12 +28,22 @@ enum {
 
 struct Job;
 
-/* Answers a request in a job, which may wait. The request lives as long as the job, so nothing has to be copied. */
+/*
+ * Answers a request in a job, which may wait. The request and its parameters live as long as the job, so nothing has to
+ * be copied. The job continues if the client disconnects; request_header() then returns NULL.
+ */
 typedef struct RouteJob {
         const char *name; /* as in JobSpec */
-        /* The job's object: a fixed text, or "{NAME}" for the value of that parameter. NULL: this node's name. */
+        /*
+         * The job's object: a fixed text, or "{NAME}" for the value of that parameter ("" if it is absent). NULL: this
+         * node's name. `run` can set a computed name or id with job_rename().
+         */
         const char *id;
-        /* *ret or the error is the answer, unless the function has called job_become_task(). */
+        /*
+         * *ret, the text of job_get_text() or the error is the answer, unless the function has answered earlier. It
+         * does so with job_become_task(), or with a request_reply*() function if the answer has a total or is not JSON.
+         * It must not pass the request to code that answers it later.
+         */
         int (*run)(struct Job *j, Request *r, json_object **ret, struct storaged_error *err);
 } RouteJob;
 

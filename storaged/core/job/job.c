@@ -28,9 +28,10 @@ typedef struct Two Two;
 struct Job {
         LIST_ENTRY(Job) entry; /* links the job into Core.jobs, unless it is a part of job_both() */
         Core *core;
-        Job *whole; /* for a part that job_both() has started: its parent job; else NULL */
-        Two *two;   /* the pair to which this part of job_both() belongs */
-        char *name; /* what the job does and what it works on, such as "add c2" */
+        Job *whole;      /* for a part that job_both() has started: its parent job; else NULL */
+        Two *two;        /* the pair to which this part of job_both() belongs */
+        char *name;      /* what the job does and what it works on, such as "add c2" */
+        char *type, *id; /* the two parts of `name` */
         Fiber *fiber;
         JobSpec spec; /* except for `lock`, the spec's strings may be gone after job_begin() */
         job_part part;
@@ -308,10 +309,36 @@ StrBuf *job_get_text(Job *j)
         return &j->text;
 }
 
+void job_rename(Job *j, const char *name, const char *id)
+{
+        AUTO(freep) char *old_type = j->type, *old_id = j->id, *old_name = j->name;
+
+        assert(!j->task && !j->whole);
+        j->type = xstrdup(name ?: old_type);
+        j->id = xstrdup(id ?: old_id);
+        j->name = xasprintf("%s%s%s", j->type, str_eq(j->id, "") ? "" : " ", j->id);
+}
+
+static void job_free(Job *j)
+{
+        json_object_put(j->result);
+        strbuf_deinit(&j->text);
+        free(j->type);
+        free(j->id);
+        free(j->name);
+        free(j);
+}
+
+int job_hold_lock(Job *j, const char *name, uint64_t wait_usec, struct storaged_error *err)
+{
+        assert(!j->lock && !j->whole);
+        return job_lock(j, name, false, wait_usec, &j->lock, err);
+}
+
 static void job_run(void *userdata)
 {
         Job *j = userdata;
-        int r = j->spec.lock ? job_lock(j, j->spec.lock, false, j->spec.lock_wait_usec, &j->lock, &j->err) : 0;
+        int r = j->spec.lock ? job_hold_lock(j, j->spec.lock, j->spec.lock_wait_usec, &j->err) : 0;
 
         if (r >= 0)
                 r = j->spec.run(j, j->spec.data, &j->result, &j->err);
@@ -343,10 +370,7 @@ static void job_ended(void *userdata)
                 task_finish(j->task, err);
         }
         job_answer(j, j->result, err);
-        json_object_put(j->result);
-        strbuf_deinit(&j->text);
-        free(j->name);
-        free(j);
+        job_free(j);
 }
 
 static void job_stop(void *userdata)
@@ -357,10 +381,19 @@ static void job_stop(void *userdata)
         fiber_wake(j->fiber);
 }
 
-static int check_limits(const Core *c, const JobSpec *spec, struct storaged_error *err)
+static int check_not_stopping(const Job *j, struct storaged_error *err)
 {
-        if (c->is_stopping)
-                return error_set(err, -ECANCELED, "%s %s: storaged is stopping", spec->name, spec->id);
+        if (j->core->is_stopping)
+                return error_set(err, -ECANCELED, "%s %s: storaged is stopping", j->type, j->id);
+        return 0;
+}
+
+static int check_limits(const Job *j, struct storaged_error *err)
+{
+        const JobSpec *spec = &j->spec;
+        const Core *c = j->core;
+
+        TRY(check_not_stopping(j, err));
         if (c->n_jobs >= JOBS_MAX && !spec->is_vital)
                 return error_set(err, -EAGAIN, "%s %s: node '%s' has reached its limit of %u jobs: try again later",
                                  spec->name, spec->id, c->node, c->n_jobs);
@@ -373,7 +406,6 @@ static int job_init(Job *j, struct storaged_error *err)
         Core *c = j->core;
         int r;
 
-        j->name = xasprintf("%s%s%s", spec->name, str_eq(spec->id, "") ? "" : " ", spec->id);
         r = fiber_new(&j->fiber, c->event, job_run, job_ended, j);
         if (r < 0)
                 return error_set(err, r, "%s %s: out of memory", spec->name, spec->id);
@@ -383,11 +415,9 @@ static int job_init(Job *j, struct storaged_error *err)
         return 0;
 }
 
-static int job_open_task(Job *j, struct storaged_error *err)
+static int job_open_task(Job *j, const TaskSpec *spec, struct storaged_error *err)
 {
-        const JobSpec *spec = &j->spec;
-
-        TRY(task_new(j->core->tasks, spec->name, spec->id, spec->user ? spec->user : "root@pam", &j->task, err));
+        TRY(task_new(j->core->tasks, j->type, j->id, spec->user, &j->task, err));
         if (spec->storage)
                 task_set_storage(j->task, spec->storage, spec->volname);
         task_set_step(j->task, j->step);
@@ -395,30 +425,39 @@ static int job_open_task(Job *j, struct storaged_error *err)
         return 0;
 }
 
-int job_become_task(Job *j, const char *user, struct storaged_error *err)
+static void job_answer_upid(Job *j)
 {
-        AUTO_JSON *upid = NULL;
+        AUTO_JSON *upid = json_object_new_string(task_get_upid(j->task));
 
-        assert(!j->task && !j->whole);
-        j->spec.user = user;
-        TRY(job_open_task(j, err));
-        upid = json_object_new_string(task_get_upid(j->task));
         job_answer(j, upid, NULL);
+}
+
+int job_become_task(Job *j, const TaskSpec *spec, struct storaged_error *err)
+{
+        assert(!j->task && !j->whole && j->text.len == 0 && spec->user);
+        TRY(check_not_stopping(j, err));
+        TRY(job_open_task(j, spec, err));
+        if (j->is_undoing)
+                task_set_unstoppable(j->task);
+        if (!spec->is_sync)
+                job_answer_upid(j);
         return 0;
 }
 
 static int job_start(Job *j, struct storaged_error *err)
 {
-        TRY(check_limits(j->core, &j->spec, err));
-        if (j->spec.has_task)
-                TRY(job_open_task(j, err));
+        const JobSpec *spec = &j->spec;
+
+        job_rename(j, spec->name, spec->id);
+        TRY(check_limits(j, err));
+        if (spec->has_task)
+                TRY(job_open_task(j, &(TaskSpec) { spec->user ?: "root@pam", spec->storage, spec->volname }, err));
         return job_init(j, err);
 }
 
 void job_begin(Core *c, const JobSpec *spec, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *upid = NULL;
         Job *j = xcalloc(1, sizeof(*j));
 
         *j = (Job) { .core = c, .spec = *spec, .fn = fn, .userdata = userdata, .err = STORAGED_ERROR_INIT };
@@ -428,14 +467,11 @@ void job_begin(Core *c, const JobSpec *spec, reply_fn fn, void *userdata)
                 if (spec->free_data)
                         spec->free_data(spec->data);
                 fn(userdata, NULL, &err);
-                free(j->name);
-                free(j);
+                job_free(j);
                 return;
         }
-        if (j->task && !spec->is_sync) {
-                upid = json_object_new_string(task_get_upid(j->task));
-                job_answer(j, upid, NULL);
-        }
+        if (j->task && !spec->is_sync)
+                job_answer_upid(j);
 }
 
 void jobs_end(Core *c)

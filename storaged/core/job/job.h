@@ -61,13 +61,23 @@ json_object *jobs_to_json(const Core *c);
 
 /* --- functions that never suspend the job */
 
+typedef struct TaskSpec {
+        const char *user;              /* the task's owner; required */
+        const char *storage, *volname; /* the storage or volume that the task works on; else NULL */
+        bool is_sync;                  /* the job replies with its result at the end, instead of the UPID now */
+} TaskSpec;
+
 /*
- * Turns the running job into a background operation with a log (a task) that `user` owns, and replies with the task's
- * id (UPID). If the job fails before this call, the error is sent as its reply instead.
- *
- * The task gets the name and id of the JobSpec, so these strings must still be valid, as they are in a RouteJob.
+ * Turns the running job into a background operation with a log (a task), and replies with the task's id (UPID). The
+ * job's name and id become the task's type and id. An error before this call is the job's reply, and leaves no task. An
+ * error after it ends the task. The strings are copied.
  */
-int job_become_task(Job *j, const char *user, struct storaged_error *err);
+int job_become_task(Job *j, const TaskSpec *spec, struct storaged_error *err);
+/*
+ * Replaces the job's name and id (see JobSpec) with copies of these. NULL keeps the present one. Call this before
+ * job_become_task(), and before taking a lock, which shows them as its reason.
+ */
+void job_rename(Job *j, const char *name, const char *id);
 Core *job_get_core(const Job *j);
 const char *job_get_name(const Job *j);  /* what the job does and what it works on, such as "add c2" */
 const char *job_get_upid(const Job *j);  /* NULL without a task */
@@ -112,6 +122,11 @@ void job_wake(sd_event_source *timer);
 /* Takes a cluster lock, or with `is_local` a lock of this node. Release the lock with cluster_lock_release(). */
 int job_lock(Job *j, const char *name, bool is_local, uint64_t wait_usec, ClusterLock **ret,
              struct storaged_error *err);
+/*
+ * Takes a cluster lock for the rest of the job, as JobSpec.lock does, and makes it the result of job_get_lock(). A job
+ * has at most one such lock. Call job_become_task() first, so that the client need not wait for the lock.
+ */
+int job_hold_lock(Job *j, const char *name, uint64_t wait_usec, struct storaged_error *err);
 /*
  * Calls `run`, which may block on the cluster directory. If that is a file system that can hang, the call is made in
  * the I/O thread. `run` may use only `data` and the core's paths.

@@ -13,31 +13,35 @@
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
-static void call(Request *r, void (*fn)(Core *c, json_object *request, reply_fn reply, void *userdata))
+/* Returns a new request in the form that drain.h describes. */
+static json_object *make_request(const Request *r)
 {
-        AUTO_JSON *request = params_to_args(&r->params, r->route->params);
+        json_object *request = json_checked(params_to_args(&r->params, r->route->params));
 
-        if (!request) {
-                request_fail(r, -ENOMEM, NULL);
-                return;
-        }
         JSON_SET(request, J_STRING("storage", request_get(r, "storage")), J_STRING("user", r->user));
-        fn(r->core, request, request_on_reply, r);
+        return request;
 }
 
-static void show(Request *r)
+static int run_show(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        call(r, drain_show);
+        AUTO_JSON *request = make_request(r);
+
+        return job_drain_show(j, request, ret, err);
 }
 
-static void begin(Request *r)
+static int run_drain(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        call(r, drain_begin);
+        AUTO_JSON *request = make_request(r);
+
+        return job_drain_run(j, request, ret, err);
 }
 
-static void undo(Request *r)
+static int run_undo(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        call(r, drain_undo);
+        AUTO_JSON *request = make_request(r);
+
+        (void) ret;
+        return job_drain_undo(j, request, err);
 }
 
 /* Requires the privilege on the storage and on each target, because their ACLs may take away what /storage grants. */
@@ -88,10 +92,12 @@ static const ParamSpec begin_params[] = {
 
 const Route drain_routes[] = {
         { "GET", PATH, show_params, .permission = ADMIN,
-          .description = "State of a drain, and its plan for the given or recorded targets.", .handler = show },
+          .description = "State of a drain, and its plan for the given or recorded targets.",
+          .job = { "plan", "{storage}", run_show } },
         { "POST", PATH, begin_params, .permission = ADMIN,
-          .description = "Moves all volumes to other storages, then disables the storage.", .handler = begin },
+          .description = "Moves all volumes to other storages, then disables the storage.",
+          .job = { "drain", "{storage}", run_drain } },
         { "DELETE", PATH, .permission = ADMIN, .description = "Stops a drain, and enables the storage.",
-          .handler = undo },
+          .job = { "undrain", "{storage}", run_undo } },
         { 0 },
 };

@@ -15,13 +15,32 @@
 #include "modules/drain/parts.h"
 #include "wire/json-literal.h"
 
-static void drain_free(void *data)
+static Drain *drain_free(Drain *d)
 {
-        Drain *d = data;
-
+        if (!d)
+                return NULL;
         (void) limit_free(d->limit);
         drain_record_deinit(&d->record);
         free(d);
+        return NULL;
+}
+
+DEFINE_CLEANUP(Drain *, drain_free)
+
+/* Reads a request or a stored record, and checks that its storage exists. */
+static int drain_new(Drain **ret, const Core *c, json_object *request, struct storaged_error *err)
+{
+        AUTO(drain_freep) Drain *d = xcalloc(1, sizeof(*d));
+        int r = drain_record_from_json(request, &d->record);
+
+        if (r < 0)
+                return error_set(err, r, "can't read the request for a drain: %s", strerror(-r));
+        if (!config_find(c->config, d->record.storage))
+                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", d->record.storage);
+        d->failure = (struct storaged_error) STORAGED_ERROR_INIT;
+        d->storage = d->record.storage;
+        *ret = TAKE(d);
+        return 0;
 }
 
 static void log_blocked(const Job *j, const DrainPlan *plan)
@@ -218,12 +237,19 @@ static int check_plan(const Job *j, const Drain *d, const DrainPlan *plan, struc
         return 0;
 }
 
-static int begin_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int become_task(Job *j, const Drain *d, struct storaged_error *err)
+{
+        return job_become_task(j, &(TaskSpec) { .user = d->record.user, .storage = d->storage }, err);
+}
+
+int job_drain_run(Job *j, json_object *request, json_object **ret, struct storaged_error *err)
 {
         AUTO(drain_record_deinit) DrainRecord previous = { 0 };
         AUTO(drain_plan_deinit) DrainPlan plan = { 0 };
-        Drain *d = data;
+        AUTO(drain_freep) Drain *d = NULL;
 
+        TRY(drain_new(&d, job_get_core(j), request, err));
+        TRY(become_task(j, d, err));
         TRY(node_check_quorum(job_get_core(j), NULL, err));
         TRY(open_limit(j, d, err));
         TRY(drain_read(j, d->storage, &previous, err));
@@ -244,13 +270,17 @@ static int begin_run(Job *j, void *data, json_object **ret, struct storaged_erro
         return run_drain(j, d, &plan, ret, err);
 }
 
-static int resume_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int resume_run(Job *j, void *record, json_object **ret, struct storaged_error *err)
 {
         AUTO(drain_plan_deinit) DrainPlan plan = { 0 };
-        Drain *d = data;
-        AUTO(freep) char *previous = TAKE(d->record.upid);
-        int r = open_limit(j, d, err);
+        AUTO(drain_freep) Drain *d = NULL;
+        AUTO(freep) char *previous = NULL;
+        int r;
 
+        TRY(drain_new(&d, job_get_core(j), record, err));
+        TRY(become_task(j, d, err));
+        previous = TAKE(d->record.upid);
+        r = open_limit(j, d, err);
         job_log(j, "resuming the drain of task %s", previous);
         TRY(r);
         /* Keep trying to make this task the drain's owner, because there may be no quorum yet after a reboot. */
@@ -272,15 +302,16 @@ static void adopt_options(DrainRecord *request, DrainRecord *record)
                 request->drops_snapshots = record->drops_snapshots;
 }
 
-static int show_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_drain_show(Job *j, json_object *request, json_object **ret, struct storaged_error *err)
 {
         AUTO(drain_record_deinit) DrainRecord record = { 0 };
         AUTO(drain_plan_deinit) DrainPlan plan = { 0 };
         AUTO_JSON *shown = json_empty_object(), *stored = NULL;
-        Drain *d = data;
+        AUTO(drain_freep) Drain *d = NULL;
         const StorageConfig *s;
         bool is_disabled;
 
+        TRY(drain_new(&d, job_get_core(j), request, err));
         TRY(drain_read(j, d->storage, &record, err));
         s = config_find(job_get_core(j)->config, d->storage);
         is_disabled = s && s->is_disabled;
@@ -301,13 +332,13 @@ static int show_run(Job *j, void *data, json_object **ret, struct storaged_error
         return 0;
 }
 
-static int undo_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_drain_undo(Job *j, json_object *request, struct storaged_error *err)
 {
         AUTO(drain_record_deinit) DrainRecord record = { 0 };
-        const Drain *d = data;
+        AUTO(drain_freep) Drain *d = NULL;
         int r;
 
-        (void) ret;
+        TRY(drain_new(&d, job_get_core(j), request, err));
         TRY(node_check_quorum(job_get_core(j), NULL, err));
         r = drain_read(j, d->storage, &record, err);
         if (r < 0 && r != -EBADMSG)
@@ -317,49 +348,27 @@ static int undo_run(Job *j, void *data, json_object **ret, struct storaged_error
         return drain_reopen(j, d, err);
 }
 
-static void begin_job(Core *c, JobSpec *spec, json_object *request, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Drain *d = xcalloc(1, sizeof(*d));
-        int r = drain_record_from_json(request, &d->record);
-
-        if (r < 0)
-                (void) error_set(&err, r, "can't read the request for a drain: %s", strerror(-r));
-        else if (!config_find(c->config, d->record.storage))
-                r = error_set_param(&err, -ENOENT, "storage", "storage '%s' does not exist", d->record.storage);
-        if (r < 0) {
-                drain_free(d);
-                fn(userdata, NULL, &err);
-                return;
-        }
-        d->failure = (struct storaged_error) STORAGED_ERROR_INIT;
-        spec->id = spec->storage = d->storage = d->record.storage;
-        spec->user = d->record.user;
-        spec->data = d;
-        spec->free_data = drain_free;
-        job_begin(c, spec, fn, userdata);
-}
-
-void drain_show(Core *c, json_object *request, reply_fn fn, void *userdata)
-{
-        begin_job(c, &(JobSpec) { .name = "plan", .run = show_run }, request, fn, userdata);
-}
-
-void drain_begin(Core *c, json_object *request, reply_fn fn, void *userdata)
-{
-        begin_job(c, &(JobSpec) { .name = "drain", .has_task = true, .run = begin_run }, request, fn, userdata);
-}
-
-void drain_undo(Core *c, json_object *request, reply_fn fn, void *userdata)
-{
-        begin_job(c, &(JobSpec) { .name = "undrain", .run = undo_run }, request, fn, userdata);
-}
-
 static void log_failure(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         (void) userdata, (void) reply;
         if (err && err->code != -ECANCELED)
                 log_warning("can't resume a drain: %s", err->text);
+}
+
+static void put_record(void *record)
+{
+        json_object_put(record);
+}
+
+static void begin_resuming(Core *c, const RecordEntry *stored)
+{
+        const JobSpec spec = { .name = "drain",
+                               .id = json_get_string(stored->data, "storage"),
+                               .run = resume_run,
+                               .data = json_object_get(stored->data),
+                               .free_data = put_record };
+
+        job_begin(c, &spec, log_failure, NULL);
 }
 
 static int resume_all(Job *j, void *data, struct storaged_error *err)
@@ -375,8 +384,7 @@ static int resume_all(Job *j, void *data, struct storaged_error *err)
                 if (drain_record_from_json(list.items[i].data, &record) < 0 || !str_eq(record.node, c->node))
                         continue;
                 if (record.state == DRAIN_RUNNING && !is_running(j, &record))
-                        begin_job(c, &(JobSpec) { .name = "drain", .has_task = true, .run = resume_run },
-                                  list.items[i].data, log_failure, NULL);
+                        begin_resuming(c, &list.items[i]);
         }
         return r;
 }
