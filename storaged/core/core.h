@@ -30,7 +30,6 @@ typedef struct Job Job;
 typedef struct Links Links;
 typedef struct Membership Membership;
 typedef struct Recovery Recovery;
-struct VolumeRecords;
 typedef struct Offload Offload;
 typedef struct Gather Gather;
 typedef struct Proofs Proofs;
@@ -43,29 +42,6 @@ typedef struct OpLock OpLock;
 typedef struct VolumeJob VolumeJob;
 typedef struct Watch Watch;
 typedef struct WorkerPool WorkerPool;
-
-/*
- * Events for modules that the reporting one does not include. core/daemon.c connects them. They may be called at any
- * time, also while the daemon starts.
- */
-typedef struct CoreEvents {
-        void (*job_waited)(Core *c);      /* a job has waited, and everything may have changed meanwhile */
-        void (*config_changed)(Core *c);  /* a new storage.cfg is in force */
-        void (*cluster_answers)(Core *c); /* the cluster file system, for the first time since the start */
-        void (*members_changed)(Core *c); /* a node joined, left, or can be reached again */
-        /* A storage's status offers a repair. */
-        void (*repair_offered)(Core *c, const StorageConfig *s, const char *codes);
-        /* Whether the user may change the bwlimit of that storage, or (NULL) of datacenter.cfg. */
-        bool (*may_change_limit)(Core *c, const char *user, const char *storage);
-        /* Takes over a change of a volume, asks whether a guest needs the volume, and lets it proceed or ends it. */
-        void (*check_in_use)(VolumeJob *j);
-        /* A definition is about to change, which the first may refuse; the second follows in any case. May be NULL. */
-        int (*defining)(Job *j, Defining *d, struct storaged_error *err);
-        void (*defined)(Job *j, Defining *d, bool is_written);
-        /* These are only for monitoring, and may be NULL. */
-        void (*status_known)(Core *c, const char *storage);    /* after each refresh, and when the state changes */
-        void (*luns_changed)(Core *c, json_object *inventory); /* a new inventory; NULL: the last one is outdated */
-} CoreEvents;
 
 struct Core {
         Paths paths;
@@ -101,12 +77,11 @@ struct Core {
         Gather *gather;                                          /* core/nodes/gather.h */
         json_object *first_seen;                                 /* wire/first-seen.h */
         OpLock *holds;                                           /* core/volume/operation-lock.c */
-        json_object *node_records; /* each node's fence_node_record_kind, as modules/fencing read it last */
-        void (*on_ticket)(Core *c, const struct VolumeRecords *v); /* with `recovery`: one was read or written */
-        Recovery *recovery;                                        /* core/volume/migrate.h */
-        unsigned gone_after_s, node_grace_s;                       /* DaemonOptions */
-        unsigned stall_wait_s;                                     /* likewise */
-        uint32_t *containers; /* the ids of all containers in the cluster directory */
+        json_object *node_records;           /* each node's fence_node_record_kind, as modules/fencing read it last */
+        Recovery *recovery;                  /* core/volume/migrate.h */
+        unsigned gone_after_s, node_grace_s; /* DaemonOptions */
+        unsigned stall_wait_s;               /* likewise */
+        uint32_t *containers;                /* the ids of all containers in the cluster directory */
         size_t n_containers;
         struct {
                 char digest[DIGEST_SHA1_HEX]; /* of the storage.cfg for which an update was begun */
@@ -117,7 +92,6 @@ struct Core {
         bool is_passive;     /* storages, tasks and locks are NULL */
         int root_lock;       /* only one storaged may run for each root directory */
         uint64_t start_usec; /* CLOCK_REALTIME */
-        const CoreEvents *events;
         max_align_t module_states[MODULE_STATES_SIZE / sizeof(max_align_t)]; /* core/module.h */
 };
 

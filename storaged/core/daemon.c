@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Starts and stops the modules of the daemon, connects them, and watches storage.cfg. A worker (`storaged-worker
+ * Starts and stops the modules of the daemon, and watches storage.cfg. A worker (`storaged-worker
  * --describe`) asks each plugin for its description, so that the daemon never runs a plugin's code.
  */
 #include "core/daemon.h"
@@ -30,7 +30,6 @@
 #include "core/config/config-file.h"
 #include "core/config/foreign.h"
 #include "core/config/options.h"
-#include "core/config/traits.h"
 #include "core/job/aside.h"
 #include "core/job/background-task.h"
 #include "core/job/job.h"
@@ -42,20 +41,15 @@
 #include "core/nodes/releases.h"
 #include "core/nodes/running.h"
 #include "core/nodes/stream.h"
-#include "core/storage/definition.h"
 #include "core/storage/group.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
 #include "core/storage/storage-aliases.h"
-#include "core/volume/held.h"
 #include "core/volume/operation-lock.h"
 #include "core/volume/lock.h"
-#include "core/volume/managed.h"
 #include "core/volume/migrate.h"
 #include "core/volume/removal.h"
 #include "core/volume/renamed-node.h"
-#include "core/volume/unleased.h"
-#include "core/volume/volume-job.h"
 #include "core/volume/wipe-leftovers.h"
 #include "host/worker.h"
 #include "wire/json.h"
@@ -346,7 +340,7 @@ static int make_directories(Core *c, struct storaged_error *err)
 
 /*
  * Checks whether the cluster file system answers. If it does not, the daemon starts without storages, and
- * on_cluster_answers() completes the start later.
+ * daemon_on_cluster_answered() completes the start later.
  */
 static void probe_cluster_directory(Core *c)
 {
@@ -363,7 +357,7 @@ static void probe_cluster_directory(Core *c)
                           fs_strerror(r));
 }
 
-static void on_cluster_answers(Core *c)
+void daemon_on_cluster_answered(Core *c)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
@@ -375,118 +369,6 @@ static void on_cluster_answers(Core *c)
         background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_FILE });
         background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_READY });
 }
-
-static void on_config_changed(Core *c)
-{
-        if (c->storages)
-                storage_table_sync(c->storages);
-        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_CONFIG });
-}
-
-/* ASan builds replace the configuration after each wait of a job, so that any use of the old one is reported. */
-static void on_job_waited(Core *c)
-{
-#if defined(__SANITIZE_ADDRESS__)
-        if (!c->config || !c->schema)
-                return;
-        if (c->is_stopping || guard_covers(c->paths.config))
-                return;
-        c->config->digest[0] = '\0';
-        (void) config_reload(c, NULL);
-#else
-        (void) c;
-#endif
-}
-
-static void on_members_changed(Core *c)
-{
-        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_MEMBERS });
-}
-
-static void on_status_known(Core *c, const char *storage)
-{
-        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_STATUS, .storage = storage });
-}
-
-static void on_luns_changed(Core *c, json_object *inventory)
-{
-        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_LUNS, .inventory = inventory });
-}
-
-static int check_change(Job *j, const StorageConfig *next, struct storaged_error *err)
-{
-        TRY(job_held_check_new_place(j, next, err));
-        return MODULES_CHECK(check_storage_change, j, next, err);
-}
-
-static int on_defining(Job *j, Defining *d, struct storaged_error *err)
-{
-        TRY(MODULES_CHECK(check_definition, j, d, err));
-        /*
-         * Before a storage is removed, record its aliases (other storage ids for the same data), so that the leases of
-         * its volumes can still be found.
-         */
-        if (!d->storage)
-                TRY(job_storage_aliases_update(j, d->id, err));
-        if (d->storage && !d->is_forced) {
-                if (d->is_new)
-                        TRY(job_held_check_new_id(j, d->storage, err));
-                else
-                        TRY(check_change(j, d->storage, err));
-        }
-        return MODULES_CHECK(before_definition, j, d, err);
-}
-
-/*
- * Completes a change of a storage's definition, and takes leases for its active volumes, which record that this node
- * uses them. A storage that Proxmox VE uses without asking storaged gets no leases, because Proxmox VE's own code would
- * never release them.
- */
-static void on_defined(Job *j, Defining *d, bool is_written)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-
-        MODULES_NOTIFY(after_definition, j, d, is_written);
-        if (!is_written)
-                return;
-        (void) job_storage_aliases_update(j, d->id, &ignored);
-        if (storage_get_volume_group(d->storage) &&
-            (!pve_is_host(job_get_core(j)) || job_managed_get(j, d->id, &ignored) > 0))
-                unleased_adopt(j, d);
-}
-
-static bool may_change_limit(Core *c, const char *user, const char *storage)
-{
-        return storage ? access_may(c, user, PRIV_DATASTORE_ALLOCATE, "/storage", storage)
-                       : access_may(c, user, PRIV_SYS_MODIFY, "/", NULL);
-}
-
-static void check_in_use(VolumeJob *j)
-{
-        if (MODULE_HOOK(check_in_use))
-                MODULE_HOOK(check_in_use)(j);
-        else
-                volume_job_proceed(j);
-}
-
-static void on_repair_offered(Core *c, const StorageConfig *s, const char *codes)
-{
-        MODULES_NOTIFY(repair_offered, c, s, codes);
-}
-
-static const CoreEvents events = {
-        .may_change_limit = may_change_limit,
-        .check_in_use = check_in_use,
-        .job_waited = on_job_waited,
-        .config_changed = on_config_changed,
-        .cluster_answers = on_cluster_answers,
-        .members_changed = on_members_changed,
-        .repair_offered = on_repair_offered,
-        .status_known = on_status_known,
-        .defining = on_defining,
-        .defined = on_defined,
-        .luns_changed = on_luns_changed,
-};
 
 static int take_root(Core *c, struct storaged_error *err)
 {
@@ -584,7 +466,6 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         AUTO(daemon_freep) Core *c = xcalloc(1, sizeof(*c));
         int r;
 
-        c->events = &events;
         c->event = sd_event_ref(event);
         c->is_passive = o->is_passive;
         c->background_tasks = o->is_passive ? NULL : modules_get_background_tasks();

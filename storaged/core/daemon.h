@@ -32,6 +32,8 @@ int daemon_new(Core **ret, const DaemonOptions *options, sd_event *event, struct
 Core *daemon_free(Core *c);
 DEFINE_CLEANUP(Core *, daemon_free)
 
+/* Completes the start of a daemon whose cluster file system did not answer then, or has only now been started. */
+void daemon_on_cluster_answered(Core *c);
 /*
  * Reads shared files again if they have changed. It checks their times first, so it is cheap enough for every request.
  */

@@ -4,6 +4,9 @@
  * Hooks by which lower layers call into a module whose headers they must not include. The callers are the core, the
  * API, and lower-level modules. A module sets the hooks that it needs in its descriptor. core/module.h has the macros
  * that call them.
+ *
+ * This is the only way to call upward. A lower part of the core reaches a higher one in the same way, through the hooks
+ * in core/core-module.c, which run before those of the modules.
  */
 #include "core/core.h"
 
@@ -12,8 +15,20 @@ struct ProofQuestion;
 struct Request;
 struct UserConfig;
 struct VolumeCall;
+struct VolumeRecords;
 
 typedef struct ModuleHooks {
+        /* --- events of the core; they also come while the daemon starts */
+
+        /* Runs after each wait of a job, during which anything may have changed. */
+        void (*job_waited)(Core *c);
+        /* Runs when a new storage.cfg is in force. */
+        void (*config_changed)(Core *c);
+        /* Runs when a cluster file system that did not answer at the daemon's start answers for the first time. */
+        void (*cluster_answered)(Core *c);
+        /* Runs when the records of a volume with a migration ticket have been read or written. */
+        void (*ticket_seen)(Core *c, const struct VolumeRecords *v);
+
         /* --- hooks for the daemon's request handling and shutdown */
 
         /* Rereads the module's shared files if they have changed. Runs before each request, so it must be cheap. */
@@ -29,6 +44,8 @@ typedef struct ModuleHooks {
 
         /* Checks a storage's new definition or its removal, and may refuse it. The hook must change nothing. */
         int (*check_definition)(Job *j, const Defining *d, struct storaged_error *err);
+        /* May refuse a new storage, unless the change is forced. */
+        int (*check_new_storage)(Job *j, const StorageConfig *s, struct storaged_error *err);
         /* May refuse a change of an existing storage, unless the change is forced. */
         int (*check_storage_change)(Job *j, const StorageConfig *next, struct storaged_error *err);
         /* Prepares for the write of storage.cfg, and may still refuse it. */
@@ -38,6 +55,8 @@ typedef struct ModuleHooks {
          * runs.
          */
         void (*after_definition)(Job *j, Defining *d, bool is_written);
+        /* Runs last, and only if storage.cfg was written. The storage's aliases have been updated by then. */
+        void (*definition_written)(Job *j, Defining *d);
 
         /* --- hooks for operations on storages and volumes */
 

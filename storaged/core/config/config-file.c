@@ -27,6 +27,7 @@
 #include "core/config/schema.h"
 #include "core/job/aside.h"
 #include "core/job/background-task.h"
+#include "core/module.h"
 
 #define CONFIG_SIZE_MAX (16u << 20)
 #define CONFIG_MODE 0640
@@ -87,7 +88,7 @@ static int reading_take(Core *c, const Reading *x, struct storaged_error *err)
         for (size_t i = 0; i < c->config->n_warnings; i++)
                 (void) ignored_add(&ignored, c->config->warnings[i].line, "%s", c->config->warnings[i].text);
         ignored_report("storage.cfg", &ignored);
-        c->events->config_changed(c);
+        MODULES_NOTIFY(config_changed, c);
         return 0;
 }
 
@@ -173,7 +174,7 @@ static int reread(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (r >= 0 && c->is_late)
-                c->events->cluster_answers(c);
+                MODULES_NOTIFY(cluster_answered, c);
         return r;
 }
 

@@ -4,7 +4,7 @@
 #include "core/core.h"
 #include "core/job/job.h"
 
-/* If the text has changed, the new configuration is in force, and CoreEvents.config_changed was called. */
+/* If the text has changed, the new configuration is in force, and the hook config_changed was called. */
 int config_reload(Core *c, struct storaged_error *err);
 /* Reloads it if the file's time has changed. */
 void config_freshen(Core *c);

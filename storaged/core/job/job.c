@@ -20,6 +20,7 @@
 #include "base/try.h"
 #include "core/job/fiber.h"
 #include "core/job/task.h"
+#include "core/module.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
@@ -208,7 +209,7 @@ int job_call_wait(JobCall *call, job_stop_fn stop, void *stop_data, json_object 
         enum job_stop how = call_wait(call, stop, stop_data);
         int r;
 
-        j->core->events->job_waited(j->core);
+        MODULES_NOTIFY(job_waited, j->core);
         if (how != JOB_STOP_FOLLOW) {
                 call->job = NULL;
                 if (how == JOB_STOP_OVER)

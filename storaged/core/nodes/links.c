@@ -24,6 +24,7 @@
 #include "cluster/membership.h"
 #include "cluster/message.h"
 #include "cluster/trust.h"
+#include "core/job/background-task.h"
 #include "core/nodes/https-cert.h"
 
 #define LOOK_USEC (24 * 60 * 60 * USEC_PER_SEC)
@@ -344,7 +345,7 @@ static void on_members(void *userdata)
                 if (!members[i].is_online && membership_is_quorate(l->core->members))
                         remote_give_up(l->remote, members[i].name);
         links_forget_removed(l);
-        l->core->events->members_changed(l->core);
+        background_tasks_notify(l->core, &(BackgroundEvent) { WAKE_ON_MEMBERS });
 }
 
 void links_look(Links *l)

@@ -469,13 +469,13 @@ static int announce(Job *j, Edit *e, const StorageConfig *s, struct storaged_err
                                    .sharing = &e->sharing,
                                    .is_new = e->kind == EDIT_ADD,
                                    .is_forced = e->is_forced };
-        return e->core->events->defining ? e->core->events->defining(j, &e->defining, err) : 0;
+        return job_defining_begin(j, &e->defining, err);
 }
 
 static void conclude(Job *j, Edit *e, bool is_written)
 {
-        if (e->defining.id && e->core->events->defined)
-                e->core->events->defined(j, &e->defining, is_written);
+        if (e->defining.id)
+                job_defining_end(j, &e->defining, is_written);
 }
 
 /* A new storage must not inherit the record of a volume group, and one that is gone leaves none. */

@@ -4,6 +4,7 @@
 #include "base/str.h"
 #include "core/config/pairs.h"
 #include "core/core.h"
+#include "core/storage/defining.h"
 #include "core/storage/sharing.h"
 
 typedef struct DefinitionChange {
@@ -16,17 +17,6 @@ typedef struct DefinitionChange {
         const char *user;      /* who changes it; or NULL */
         bool is_forced;        /* does not check that all nodes reach the same storage */
 } DefinitionChange;
-
-/* A change that is under way, for CoreEvents. Its pointers stay valid while the job waits. */
-struct Defining {
-        const char *id;
-        const StorageConfig *storage; /* as it will be; NULL: it is removed */
-        const Pairs *given;           /* the properties that are set */
-        const StrList *removed;       /* the properties that are deleted; or NULL */
-        Sharing *sharing;             /* all zero if nobody has asked yet */
-        StrList warnings;             /* for the reply */
-        bool is_new, is_forced, is_dry_run;
-};
 
 /*
  * Reply of both: {"storage", "type"[, "warnings": [text]]}. Arguments are copied; `fn` may be called before they

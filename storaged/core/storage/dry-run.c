@@ -221,9 +221,8 @@ static int check_sharing(Job *j, DryRun *t, struct storaged_error *err)
         return take_error(t, sharing_refuse(&t->sharing, t->storage->id, err), err);
 }
 
-static int check_by_event(Job *j, DryRun *t, struct storaged_error *err)
+static int check_with_modules(Job *j, DryRun *t, struct storaged_error *err)
 {
-        const CoreEvents *events = job_get_core(j)->events;
         Defining d = { .id = t->storage->id,
                        .storage = t->storage,
                        .given = &t->given,
@@ -231,7 +230,7 @@ static int check_by_event(Job *j, DryRun *t, struct storaged_error *err)
                        .is_new = true,
                        .is_forced = t->is_forced,
                        .is_dry_run = true };
-        int r = events->defining ? events->defining(j, &d, err) : 0;
+        int r = job_defining_begin(j, &d, err);
 
         strlist_deinit(&d.warnings);
         return take_error(t, r, err);
@@ -393,7 +392,7 @@ static int dry_run_job(Job *j, void *data, json_object **ret, struct storaged_er
         if (has_valid_fields(t))
                 TRY(take_error(t, job_check_discard(j, t->storage, err), err));
         if (has_valid_fields(t))
-                TRY(check_by_event(j, t, err));
+                TRY(check_with_modules(j, t, err));
         if (has_valid_fields(t))
                 TRY(try_on_nodes(j, t, err));
         dry_run_result_finish(t->verdict);

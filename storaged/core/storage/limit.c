@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "access/access.h"
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/guard.h"
@@ -52,7 +53,11 @@ static uint64_t stricter(uint64_t a, uint64_t b)
  */
 static bool is_exempt(const Limit *l, const char *storage)
 {
-        return l->requested != LIMIT_UNSET && l->core->events->may_change_limit(l->core, l->user, storage);
+        if (l->requested == LIMIT_UNSET)
+                return false;
+        if (storage)
+                return access_may(l->core, l->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage);
+        return access_may(l->core, l->user, PRIV_SYS_MODIFY, "/", NULL);
 }
 
 static uint64_t datacenter_rate(Limit *l)

@@ -17,6 +17,8 @@
 #include "base/mounts.h"
 #include "base/strmap.h"
 #include "base/vec.h"
+#include "core/job/background-task.h"
+#include "core/module.h"
 #include "core/storage/storage-queue.h"
 #include "core/storage/status-batch.h"
 #include "wire/json.h"
@@ -124,8 +126,8 @@ static void runtime_report(const StorageRuntime *rt)
 {
         Core *c = rt->table->core;
 
-        if (!rt->is_retired && !rt->is_closing && c->events->status_known)
-                c->events->status_known(c, rt->id);
+        if (!rt->is_retired && !rt->is_closing)
+                background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_STATUS, .storage = rt->id });
 }
 
 static void runtime_set_state(StorageRuntime *rt, enum storage_state state, const char *reason)
@@ -450,7 +452,7 @@ static void runtime_repair(StorageRuntime *rt)
         const StorageConfig *s = config_find(rt->table->core->config, rt->id);
 
         if (is_raised && !rt->is_repair_tried && s)
-                rt->table->core->events->repair_offered(rt->table->core, s, rt->status.repairs);
+                MODULES_NOTIFY(repair_offered, rt->table->core, s, rt->status.repairs);
         rt->is_repair_tried = is_raised;
 }
 

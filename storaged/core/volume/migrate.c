@@ -271,7 +271,7 @@ static void watch_volume(Core *c, const char *volid)
                                  RECOVERY_PAUSE_USEC); /* tickets expire, and pmxcfs reports no changes */
 }
 
-static void on_ticket(Core *c, const VolumeRecords *v)
+void recovery_on_ticket(Core *c, const VolumeRecords *v)
 {
         const Ticket *t = &v->ticket;
 
@@ -421,7 +421,6 @@ int recovery_new(Recovery **ret, Core *c)
         if (!r)
                 return -ENOMEM;
         r->core = c;
-        c->on_ticket = on_ticket;
         (void) watch_tickets(r); /* it only saves time */
         *ret = r;
         return 0;

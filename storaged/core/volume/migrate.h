@@ -2,6 +2,7 @@
 #pragma once
 /* Migration of all disks of a guest, and the recovery of migrations that a crash interrupted. */
 #include "core/job/background-task.h"
+#include "core/volume/records.h"
 #include "core/volume/ticket.h"
 
 typedef struct Recovery Recovery;
@@ -43,6 +44,8 @@ int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_e
 extern const BackgroundTask recovery_background_task;
 /* What that duty needs in Core.recovery. 0 or -ENOMEM. */
 int recovery_new(Recovery **ret, Core *c);
+/* Lets the recovery follow the volume's ticket. This is the hook ticket_seen, and needs Core.recovery. */
+void recovery_on_ticket(Core *c, const VolumeRecords *v);
 /* Until it has this function, which is in a room above, no ticket expires. */
 typedef int (*recovery_locate_fn)(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
 void recovery_set_locator(Recovery *r, recovery_locate_fn fn);

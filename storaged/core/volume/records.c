@@ -14,6 +14,7 @@
 #include "base/invariant.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
+#include "core/module.h"
 #include "core/nodes/fenced.h"
 #include "core/record-kinds.h"
 #include "core/storage/storage-aliases.h"
@@ -42,7 +43,7 @@ static bool was_holder(const VolumeId *id, const char *node)
 static void report_ticket(Core *c, const VolumeRecords *v)
 {
         if (c->recovery && v->ticket.state != TICKET_NONE)
-                c->on_ticket(c, v);
+                MODULES_NOTIFY(ticket_seen, c, v);
 }
 
 /* --- reading and merging the records under all ids of a volume */

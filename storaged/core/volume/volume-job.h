@@ -116,7 +116,7 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
 typedef int volume_step_fn(Job *j, void *request, json_object **ret, struct storaged_error *err);
 /* Runs one step as a job. Then it calls `next`; after a failure, or without `next`, it ends the request. */
 void volume_job_step(VolumeJob *j, volume_step_fn *run, void (*next)(VolumeJob *j));
-/* The in-use check (CoreEvents) has no objection. */
+/* The in-use check (the hook check_in_use) has no objection. */
 void volume_job_proceed(VolumeJob *j);
 /* Only frees it. */
 void volume_job_free(VolumeJob *j);

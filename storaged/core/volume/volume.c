@@ -4,6 +4,7 @@
  * check → worker → answer. The table in volume-op.c says which of them an operation takes. The steps that wait for
  * locks and records are jobs. Callbacks connect them, so that a list or a path needs no job.
  */
+#include "core/module.h"
 #include "core/storage/stray-ask.h"
 #include "core/volume/volume-job.h"
 
@@ -338,10 +339,8 @@ void volume_job_step(VolumeJob *j, volume_step_fn *run, void (*next)(VolumeJob *
 
 static void job_check_guests(VolumeJob *j)
 {
-        const CoreEvents *events = j->core->events;
-
-        if (events && events->check_in_use)
-                events->check_in_use(j);
+        if (MODULE_HOOK(check_in_use))
+                MODULE_HOOK(check_in_use)(j);
         else
                 volume_job_proceed(j);
 }

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "cluster/watch.h"
+#include "core/daemon.h"
 #include "core/job/thread.h"
 #include "modules/members/files.h"
 
@@ -92,7 +93,7 @@ int job_service(Job *j, const char *verb, const char *service, struct storaged_e
                 return error_set(err, r, "can't %s %s on node '%s': %s", verb, service, c->node, why.text);
         if (str_eq(verb, "start") && str_eq(service, SERVICE_CLUSTERFS)) {
                 watch_renew(c->watch);
-                c->events->cluster_answers(c);
+                daemon_on_cluster_answered(c);
         }
         membership_refresh(c->members);
         return 0;

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/vec.h"
 #include "core/config/config.h"
+#include "core/job/background-task.h"
 #include "core/storage/storage.h"
 #include "host/uevents.h"
 #include "host/worker.h"
@@ -118,8 +119,7 @@ static void luns_answer_waiters(Luns *l, const struct storaged_error *err)
 
 static void luns_report(const Luns *l, json_object *inventory)
 {
-        if (l->core->events->luns_changed)
-                l->core->events->luns_changed(l->core, inventory);
+        background_tasks_notify(l->core, &(BackgroundEvent) { WAKE_ON_LUNS, .inventory = inventory });
 }
 
 static void reading_end(Luns *l, const struct storaged_error *err)

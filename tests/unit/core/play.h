@@ -27,6 +27,7 @@
 #include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
+#include "core/module.h"
 #include "modules/modules.h"
 #include "tests/unit/scratch.h"
 #include "wire/json.h"
@@ -47,6 +48,7 @@ typedef struct Play {
         unsigned fail_at, n_calls; /* the call of play_step() that fails, counted from 1 */
         enum play_cut cut;
         unsigned cut_at, n_waits; /* the wait at which the job is interrupted, counted from 1 */
+        bool keeps_config;        /* storage.cfg is not read again after each wait */
         unsigned n_replies;
         int code; /* the job's result */
         char text[STORAGED_ERROR_TEXT], upid[256];
@@ -75,20 +77,15 @@ static bool play_is_cut_here(void)
 /* Reloads storage.cfg after each wait, so that valgrind and ASan catch a job that still uses the old configuration. */
 static void play_waited(Core *c)
 {
-        c->config->digest[0] = '\0';
-        (void) config_reload(c, NULL);
+        if (!play->keeps_config) {
+                c->config->digest[0] = '\0';
+                (void) config_reload(c, NULL);
+        }
         if (play_is_cut_here())
                 play_cut_off();
 }
 
-static void play_ignore(Core *c)
-{
-        (void) c;
-}
-
-static const CoreEvents play_events = { .job_waited = play_waited,
-                                        .config_changed = play_ignore,
-                                        .members_changed = play_ignore };
+static const Module play_module = { .name = "play", .hooks.job_waited = play_waited };
 
 /* --- recording calls and delivering fake answers */
 
@@ -254,6 +251,7 @@ static int play_setup(void **state)
 
         log_set_max_level(LOG_CRIT);
         modules_register_all();
+        modules_register((const Module *const[]) { &play_module, NULL });
         api_serve_core();
         assert_non_null(scratch_make(p->root));
         assert_int_equal(paths_init(&c->paths, p->root), 0);
@@ -262,7 +260,6 @@ static int play_setup(void **state)
         assert_int_equal(fs_mkdir_p(c->paths.lib, 0750), 0);
         assert_true(sd_event_new(&c->event) >= 0);
         c->node = strdup("n1");
-        c->events = &play_events;
         assert_int_equal(schema_new(&c->schema), 0);
         assert_int_equal(config_parse(c->schema, "", 0, &c->config), 0);
         assert_int_equal(membership_new(&c->members, "n1", no_cluster, c->event), 0);

@@ -279,7 +279,7 @@ static void cut_off_at_every_wait(void **state)
         set_key();
         assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_set), 10);
         kind = REMOVE;
-        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_remove), 6);
+        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_remove), 7);
 }
 
 int main(void)

@@ -320,7 +320,6 @@ static void node_that_does_not_answer(void **state)
 
 static void many_storages_stay_below_the_job_limit(void **state)
 {
-        const CoreEvents events = { .job_waited = play_ignore, .config_changed = play_ignore };
         AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
         Core *c = &play->core;
 
@@ -329,10 +328,9 @@ static void many_storages_stay_below_the_job_limit(void **state)
                 strbuf_addf(&text, "dir: s%u\n\tpath /s%u\n\tshared 1\n\n", i, i);
         assert_int_equal(fs_write_atomic(c->paths.config, text.data, text.len, 0644), 0);
         assert_int_equal(config_reload(c, NULL), 0);
-        c->events = &events; /* parsing this file at each of a thousand waits would be slow */
+        play->keeps_config = true; /* parsing this file at each of a thousand waits would be slow */
         n_proofs = n_proofs_peak = 0;
         play_run(examine_cluster);
-        c->events = &play_events;
         assert_int_equal(n_proofs, JOBS_MAX / 2 + 1);
         /* Each test of whether the nodes share a storage takes two jobs. */
         assert_in_range(2 * n_proofs_peak, 4, JOBS_MAX / 4);
