@@ -55,6 +55,11 @@ typedef struct ModuleHooks {
          * runs.
          */
         void (*after_definition)(Job *j, Defining *d, bool is_written);
+        /*
+         * Removes the module's records of a storage that has been removed. The hook runs in the I/O thread, while
+         * storage.cfg is locked, and `fence` proves that lock.
+         */
+        void (*remove_storage_records)(const Paths *p, const char *storage, const Fence *fence);
         /* Runs last, and only if storage.cfg was written. The storage's aliases have been updated by then. */
         void (*definition_written)(Job *j, Defining *d);
 
@@ -65,6 +70,8 @@ typedef struct ModuleHooks {
          * problems.
          */
         void (*repair_offered)(Core *c, const StorageConfig *s, const char *codes);
+        /* May refuse a new volume on the storage. The hook must not block. */
+        int (*check_new_volume)(const Core *c, const char *storage, struct storaged_error *err);
         /*
          * Checks whether a guest uses a volume that is about to be changed. The hook must then resume or end the change
          * itself.
@@ -77,6 +84,8 @@ typedef struct ModuleHooks {
         int (*check_activation)(Job *j, const char *storage, struct storaged_error *err);
         /* Adds what the module knows about a lost node (core/nodes/proof.h). It only sets members of `e`. */
         void (*add_evidence)(Job *j, const struct ProofQuestion *q, struct Evidence *e);
+        /* Reads the fenced nodes for fenced_load() in core/nodes/fenced.h. The hook blocks. */
+        int (*load_fenced_nodes)(const Paths *p, json_object **ret, struct storaged_error *err);
 
         /* --- hooks by which modules extend the core's API routes */
 
@@ -133,6 +142,15 @@ typedef struct ModuleHooks {
          * the storage, and may refuse.
          */
         int (*before_unmanage)(Job *j, const char *storage, bool is_forced, struct storaged_error *err);
+        /* Returns 1 if the storage has an unfinished drain, 0 if not, or a negative errno. The hook blocks. */
+        int (*has_drain)(const Paths *p, const char *storage);
+        /* Returns 1 if the node's separation from the cluster is unfinished, 0 if not, or an error. */
+        int (*is_being_separated)(Job *j, const char *node, struct storaged_error *err);
+        /*
+         * Appends the nodes whose separation is unfinished to `unfinished`, and those that have left after the Unix
+         * time `since` to `left`.
+         */
+        int (*find_separations)(Job *j, uint64_t since, StrList *unfinished, StrList *left, struct storaged_error *err);
         /* Tells whether this node watches thin disks, and so will extend one that is full. */
         bool (*grows_thin_disks)(const Core *c);
         /* Tells whether this node's HA agent has started. */

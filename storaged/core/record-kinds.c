@@ -2,28 +2,8 @@
 #include "core/record-kinds.h"
 
 #include "base/alloc.h"
-#include "base/try.h"
 #include "core/job/record-table.h"
 #include "wire/volname.h"
-
-static bool is_drain(json_object *record)
-{
-        return json_count_rows(json_get(record, "to")) > 0;
-}
-
-static bool is_fenced(json_object *file)
-{
-        if (!has_object(file, "nodes"))
-                return false;
-        json_object_object_foreach (json_get(file, "nodes"), node, entry) {
-                if (!*node || !json_get_string(entry, "state") || !has_object(entry, "storages"))
-                        return false;
-                json_object_object_foreach (json_get(entry, "storages"), id, row)
-                        if (!*id || !json_get_string(row, "proof"))
-                                return false;
-        }
-        return true;
-}
 
 static int work_of_ticket(json_object *record, Work w, WorkList *list)
 {
@@ -79,69 +59,6 @@ static int work_of_mark(json_object *record, Work w, WorkList *list)
         return str_eq(w.step, "moved") || str_eq(w.step, "incomplete") ? 0 : work_list_add(list, &w);
 }
 
-static int work_of_drain(json_object *record, Work w, WorkList *list)
-{
-        AUTO(strbuf_deinit) StrBuf resume = STRBUF_INIT;
-
-        strbuf_adds(&resume, "pvesm drain {name} --to ");
-        JSON_EACH (target, json_get(record, "to"))
-                strbuf_addf(&resume, "%s%s", target_i > 0 ? "," : "", json_object_get_string(target) ?: "");
-        strbuf_adds(&resume, json_get_bool(record, "partial", false) ? " --partial" : "");
-        strbuf_adds(&resume, json_get_bool(record, "drop_snapshots", false) ? " --drop-snapshots" : "");
-        work_take_task(record, &w);
-        w.node = WORK_TEXT(record, "node");
-        w.step = json_get_bool(record, "emptied", false) ? "disabling" : "moving";
-        w.state = str_eq(WORK_TEXT(record, "state"), "stopped") ? WORK_STOPPED : WORK_RUNNING;
-        w.resume = resume.data;
-        w.undo = "pvesm undrain {name}";
-        TRY(strbuf_error(&resume));
-        return work_list_add(list, &w);
-}
-
-static int work_of_separation(json_object *record, Work w, WorkList *list)
-{
-        const char *state = WORK_TEXT(record, "state");
-        char resume[64];
-
-        work_take_task(record, &w);
-        w.object = WORK_TEXT(record, "node");
-        w.node = WORK_TEXT(record, "runner");
-        w.step = WORK_TEXT(record, "phase");
-        w.since = json_get_int(record, "started", w.since);
-        w.state = str_eq(state, "waiting") ? WORK_WAITING : WORK_STOPPED;
-        if (str_eq(state, "running"))
-                w.state = WORK_RUNNING;
-        /*
-         * While a node's separation from the cluster is waiting, suggest `pvesm separate status` instead of a phase.
-         * Which phase comes next depends on the age of the last storage access test.
-         */
-        (void) snprintf(resume, sizeof(resume), "pvesm separate %.16s {name}",
-                        w.state == WORK_WAITING || !w.step ? "status" : w.step);
-        w.resume = resume;
-        w.undo = json_get(json_get(record, "steps"), "leave") ? NULL : "pvesm separate abort {name}";
-        return str_eq(state, "done") ? 0 : work_list_add(list, &w);
-}
-
-static int work_of_fences(json_object *record, Work w, WorkList *list)
-{
-        json_object_object_foreach (json_get(record, "nodes"), node, entry) {
-                bool is_undoing;
-
-                w.object = node;
-                w.node = WORK_TEXT(entry, "by");
-                w.step = WORK_TEXT(entry, "state");
-                is_undoing = str_eq(w.step, "unfencing");
-                w.state = str_eq(w.step, "fenced") ? WORK_WAITING : WORK_PENDING;
-                w.resume = is_undoing ? "pvesm unfence {name}" : "pvesm fence {name}";
-                if (w.state == WORK_WAITING)
-                        w.resume = NULL;
-                w.undo = is_undoing ? NULL : "pvesm unfence {name}";
-                if (!str_eq(w.step, "separated") && work_list_add(list, &w) < 0)
-                        return -ENOMEM;
-        }
-        return 0;
-}
-
 static int work_of_leaving(json_object *record, Work w, WorkList *list)
 {
         (void) record;
@@ -161,12 +78,6 @@ static int work_of_leaving(json_object *record, Work w, WorkList *list)
 #define MARK                                                                                                   \
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME, .required = KEYS("volume", "state", "from", "node", "id"), \
         .damage = "the mark {path} is damaged", .remedy = "remove it if its volume is the live copy"
-
-/* The RecordKind fields that a separation's journals in the cluster directory and on the node have in common. */
-#define SEPARATION                                                        \
-        .version = 1, .required = KEYS("node", "storage"),                \
-        .damage = "the journal {path} is damaged, or of a newer release", \
-        .remedy = "restore it from the other side's copy"
 
 const RecordKind lease_record_kind = {
         .path = OURS "leases/*",
@@ -272,21 +183,6 @@ const RecordKind local_volume_move_state_record_kind = {
         SETTLED(ON_RETURN, "The journal of the move or rollback decides. No other node can use the volume."),
 };
 
-const RecordKind drain_record_kind = {
-        .path = OURS "drains/*.json",
-        ABOUT("0.2.0", "The state of a drain. Written under the lock `storaged-drains`."),
-        FATE(DROPPED, REPLACED),
-        .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES,
-        .version = 1,
-        .name_key = "storage",
-        .required = KEYS("user", "node", "upid", "state"),
-        .is_valid = is_drain,
-        .damage = "storage '{name}': the record of its drain is damaged",
-        .remedy = "run 'pvesm undrain {name}' and drain it again",
-        WORK("drain", work_of_drain, 80),
-        SETTLED(BY_COMMAND, "`pvesm drain` continues it. The disk that was being moved is settled like any move."),
-};
-
 const RecordKind change_record_kind = {
         .path = OURS "changes/*",
         ABOUT("0.2.0", "Who changed a storage last. Written under the lock of storage.cfg."),
@@ -358,43 +254,10 @@ const RecordKind local_vg_writer_record_kind = {
         .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
 };
 
-const RecordKind separation_record_kind = {
-        .path = OURS "separate/*.json",
-        ABOUT("0.2.0", "The journal of a separation. Written before each step."),
-        FATE(DROPPED, REPLACED),
-        .flags = RECORD_HAS_MESSAGES,
-        /* Separating a node changes the cluster's votes, which briefly blocks writes, so wait this long. */
-        .patience_s = 60,
-        SEPARATION,
-        WORK("separation", work_of_separation, 120),
-        SETTLED(BY_COMMAND, "`pvesm separate` continues or aborts it."),
-};
-
-const RecordKind separation_copy_record_kind = {
-        .place = RECORD_ON_NODE,
-        .path = "separate.json",
-        ABOUT("0.2.0", "The journal of a separation, on the node that leaves."),
-        FATE(KEPT, DROPPED),
-        .flags = RECORD_HAS_MESSAGES,
-        SEPARATION,
-        WORK("separation", work_of_separation, 130),
-        SETTLED(BY_COMMAND, "`pvesm separate` continues or aborts it when the node is back."),
-};
-
-const RecordKind fenced_record_kind = {
-        .path = OURS "fencing/state.json",
-        ABOUT("0.2.0", "The fenced nodes. Written under the lock `storaged-fence`."),
-        FATE(DROPPED, REPLACED),
-        .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES,
-        .version = 1,
-        .is_valid = is_fenced,
-        .damage = "{path} is damaged or from a newer release",
-        .remedy = "restore it, or remove it and fence the nodes again",
-        WORK("fence", work_of_fences, 140),
-        SETTLED(BY_COMMAND, "`pvesm fence` or `pvesm unfence` repeats it on any node. HA and automatic fencing do that "
-                            "by themselves."),
-};
-
+/*
+ * The module `fencing` writes this record, but it describes a node and no fence. The core needs it to tell a node's
+ * name and whether the node has rebooted.
+ */
 const RecordKind fence_node_record_kind = {
         .path = OURS "fencing/node-*.json",
         ABOUT("0.2.0", "A node's addresses, NVMe host identifier and capabilities."),
@@ -527,7 +390,6 @@ const RecordKind *const core_record_kinds[] = {
         &removal_record_kind,
         &volume_move_state_record_kind,
         &local_volume_move_state_record_kind,
-        &drain_record_kind,
         &change_record_kind,
         &vg_record_kind,
         &local_vg_record_kind,
@@ -536,9 +398,6 @@ const RecordKind *const core_record_kinds[] = {
         &former_vg_record_kind,
         &vg_writer_record_kind,
         &local_vg_writer_record_kind,
-        &separation_record_kind,
-        &separation_copy_record_kind,
-        &fenced_record_kind,
         &fence_node_record_kind,
         &leaving_record_kind,
         &removed_nodes_record_kind,

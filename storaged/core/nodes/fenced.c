@@ -1,21 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reads the record of fenced nodes. */
+/* Answers questions about the fenced nodes. */
 #include "core/nodes/fenced.h"
 
 #include "base/alloc.h"
-#include "base/try.h"
-#include "core/job/record.h"
-#include "core/record-kinds.h"
+#include "core/module.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *file = NULL;
-
-        TRY(record_load(p, &fenced_record_kind, NULL, &file, err));
-        *ret = file ? json_object_get(json_get(file, "nodes")) : json_empty_object();
+        if (MODULE_HOOK(load_fenced_nodes))
+                return MODULE_HOOK(load_fenced_nodes)(p, ret, err);
+        *ret = json_empty_object();
         return 0;
+}
+
+static int load_in_thread(Core *c, void *ret, struct storaged_error *err)
+{
+        return fenced_load(&c->paths, ret, err);
+}
+
+int job_fenced_read(Job *j, json_object **ret, struct storaged_error *err)
+{
+        return job_in_io_thread(j, load_in_thread, (void *) ret, err);
 }
 
 bool fenced_has(json_object *nodes, const char *node)

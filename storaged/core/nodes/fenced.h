@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The record of fenced nodes, which modules/fencing writes:
+ * The record of fenced nodes, which modules/fencing defines and writes:
  *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "by"?, "alone"?, "automatic"?,
  *                                   "only"?: [ID], "storages": {ID: ROW}}}}
  * `state` is fencing, incomplete, fenced or unfencing; or separated, if it was cut off single storages.
@@ -13,12 +13,18 @@
  */
 #include "base/paths.h"
 #include "base/str.h"
+#include "core/job/job.h"
 #include "wire/json.h"
 
 #include <storaged/error.h>
 
-/* Reads the record's member "nodes", which is empty if there is no record. Blocks. */
+/*
+ * Reads the record's member "nodes", which is empty if there is no record. Blocks. In a daemon without the module, it
+ * is always empty, so no fence ever counts as a proof.
+ */
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);
+/* Calls fenced_load() in the I/O thread. */
+int job_fenced_read(Job *j, json_object **ret, struct storaged_error *err);
 /* Whether `pvesm fence` was run for the node, with whatever result. */
 bool fenced_has(json_object *nodes, const char *node);
 /*

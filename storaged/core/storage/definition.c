@@ -24,11 +24,11 @@
 #include "core/job/background-task.h"
 #include "core/config/traits.h"
 #include "core/job/job.h"
+#include "core/module.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/releases.h"
 #include "core/storage/declared-local.h"
 #include "core/storage/discard.h"
-#include "core/storage/draining.h"
 #include "core/storage/group.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
@@ -321,7 +321,7 @@ static int remove_secrets(Core *c, void *data, struct storaged_error *err)
 
         (void) err;
         secret_remove_all(&c->paths, e->type, e->id, &e->fence);
-        (void) draining_remove(c, e->id, &e->fence); /* a new storage of that name must be open */
+        MODULES_NOTIFY(remove_storage_records, &c->paths, e->id, &e->fence);
         return 0;
 }
 

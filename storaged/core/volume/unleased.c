@@ -250,25 +250,18 @@ static bool is_excused(Job *j, const VolumeJob *v, const NodeAnswer *refusal)
                !find_snapshot(&answers.items[0], v, false);
 }
 
-/* Reads the record of fenced nodes. If that fails, no node counts as fenced. */
-static int load_fenced(Core *c, void *ret, struct storaged_error *err)
-{
-        (void) err;
-        (void) fenced_load(&c->paths, ret, NULL);
-        return 0;
-}
-
 int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
         AUTO(answers_deinit) Answers answers = { 0 };
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *fenced = NULL;
         char vg[128];
 
         if (!unleased_can_be_active(v->core, s))
                 return 0;
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
-        TRY(job_in_io_thread(j, load_fenced, (void *) &fenced, err));
+        (void) job_fenced_read(j, &fenced, &ignored); /* if this fails, no node counts as fenced */
         TRY(ask_to_forget(j, v, VOLUME_GROUP_PLUGIN, fenced, &answers, err));
         for (size_t i = 0; i < answers.n; i++)
                 /*

@@ -5,6 +5,7 @@
  * imports it (far-import.c). The format of the stream is the first one that the source can export and the target can
  * import.
  */
+#include "core/module.h"
 #include "core/volume/volume-job.h"
 
 #include <assert.h>
@@ -21,7 +22,6 @@
 #include "core/nodes/far-import.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/draining.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -251,7 +251,7 @@ static int plan(Job *j, Copy *copy, json_object *row, struct storaged_error *err
 
         copy->is_rebuilt = is_rebuilt;
         if (r >= 0)
-                r = draining_check(c, copy->target_storage, err);
+                r = MODULES_CHECK(check_new_volume, c, copy->target_storage, err);
         if (r >= 0)
                 r = pick_stream(copy, from->type, to->type, row, err);
         copy->is_local = !copy->node && storage_has_trait(to, STORAGED_TRAIT_HOST_STREAMS);

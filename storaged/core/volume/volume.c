@@ -23,7 +23,6 @@
 #include "core/job/background-task.h"
 #include "core/job/task.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/draining.h"
 #include "core/storage/storage-aliases.h"
 #include "core/nodes/stream.h"
 #include "core/volume/activation.h"
@@ -762,7 +761,7 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         if (r >= 0 && s->is_shared && volume_op_has(j->op, OP_DATA) && !volume_op_has(j->op, OP_READS))
                 r = node_check_name(j->core, err);
         if (r >= 0 && volume_op_has(j->op, OP_GIVES_VOLUME) && !volume_op_has(j->op, OP_WRITES))
-                r = draining_check(j->core, j->storage, err);
+                r = MODULES_CHECK(check_new_volume, j->core, j->storage, err);
         if (r < 0)
                 return r;
         if (call->op == VOLUME_ALLOC)

@@ -9,6 +9,7 @@
  */
 #include "base/alloc.h"
 #include "base/try.h"
+#include "core/module.h"
 #include "core/record-kinds.h"
 #include "modules/backup/backup.h"
 
@@ -160,28 +161,23 @@ static int load_removed(Core *c, void *removed, struct storaged_error *err)
         return removed_load(&c->paths, removed, err);
 }
 
-/*
- * Finds nodes that are being separated from the cluster, or were separated after the backup's newest file was written.
- * A node that has left has only its own copy of the separation's journal.
+static const char *get_last(const StrList *names)
+{
+        return names->n > 0 ? names->items[names->n - 1] : "";
+}
+
+/* Finds nodes that are being separated from the cluster, or were separated after the backup's newest file was written.
  */
 static int find_separations(Job *j, Restore *x, struct storaged_error *err)
 {
-        AUTO(record_list_deinit) RecordList journals = { 0 };
+        AUTO(strlist_deinit) StrList unfinished = STRLIST_INIT, left = STRLIST_INIT;
         uint64_t made = 0;
-        TRY(job_record_list(j, &separation_record_kind, &journals, err));
-        TRY(job_record_list(j, &separation_copy_record_kind, &journals, err));
-        x->separating[0] = x->separated[0] = '\0';
+
         VEC_EACH (m, &x->tar.members)
                 made = m->mtime > made ? m->mtime : made;
-        VEC_EACH (journal, &journals) {
-                const char *node = journal->name ?: job_get_core(j)->node;
-                json_object *leave = json_get(json_get(journal->data, "steps"), "leave");
-
-                if (!str_eq(json_get_string(journal->data, "state"), "done"))
-                        (void) snprintf(x->separating, sizeof(x->separating), "%s", node);
-                else if (made < json_get_uint(leave, "time", json_get_uint(journal->data, "time", UINT64_MAX)))
-                        (void) snprintf(x->separated, sizeof(x->separated), "%s", node);
-        }
+        TRY(MODULE_CALL(find_separations, -EOPNOTSUPP, j, made, &unfinished, &left, err));
+        (void) snprintf(x->separating, sizeof(x->separating), "%s", get_last(&unfinished));
+        (void) snprintf(x->separated, sizeof(x->separated), "%s", get_last(&left));
         return 0;
 }
 
@@ -289,7 +285,7 @@ static int check_unused(Core *c, void *data, struct storaged_error *err)
                         r = held_each_on(&c->paths, loss->id, true, stop_at_lease, NULL, err);
                 if (r < 0 && r != -EEXIST && r != -EBADMSG)
                         return r;
-                if (r < 0 || record_exists(&c->paths, &drain_record_kind, loss->id) != 0)
+                if (r < 0 || MODULE_CALL(has_drain, -EOPNOTSUPP, &c->paths, loss->id) != 0)
                         return refuse_loss(loss, NULL, err);
         }
         return 0;

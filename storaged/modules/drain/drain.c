@@ -11,8 +11,8 @@
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/nodes/nodes.h"
-#include "core/record-kinds.h"
 #include "modules/drain/parts.h"
+#include "modules/drain/record-kinds.h"
 #include "wire/json-literal.h"
 
 static Drain *drain_free(Drain *d)

@@ -11,9 +11,9 @@
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
-#include "core/record-kinds.h"
 #include "core/storage/definition.h"
 #include "modules/drain/parts.h"
+#include "modules/drain/record-kinds.h"
 #include "wire/json-literal.h"
 
 static const char *const states[] = { [DRAIN_RUNNING] = "draining", [DRAIN_STOPPED] = "stopped" };

@@ -18,6 +18,7 @@
 #include "core/config/traits.h"
 #include "core/job/each.h"
 #include "core/job/record.h"
+#include "core/module.h"
 #include "core/record-kinds.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
@@ -400,18 +401,14 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
  */
 static int check_rejoined(Job *j, const FencingState *fencing_state, const char *node, struct storaged_error *err)
 {
-        AUTO_JSON *journal = NULL;
-        int r;
-
         if (!strlist_has(&fencing_state->nodes, node))
                 return error_set(err, -EBUSY,
                                  "node '%s' was cut off by a separation: use --force only if it can no longer "
                                  "reach the storages",
                                  node);
-        r = job_record_read(j, &separation_record_kind, node, &journal, err);
-        if (journal && !str_eq(json_get_string(journal, "state"), "done"))
+        if (TRY(MODULE_CALL(is_being_separated, -EOPNOTSUPP, j, node, err)) > 0)
                 return error_set(err, -EBUSY, "node '%s' is being separated: finish or abort that first", node);
-        return r;
+        return 0;
 }
 
 static int check_rebooted(const FencingState *fencing_state, const char *node, struct storaged_error *err)

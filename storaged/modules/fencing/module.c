@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The descriptor of the module `fencing`; see README.md. */
 #include "api/route.h"
+#include "base/try.h"
 #include "core/module.h"
 #include "core/problem/problem.h"
 #include "modules/fencing/auto-fence.h"
@@ -12,6 +13,7 @@
 #include "modules/fencing/fencing-state.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/fencing/watchdog-proof.h"
+#include "wire/json-literal.h"
 
 extern const Route fence_routes[];        /* fence-api.c */
 extern const Route fence_device_routes[]; /* fence-device-api.c */
@@ -21,6 +23,15 @@ static ModuleState state = { .size = sizeof(FencingModuleState) };
 FencingModuleState *fencing_module_state(const Core *c)
 {
         return module_get_state(c, &state);
+}
+
+static int load_fenced_nodes(const Paths *p, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *file = NULL;
+
+        TRY(record_load(p, &fenced_record_kind, NULL, &file, err));
+        *ret = file ? json_object_get(json_get(file, "nodes")) : json_empty_object();
+        return 0;
 }
 
 static const ProblemCheck problem_checks[] = {
@@ -46,6 +57,7 @@ const Module fencing_module = {
         .state = &state,
         .hooks = {
                 .add_evidence = watchdog_add_evidence,
+                .load_fenced_nodes = load_fenced_nodes,
                 .fence_for_recovery = job_fence_for_recovery,
         },
         .open = fencing_open,

@@ -3,6 +3,54 @@
 
 #include "core/job/record-table.h"
 
+static bool is_fenced(json_object *file)
+{
+        if (!has_object(file, "nodes"))
+                return false;
+        json_object_object_foreach (json_get(file, "nodes"), node, entry) {
+                if (!*node || !json_get_string(entry, "state") || !has_object(entry, "storages"))
+                        return false;
+                json_object_object_foreach (json_get(entry, "storages"), id, row)
+                        if (!*id || !json_get_string(row, "proof"))
+                                return false;
+        }
+        return true;
+}
+
+static int work_of_fences(json_object *record, Work w, WorkList *list)
+{
+        json_object_object_foreach (json_get(record, "nodes"), node, entry) {
+                bool is_undoing;
+
+                w.object = node;
+                w.node = WORK_TEXT(entry, "by");
+                w.step = WORK_TEXT(entry, "state");
+                is_undoing = str_eq(w.step, "unfencing");
+                w.state = str_eq(w.step, "fenced") ? WORK_WAITING : WORK_PENDING;
+                w.resume = is_undoing ? "pvesm unfence {name}" : "pvesm fence {name}";
+                if (w.state == WORK_WAITING)
+                        w.resume = NULL;
+                w.undo = is_undoing ? NULL : "pvesm unfence {name}";
+                if (!str_eq(w.step, "separated") && work_list_add(list, &w) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+const RecordKind fenced_record_kind = {
+        .path = OURS "fencing/state.json",
+        ABOUT("0.2.0", "The fenced nodes. Written under the lock `storaged-fence`."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES,
+        .version = 1,
+        .is_valid = is_fenced,
+        .damage = "{path} is damaged or from a newer release",
+        .remedy = "restore it, or remove it and fence the nodes again",
+        WORK("fence", work_of_fences, 140),
+        SETTLED(BY_COMMAND, "`pvesm fence` or `pvesm unfence` repeats it on any node. HA and automatic fencing do that "
+                            "by themselves."),
+};
+
 const RecordKind host_ids_record_kind = {
         .path = OURS "host-ids",
         ABOUT("0.1.0", "The nodes' host IDs for sanlock. Written under the lock `storaged-vgs`."),
@@ -50,6 +98,11 @@ const RecordKind device_failures_record_kind = {
 };
 
 const RecordKind *const fencing_record_kinds[] = {
-        &host_ids_record_kind,      &reservation_key_record_kind, &idle_watchdog_record_kind,
-        &fence_devices_record_kind, &device_failures_record_kind, NULL,
+        &fenced_record_kind,
+        &host_ids_record_kind,
+        &reservation_key_record_kind,
+        &idle_watchdog_record_kind,
+        &fence_devices_record_kind,
+        &device_failures_record_kind,
+        NULL,
 };

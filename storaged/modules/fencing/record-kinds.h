@@ -3,6 +3,7 @@
 /* The kinds of record that the module `fencing` stores. record-kinds.c describes each. */
 #include "core/job/record.h"
 
+extern const RecordKind fenced_record_kind;
 extern const RecordKind host_ids_record_kind;
 extern const RecordKind reservation_key_record_kind;
 extern const RecordKind idle_watchdog_record_kind;

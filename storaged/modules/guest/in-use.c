@@ -389,11 +389,6 @@ static int add_overlays(Job *j, const char *volid, enum in_use_intent intent, In
                                     : job_find_overlays(j, storage, v, err);
 }
 
-static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
-{
-        return fenced_load(&c->paths, nodes, err);
-}
-
 /*
  * Disregards the guests on nodes that are fenced from the volume's storage. Such a node can't use the volume, whatever
  * runs there.
@@ -405,7 +400,7 @@ static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged
 
         INVENTORY_EACH (g, v) {
                 if (storage && g->is_unasked && !fenced)
-                        TRY(job_in_io_thread(j, read_fenced, &fenced, err));
+                        TRY(job_fenced_read(j, &fenced, err));
                 if (fenced && json_get_bool(fenced_get_row(fenced, g->node, storage), "fenced", false))
                         g->is_unasked = false;
         }

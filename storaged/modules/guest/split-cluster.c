@@ -47,11 +47,6 @@ int split_cluster_check_switch(const Core *c, struct storaged_error *err)
         return 0;
 }
 
-static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
-{
-        return fenced_load(&c->paths, nodes, err);
-}
-
 /*
  * Lists the offline members that may still start their guests on the storage. A clean stop of a node's storaged does
  * not count, because storaged may start there again during the split.
@@ -63,7 +58,7 @@ static int list_missing_nodes(Job *j, const char *storage, StrList *ret, struct 
         const Member *members;
         size_t n = 0;
 
-        TRY(job_in_io_thread(j, read_fenced, &fenced, err));
+        TRY(job_fenced_read(j, &fenced, err));
         members = membership_get_members(job_get_core(j)->members, &n);
         for (const Member *m = members; m < members + n; m++) {
                 const MissingNode node = { .has_access = true,

@@ -92,11 +92,6 @@ static int list_held(Job *j, const char *name, StrList *ret, struct storaged_err
         return job_held_by_rest(j, &others, ret, err);
 }
 
-static int load_fenced(Core *c, void *ret, struct storaged_error *err)
-{
-        return fenced_load(&c->paths, ret, err);
-}
-
 /*
  * Refuses to remove an unfenced node with active volumes, whose guests would go on writing. An offline node may only be
  * cut off from the network.
@@ -114,7 +109,7 @@ static int check_idle(Job *j, const char *name, bool is_online, struct storaged_
                                  "node '%s' is running, and volume '%s' is active there: move its guests away, use "
                                  "pvesm separate, or fence it and add --force",
                                  name, held.items[0]);
-        TRY(job_in_io_thread(j, load_fenced, &fenced, err));
+        TRY(job_fenced_read(j, &fenced, err));
         if (str_eq(json_get_string(json_get(fenced, name), "state"), "fenced"))
                 return 0;
         return error_set(err, -EBUSY,

@@ -12,8 +12,8 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/traits.h"
+#include "core/module.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/draining.h"
 #include "core/storage/status.h"
 #include "core/storage/storage.h"
 #include "host/args.h"
@@ -754,7 +754,7 @@ static int require_guests(Core *c, const char *user, const GuestUse *use, struct
 
 static int check_storages_usable(Core *c, const StorageConfig *from, const PlanTarget *to, struct storaged_error *err)
 {
-        TRY(draining_check(c, to->id, err));
+        TRY(MODULES_CHECK(check_new_volume, c, to->id, err));
         TRY(node_check_quorum(c, to->config, err));
         TRY(node_check_quorum(c, from, err));
         return split_cluster_check_switch(c, err);

@@ -314,11 +314,6 @@ int job_luns(Job *j, const char *wwid, unsigned flags, json_object **ret, struct
         return job_call_wait(call, NULL, NULL, ret, err);
 }
 
-static int load_fenced(Core *c, void *ret, struct storaged_error *err)
-{
-        return fenced_load(&c->paths, ret, err);
-}
-
 int job_list_absent(Job *j, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
@@ -330,7 +325,7 @@ int job_list_absent(Job *j, StrList *ret, struct storaged_error *err)
         for (size_t i = 0; i < n; i++)
                 if (!members[i].is_online && !members[i].is_local && strlist_adds(&offline, members[i].name) < 0)
                         return error_oom(err);
-        r = offline.n > 0 ? job_in_io_thread(j, load_fenced, &fenced, err) : 0;
+        r = offline.n > 0 ? job_fenced_read(j, &fenced, err) : 0;
         for (size_t i = 0; r >= 0 && i < offline.n; i++) {
                 if (!fenced_has(fenced, offline.items[i]))
                         continue;

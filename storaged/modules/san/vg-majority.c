@@ -14,8 +14,8 @@
 #include "core/config/traits.h"
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
-#include "core/record-kinds.h"
 #include "core/storage/vg-nodes.h"
+#include "modules/fencing/record-kinds.h"
 #include "modules/guest/lone-side.h"
 
 /* Returns a new reference to the fenced nodes, or NULL. It runs on the event loop, so it waits only briefly. */

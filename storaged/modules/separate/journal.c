@@ -8,8 +8,8 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/record.h"
-#include "core/record-kinds.h"
 #include "modules/separate/parts.h"
+#include "modules/separate/record-kinds.h"
 
 #define LOG_MAX 200u
 
@@ -138,4 +138,38 @@ int separation_save(Job *j, Separation *s, struct storaged_error *err)
          * the cluster each keep their own journal.
          */
         return r < 0 || separation_is_committed(s) ? r : ask_work(j, s->node, WORK_KEEP, journal, NULL, err);
+}
+
+/* --- answering other modules about separations */
+
+static bool is_done(json_object *journal)
+{
+        return str_eq(json_get_string(journal, "state"), "done");
+}
+
+int job_separation_is_unfinished(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *journal = NULL;
+
+        TRY(job_record_read(j, &separation_record_kind, node, &journal, err));
+        return journal && !is_done(journal);
+}
+
+int job_separations_find(Job *j, uint64_t since, StrList *unfinished, StrList *left, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+
+        TRY(job_record_list(j, &separation_record_kind, &journals, err));
+        /* A node that has left has only its own copy of the journal. */
+        TRY(job_record_list(j, &separation_copy_record_kind, &journals, err));
+        VEC_EACH (journal, &journals) {
+                const char *node = journal->name ?: job_get_core(j)->node;
+                json_object *leave = json_get(json_get(journal->data, "steps"), "leave");
+
+                if (!is_done(journal->data))
+                        strlist_append(unfinished, node);
+                else if (since < json_get_uint(leave, "time", json_get_uint(journal->data, "time", UINT64_MAX)))
+                        strlist_append(left, node);
+        }
+        return 0;
 }

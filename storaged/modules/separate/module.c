@@ -13,4 +13,8 @@ const Module separate_module = {
         .routes = MODULE_ROUTES(separate_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&separate_background_task),
         .records = separate_record_kinds,
+        .hooks = {
+                .is_being_separated = job_separation_is_unfinished,
+                .find_separations = job_separations_find,
+        },
 };

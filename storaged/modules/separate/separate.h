@@ -35,6 +35,10 @@ void separate_status(Core *c, const char *node, reply_fn fn, void *userdata);
 /* Returns another online cluster member that can run a command of this node's separation, or NULL. */
 const char *separate_find_runner(const Core *c);
 
+/* These are the hooks is_being_separated and find_separations; see core/module-hooks.h. */
+int job_separation_is_unfinished(Job *j, const char *node, struct storaged_error *err);
+int job_separations_find(Job *j, uint64_t since, StrList *unfinished, StrList *left, struct storaged_error *err);
+
 /* Runs the part of a step that another node's task has requested. `work` names that part. `args` is borrowed. */
 void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, void *userdata);
 /* Resumes this node's own last steps; replies with a UPID. */

@@ -417,7 +417,7 @@ class Work(RecordTest):
 
     def test_the_doctor_names_damaged_records(self):
         self.assertEqual(self.findings("/cluster/doctor", "RECORDS", "RECORD_DAMAGED"), [("RECORDS", None)])
-        damaged = [OURS + name for name in ("leases/old/x", "drains/old.json", "resume.json", "host-ids")]
+        damaged = [OURS + name for name in ("leases/old/x", "resume.json", "host-ids", "drains/old.json")]
         for name in damaged + [OURS + "changes/old", OURS + "leases/old/x.tmp.n2"]:
             self.put(name, "{}" if "leases" in name else "{")
         self.assertEqual(self.findings("/cluster/doctor", "RECORDS", "RECORD_DAMAGED"),

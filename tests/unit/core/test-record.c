@@ -12,11 +12,14 @@
 #include "core/volume/settle.h"
 #include "core/record-kinds.h"
 #include "modules/ceph/record-kinds.h"
+#include "modules/drain/record-kinds.h"
+#include "modules/fencing/record-kinds.h"
 #include "modules/guest/record-kinds.h"
 #include "modules/members/record-kinds.h"
 #include "modules/modules.h"
 #include "modules/move/record-kinds.h"
 #include "modules/san/record-kinds.h"
+#include "modules/separate/record-kinds.h"
 
 #define DRAIN \
         "{\"storage\":\"a\",\"user\":\"u\",\"node\":\"n1\",\"upid\":\"x\",\"state\":\"stopped\",\"to\":[\"b\",\"c\"]"

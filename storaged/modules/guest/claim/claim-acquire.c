@@ -6,7 +6,6 @@
  */
 #include "base/alloc.h"
 #include "base/try.h"
-#include "core/record-kinds.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <assert.h>
@@ -237,9 +236,8 @@ static bool is_about_to_be_unfenced(Job *j, const char *node)
         AUTO_JSON *fences = NULL;
         char boot[BOOT_ID_SIZE];
 
-        return job_record_read(j, &fenced_record_kind, NULL, &fences, &ignored) >= 0 &&
-               fenced_is_automatic(json_get(fences, "nodes"), node) && boot_id_read(boot) >= 0 &&
-               fenced_has_rebooted(json_get(fences, "nodes"), node, boot);
+        return job_fenced_read(j, &fences, &ignored) >= 0 && fenced_is_automatic(fences, node) &&
+               boot_id_read(boot) >= 0 && fenced_has_rebooted(fences, node, boot);
 }
 
 /*

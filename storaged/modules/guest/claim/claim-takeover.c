@@ -150,10 +150,10 @@ static int fence_holder(Job *j, const Obstacle *o, struct storaged_error *err)
 static bool is_being_fenced(Job *j, const char *node)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *record = NULL;
+        AUTO_JSON *fences = NULL;
 
-        return job_record_read(j, &fenced_record_kind, NULL, &record, &ignored) >= 0 &&
-               str_eq(json_get_string(json_get(json_get(record, "nodes"), node), "state"), "fencing");
+        return job_fenced_read(j, &fences, &ignored) >= 0 &&
+               str_eq(json_get_string(json_get(fences, node), "state"), "fencing");
 }
 
 /* Returns 0 if there is a proof now, CLAIM_E_WAIT with the reason in `err` if one may come by itself, or an error. */

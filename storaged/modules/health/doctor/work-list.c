@@ -11,6 +11,7 @@
 #include "core/job/work.h"
 #include "core/nodes/node-call.h"
 #include "core/record-kinds.h"
+#include "modules/fencing/record-kinds.h"
 #include "modules/health/doctor/examination.h"
 #include "core/volume/records.h"
 #include "core/volume/ticket.h"

@@ -17,8 +17,6 @@ void problems_of_workers(Problems *list);
 void problems_of_luns(Problems *list);
 /* Reports the problems of the storage's LUNs. Returns what is wrong with a LUN that can't be used, or NULL. */
 const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
-/* Reports drains that have stopped, and whose storages still refuse new volumes (drain-problems.c). */
-void problems_of_drains(Problems *list);
 
 /* Reports the problems of all storages (storage-problems.c). */
 void problems_of_storages(Problems *list);

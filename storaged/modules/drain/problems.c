@@ -5,8 +5,8 @@
  */
 #include "base/guard.h"
 #include "core/job/record.h"
-#include "core/record-kinds.h"
-#include "modules/health/monitor/problems.h"
+#include "modules/drain/drain.h"
+#include "modules/drain/record-kinds.h"
 
 void problems_of_drains(Problems *list)
 {

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "core/storage/draining.h"
+#include "modules/drain/draining.h"
 
 #include <errno.h>
 
 #include "base/guard.h"
 #include "core/job/record.h"
-#include "core/record-kinds.h"
+#include "modules/drain/record-kinds.h"
 
 /*
  * Refuses new volumes on a storage that is being drained. If the cluster file system is too slow to tell, they are
@@ -24,9 +24,13 @@ int draining_check(const Core *c, const char *storage, struct storaged_error *er
                 storage, storage);
 }
 
-int draining_remove(const Core *c, const char *storage, const Fence *fence)
+int draining_has_record(const Paths *p, const char *storage)
 {
-        int r = record_exists(&c->paths, &drain_record_kind, storage);
+        return record_exists(p, &drain_record_kind, storage);
+}
 
-        return r <= 0 ? r : record_remove(&c->paths, &drain_record_kind, storage, fence, NULL);
+void draining_remove_record(const Paths *p, const char *storage, const Fence *fence)
+{
+        if (draining_has_record(p, storage) > 0)
+                (void) record_remove(p, &drain_record_kind, storage, fence, NULL);
 }
