@@ -13,9 +13,11 @@
 struct Evidence;
 struct ProofQuestion;
 struct Request;
+struct Ticket;
 struct UserConfig;
 struct VolumeCall;
 struct VolumeRecords;
+enum ticket_guest;
 
 typedef struct ModuleHooks {
         /* --- events of the core; they also come while the daemon starts */
@@ -82,6 +84,11 @@ typedef struct ModuleHooks {
          * the node uses the volume.
          */
         int (*check_activation)(Job *j, const char *storage, struct storaged_error *err);
+        /* Finds out where the guest of an expiring migration ticket is. Without this hook, no ticket expires. */
+        int (*locate_migrating_guest)(Job *j, const struct Ticket *t, enum ticket_guest *ret,
+                                      struct storaged_error *err);
+        /* Runs at each check of the migration tickets, for every ticket to this node that is not committed. */
+        void (*watch_arrival)(Core *c, const struct Ticket *t);
         /* Adds what the module knows about a lost node (core/nodes/proof.h). It only sets members of `e`. */
         void (*add_evidence)(Job *j, const struct ProofQuestion *q, struct Evidence *e);
         /* Reads the fenced nodes for fenced_load() in core/nodes/fenced.h. The hook blocks. */

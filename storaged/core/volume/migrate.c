@@ -21,6 +21,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "core/job/record.h"
+#include "core/module.h"
 #include "core/record-kinds.h"
 #include "core/volume/held.h"
 #include "core/volume/records.h"
@@ -244,22 +245,10 @@ int job_migrate_volume(Job *j, const MigrateCall *what, struct storaged_error *e
 
 struct Recovery {
         Core *core;
-        recovery_locate_fn locate;
-        recovery_watch_fn watch_arrival;
         sd_event_source *watch; /* of the tickets' directory */
         StrList volumes;        /* whose tickets concern this node */
         bool is_listed;         /* all tickets were read, since the start or the last change of members */
 };
-
-void recovery_set_locator(Recovery *r, recovery_locate_fn fn)
-{
-        r->locate = fn;
-}
-
-void recovery_set_watcher(Recovery *r, recovery_watch_fn fn)
-{
-        r->watch_arrival = fn;
-}
 
 static void watch_volume(Core *c, const char *volid)
 {
@@ -325,8 +314,9 @@ static int recover_one(Job *j, const Recovery *r, const VolumeRecords *records, 
         enum ticket_guest guest;
         Migration m = { .step = "recover" };
 
-        if (r->locate && ticket_is_expiring(&records->ticket, &records->lease, r->core->node, now_s)) {
-                int n = r->locate(j, &records->ticket, &guest, err);
+        if (MODULE_HOOK(locate_migrating_guest) &&
+            ticket_is_expiring(&records->ticket, &records->lease, r->core->node, now_s)) {
+                int n = MODULE_HOOK(locate_migrating_guest)(j, &records->ticket, &guest, err);
 
                 if (n < 0 || (guest != TICKET_GUEST_MIGRATING && now_s < records->ticket.expires))
                         return n;
@@ -346,12 +336,12 @@ static int recover(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         read_tickets(j, r, &tickets);
-        for (size_t i = 0; r->watch_arrival && i < tickets.n; i++) {
+        for (size_t i = 0; i < tickets.n; i++) {
                 const Ticket *t = &tickets.items[i]->ticket;
 
                 if (ticket_is_for(t, &tickets.items[i]->lease) && t->state != TICKET_COMMITTING &&
                     str_eq(t->target, r->core->node))
-                        r->watch_arrival(r->core, t);
+                        MODULES_NOTIFY(watch_arrival, r->core, t);
         }
         for (size_t i = 0; i < tickets.n; i++) {
                 if (recover_one(j, r, tickets.items[i], &why) >= 0)

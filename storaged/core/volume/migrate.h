@@ -46,11 +46,5 @@ extern const BackgroundTask recovery_background_task;
 int recovery_new(Recovery **ret, Core *c);
 /* Lets the recovery follow the volume's ticket. This is the hook ticket_seen, and needs Core.recovery. */
 void recovery_on_ticket(Core *c, const VolumeRecords *v);
-/* Until it has this function, which is in a room above, no ticket expires. */
-typedef int (*recovery_locate_fn)(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
-void recovery_set_locator(Recovery *r, recovery_locate_fn fn);
-/* Called at each check for every ticket to this node that is not committed. */
-typedef void (*recovery_watch_fn)(Core *c, const Ticket *t);
-void recovery_set_watcher(Recovery *r, recovery_watch_fn fn);
 /* NULL is fine; returns NULL. */
 Recovery *recovery_free(Recovery *r);

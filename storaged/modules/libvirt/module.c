@@ -2,7 +2,6 @@
 /* The descriptor of the module `libvirt`; see README.md. */
 #include "api/route.h"
 #include "core/module.h"
-#include "core/volume/migrate.h"
 #include "modules/libvirt/arrival.h"
 #include "modules/libvirt/bind-rights.h"
 #include "modules/libvirt/checkpoints.h"
@@ -19,11 +18,6 @@ static ModuleState state = { .size = sizeof(LibvirtModuleState) };
 LibvirtModuleState *libvirt_module_state(const Core *c)
 {
         return module_get_state(c, &state);
-}
-
-static void start_module(Core *c)
-{
-        recovery_set_watcher(c->recovery, arrival_watch);
 }
 
 static void deinit_module(Core *c)
@@ -46,8 +40,8 @@ const Module libvirt_module = {
         .doctor_checks = doctor_checks,
         .state = &state,
         .hooks = {
+                .watch_arrival = arrival_watch,
                 .bind_rights = job_bind_rights,
         },
-        .start = start_module,
         .deinit = deinit_module,
 };

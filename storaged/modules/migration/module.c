@@ -6,7 +6,6 @@
 #include "base/try.h"
 #include "core/job/job.h"
 #include "core/module.h"
-#include "core/volume/migrate.h"
 #include "core/volume/records.h"
 #include "core/volume/state.h"
 #include "modules/guest/claim/claim.h"
@@ -56,11 +55,6 @@ static int locate_guest(Job *j, const Ticket *t, enum ticket_guest *ret, struct 
         return 0;
 }
 
-static void start_module(Core *c)
-{
-        recovery_set_locator(c->recovery, locate_guest);
-}
-
 const Module migration_module = {
         .name = "migration",
         .needs = MODULE_NEEDS("guest", "move"),
@@ -68,5 +62,7 @@ const Module migration_module = {
         .background_tasks = MODULE_BACKGROUND_TASKS(&migration_background_task, &autostart_background_task),
         .records = migration_record_kinds,
         .settlers = migration_settlers,
-        .start = start_module,
+        .hooks = {
+                .locate_migrating_guest = locate_guest,
+        },
 };
