@@ -89,6 +89,16 @@ typedef struct ModuleHooks {
                                       struct storaged_error *err);
         /* Runs at each check of the migration tickets, for every ticket to this node that is not committed. */
         void (*watch_arrival)(Core *c, const struct Ticket *t);
+        /*
+         * Tells whether the volume exists only for one backup or suspension, so that no guest has it as a disk. Without
+         * this hook, every volume counts as a disk.
+         */
+        bool (*is_temporary_volume)(const Core *c, const char *volname);
+        /*
+         * Tells whether it is certain that a node whose storaged does not answer has no guest with the volume. Without
+         * this hook, the node may have one.
+         */
+        bool (*is_volume_unused_on)(Job *j, const char *node, const char *volname);
         /* Adds what the module knows about a lost node (core/nodes/proof.h). It only sets members of `e`. */
         void (*add_evidence)(Job *j, const struct ProofQuestion *q, struct Evidence *e);
         /* Reads the fenced nodes for fenced_load() in core/nodes/fenced.h. The hook blocks. */

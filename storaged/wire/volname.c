@@ -177,6 +177,21 @@ static bool parse_loose_device(enum storaged_naming naming, const char *volname,
         return true;
 }
 
+bool volname_is_standard_device(const char *name)
+{
+        struct storaged_volname parsed;
+
+        return volname_parse(STORAGED_NAMING_LVM, name, &parsed, NULL) >= 0;
+}
+
+bool volname_is_snapshot_device(const char *device, const char *volname)
+{
+        const char *name = volname_canonical(volname), *layer = str_skip(device, "snap_");
+        const size_t n_stem = strlen(name) - (str_ends_with(name, ".qcow2") ? strlen(".qcow2") : 0);
+
+        return layer && strncmp(layer, name, n_stem) == 0 && layer[n_stem] == '_';
+}
+
 int volname_parse_leased(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
                          struct storaged_error *err)
 {

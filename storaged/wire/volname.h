@@ -51,6 +51,14 @@ int volname_parse(enum storaged_naming naming, const char *volname, struct stora
                   struct storaged_error *err);
 
 /*
+ * Tells whether a block device has a name that the naming scheme of volume groups gives to a guest's disk. Any other
+ * name may have been chosen by hand.
+ */
+bool volname_is_standard_device(const char *name);
+/* Tells whether the logical volume `device` holds a snapshot of the volume. */
+bool volname_is_snapshot_device(const char *device, const char *volname);
+
+/*
  * Finds the lowest free disk name of a guest: PREFIX-<vmid>-disk-<n>, with n from 0 to DISK_NUMBER_MAX, and `suffix`
  * ("" or ".raw") at the end. A number is taken if `used` has a name of this guest with it that begins with vm-, base-,
  * subvol- or basevol-, with or without a path and an extension. -ENOSPC: all are taken.

@@ -77,6 +77,48 @@ bool storage_has_follow_ups(const StorageConfig *s)
         return s && s->type && str_eq(s->type_name, "rbd") && type_find_action(s->type, "purge");
 }
 
+static bool has_naming(const StorageConfig *s, enum storaged_naming naming)
+{
+        return s && s->type && s->type->naming == naming;
+}
+
+bool type_has_files(const Type *type)
+{
+        return type && type->naming == STORAGED_NAMING_FILE;
+}
+
+bool storage_has_files(const StorageConfig *s)
+{
+        return s && type_has_files(s->type);
+}
+
+bool storage_depends_on_server(const StorageConfig *s)
+{
+        return s && s->is_shared && (storage_has_files(s) || has_naming(s, STORAGED_NAMING_RBD));
+}
+
+bool storage_numbers_disks(const StorageConfig *s)
+{
+        return s && s->type && type_find_action(s->type, "inode");
+}
+
+bool storage_hides_renames(const StorageConfig *s)
+{
+        return storage_numbers_disks(s) && has_naming(s, STORAGED_NAMING_RBD);
+}
+
+bool storage_has_raw_by_name(const StorageConfig *s)
+{
+        return has_naming(s, STORAGED_NAMING_LVM);
+}
+
+uint32_t storage_get_default_format(const StorageConfig *s)
+{
+        if (has_naming(s, STORAGED_NAMING_LVM) && storage_has_chains(s))
+                return STORAGED_FORMAT_QCOW2;
+        return s->type->default_format;
+}
+
 bool storage_has_whole_luns(const StorageConfig *s)
 {
         return s && s->type && (s->type->naming == STORAGED_NAMING_ISCSI || s->type->naming == STORAGED_NAMING_LUN);

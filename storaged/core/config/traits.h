@@ -52,6 +52,24 @@ bool storage_has_sessions(const StorageConfig *s);
  * contract does not define them, so other plugins may use the names for anything.
  */
 bool storage_has_follow_ups(const StorageConfig *s);
+/* Tells whether the type's volumes are files in a directory tree. `type` may be NULL. */
+bool type_has_files(const Type *type);
+/* Tells the same for a storage. */
+bool storage_has_files(const StorageConfig *s);
+/* Tells whether the storage is shared through a server, whose death this node notices only when it asks for something.
+ */
+bool storage_depends_on_server(const StorageConfig *s);
+/* Tells whether the plugin has the action `inode`, which gives inode-like numbers to disks that are not files. */
+bool storage_numbers_disks(const StorageConfig *s);
+/*
+ * Tells whether a disk can be renamed while it is open, and leaves no device of its old name by which other nodes could
+ * notice that. Only the disk's number then identifies it.
+ */
+bool storage_hides_renames(const StorageConfig *s);
+/* Tells whether a volume's name without an extension means that the volume is raw. */
+bool storage_has_raw_by_name(const StorageConfig *s);
+/* Returns the format of new volumes if neither the caller nor the property `format` names one. `s` must have a type. */
+uint32_t storage_get_default_format(const StorageConfig *s);
 /* Tells whether the storage's volumes are whole LUNs, named by their WWIDs. */
 bool storage_has_whole_luns(const StorageConfig *s);
 /*

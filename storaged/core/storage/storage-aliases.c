@@ -181,8 +181,7 @@ static bool belongs_on_record(const StorageConfig *s)
 
 static bool needs_comparison(const StorageConfig *s)
 {
-        return belongs_on_record(s) && s->type && s->type->has_identify && !s->broken &&
-               s->type->naming == STORAGED_NAMING_FILE &&
+        return belongs_on_record(s) && s->type && s->type->has_identify && !s->broken && storage_has_files(s) &&
                (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
 }
 

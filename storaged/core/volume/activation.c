@@ -78,7 +78,7 @@ static int call_plugin(Job *j, VolumeJob *v, const char *mode, json_object **ret
         if (!s)
                 return err->code;
         is_native = type_has_op(s->type, mode ? SCHEMA_OP_ACTIVATE_VOLUME : SCHEMA_OP_DEACTIVATE_VOLUME);
-        if (v->is_lease_only ? !mode || !is_native || s->type->naming == STORAGED_NAMING_FILE
+        if (v->is_lease_only ? !mode || !is_native || storage_has_files(s)
                              : !is_native && (!mode || !type_has_op(s->type, SCHEMA_OP_STAT)))
                 return 0;
         r = activation_call(j, v, as, is_native ? as->name : "stat",

@@ -27,9 +27,7 @@
 
 static bool has_files(const VolumeJob *v)
 {
-        const StorageConfig *s = config_find(v->core->config, v->storage);
-
-        return s && s->type && s->type->naming == STORAGED_NAMING_FILE;
+        return storage_has_files(config_find(v->core->config, v->storage));
 }
 
 /* --- locking the volume and deciding whether the operation is allowed */

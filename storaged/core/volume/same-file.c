@@ -3,6 +3,7 @@
  * Recognizes a volume that is active under another name. A lease protects only one name, so it would miss a disk that
  * somebody has renamed or linked.
  */
+#include "core/config/traits.h"
 #include "core/volume/activation.h"
 
 #include <errno.h>
@@ -16,15 +17,12 @@
 #include "wire/guest.h"
 #include "wire/json-build.h"
 
-/*
- * Returns the storage's type if its plugin has the action `inode`, which gives inode-like numbers to disks that are not
- * files. Otherwise returns NULL.
- */
+/* Returns the storage's type if its plugin gives numbers to disks that are not files. Otherwise returns NULL. */
 static const char *get_numbering_type(const VolumeJob *v)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
 
-        return s && s->type && type_find_action(s->type, "inode") ? s->type->name : NULL;
+        return storage_numbers_disks(s) ? s->type->name : NULL;
 }
 
 static int ask_for_number(Job *j, const VolumeJob *v, const char *volname, json_object **ret,
@@ -59,35 +57,33 @@ static int list_leases(Core *c, void *listing, struct storaged_error *err)
 }
 
 /*
- * Returns 1 if a lease belongs to a logical volume with a non-standard name. It reads only the names of the lease
- * files, because it runs at every guest start.
+ * Returns 1 if a lease belongs to a disk with a non-standard name. It reads only the names of the lease files, because
+ * it runs at every guest start.
  */
 static int has_hand_named_leases(Core *c, void *storage, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *dir = NULL;
-        struct storaged_volname parsed;
 
         if (lease_path(&c->paths, storage, "", false, &dir) < 0)
                 return error_oom(err);
         *strrchr(dir, '/') = '\0';
         (void) file_cache_list(dir, &names); /* the directory is missing before the first lease */
         VEC_EACH (name, &names)
-                if (**name != '.' && !strstr(*name, "%2F") &&
-                    volname_parse(STORAGED_NAMING_LVM, *name, &parsed, NULL) < 0)
+                if (**name != '.' && !strstr(*name, "%2F") && !volname_is_standard_device(*name))
                         return 1;
         return 0;
 }
 
 /*
- * Tells whether the request activates an RBD image for a guest. Ceph can rename an open image, so the lease then also
- * records an inode-like number that identifies the image.
+ * Tells whether the request activates a disk for a guest, on a storage that can rename the open disk unnoticed. The
+ * lease then also records the number that identifies the disk.
  */
-static bool is_start_on_rbd(const VolumeJob *v)
+static bool is_start_of_renamable(const VolumeJob *v)
 {
-        return v->op == &volume_ops[VOLUME_ACTIVATE] && !json_get(v->args, "follow") && get_numbering_type(v) &&
-               config_find(v->core->config, v->storage)->type->naming == STORAGED_NAMING_RBD;
+        return v->op == &volume_ops[VOLUME_ACTIVATE] && !json_get(v->args, "follow") &&
+               storage_hides_renames(config_find(v->core->config, v->storage));
 }
 
 static bool is_other_nodes_lease(const VolumeJob *v, const RecordEntry *lease)
@@ -102,7 +98,7 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         const bool is_hand_named = volid_is_loose(v->volid) || (v->is_lease_only && get_numbering_type(v));
         const bool is_first = !lease_is_held(&v->records->lease) && v->access.intent != TO_TAKE_OVER;
-        const bool is_noted = is_hand_named || (is_start_on_rbd(v) && !lease_is_held(&v->records->lease));
+        const bool is_noted = is_hand_named || (is_start_of_renamable(v) && !lease_is_held(&v->records->lease));
         AUTO(record_list_deinit) RecordList leases = { 0 };
         AUTO_JSON *ours = NULL;
         uint64_t inode;
@@ -110,12 +106,12 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
 
         if (v->records->is_local)
                 return 0;
-        /* Start with the image number in the existing lease, so that taking over the lease keeps it. */
-        if (is_start_on_rbd(v))
+        /* Start with the number in the existing lease, so that taking over the lease keeps it. */
+        if (is_start_of_renamable(v))
                 v->inode = v->records->lease.inode;
         /*
-         * Look for leases under non-standard names, because lvrename may have given such a volume its current, standard
-         * name.
+         * Look for leases under non-standard names, because such a disk may have been renamed to this volume's
+         * standard name.
          */
         if (!is_noted && is_first && get_numbering_type(v))
                 r = job_in_io_thread(j, has_hand_named_leases, v->storage, err);
@@ -155,14 +151,14 @@ int job_same_device_check(Job *j, const VolumeJob *v, const Answers *written, st
         for (const NodeAnswer *one = written->items; one < written->items + written->n; one++) {
                 if (!json_object_is_type(one->data, json_type_object) || !get_numbering_type(v))
                         continue;
-                json_object_object_foreach (one->data, lv, number) {
+                json_object_object_foreach (one->data, old_name, number) {
                         if (!ours && ask_for_number(j, v, name, &ours, err) < 0)
                                 return err->code;
-                        if (json_object_equal(number, json_get(ours, "inode")) && !str_eq(lv, name))
+                        if (json_object_equal(number, json_get(ours, "inode")) && !str_eq(old_name, name))
                                 return error_set(
                                         err, -EBUSY,
                                         "'%s' is open on node '%s' under its old name '%s': stop its guest there",
-                                        v->volid, one->node, lv);
+                                        v->volid, one->node, old_name);
                 }
         }
         return 0;

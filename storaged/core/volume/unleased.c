@@ -10,12 +10,10 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
-#include "core/config/foreign.h"
-#include "core/config/guest-files.h"
 #include "core/config/traits.h"
+#include "core/module.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/running.h"
-#include "core/record-kinds.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/activation.h"
@@ -23,8 +21,6 @@
 #include "core/volume/managed.h"
 #include "core/volume/shared-disk.h"
 #include "wire/json-rows.h"
-
-#define CONFIG_BYTES_MAX (1u << 20) /* the largest file that pmxcfs stores */
 
 bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 {
@@ -38,11 +34,9 @@ bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 
 /* --- checking the other nodes before this node takes a lease or changes a volume */
 
-/* Tells whether Proxmox VE has made the volume for one backup or suspension. No guest has such a volume as a disk. */
 static bool is_temporary(const VolumeJob *v)
 {
-        return schema_is_beside_pve(v->core->schema) &&
-               (strstr(v->volname, "-fleece-") || strstr(v->volname, "-state-suspend-"));
+        return MODULE_CALL(is_temporary_volume, false, v->core, v->volname);
 }
 
 /*
@@ -114,14 +108,10 @@ static bool frees_snapshots(const VolumeJob *v)
  */
 static const char *find_snapshot(const NodeAnswer *a, const VolumeJob *v, bool is_open)
 {
-        const char *name = volname_canonical(v->volname);
-        const size_t n_stem = strlen(name) - (str_ends_with(name, ".qcow2") ? strlen(".qcow2") : 0);
-
         JSON_EACH (row, json_get(a->data, "active")) {
-                const char *lv = json_get_string(row, "lv") ?: "", *layer = str_skip(lv, "snap_");
-                const bool is_of_volume = layer && strncmp(layer, name, n_stem) == 0 && layer[n_stem] == '_';
+                const char *lv = json_get_string(row, "lv") ?: "";
 
-                if (is_of_volume && (!is_open || json_get_uint(row, "open", 0) > 0))
+                if (volname_is_snapshot_device(lv, v->volname) && (!is_open || json_get_uint(row, "open", 0) > 0))
                         return lv;
         }
         return NULL;
@@ -153,41 +143,6 @@ static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, st
         return r;
 }
 
-typedef struct ConfigSearch {
-        const char *node, *volname;
-} ConfigSearch;
-
-/* Returns 1 if a guest's configuration on the node names the volume, else 0. */
-static int is_in_a_config(Core *c, void *search, struct storaged_error *err)
-{
-        AUTO(guest_files_deinit) GuestFiles all = { 0 };
-        const ConfigSearch *s = search;
-        int r = guest_files_list(&c->paths, s->node, &all);
-
-        VEC_EACH (file, &all.files) {
-                AUTO(freep) char *path = NULL, *text = NULL;
-
-                if (r >= 0 && (r = guest_file_path(&c->paths, file, &path)) >= 0)
-                        r = fs_read_file(path, CONFIG_BYTES_MAX, &text, NULL);
-                if (r >= 0 && strstr(text, s->volname))
-                        return 1;
-        }
-        return r < 0 ? error_set(err, r, "%s", fs_strerror(r)) : 0;
-}
-
-/* Tells whether Proxmox VE's configurations show that a node without storaged does not use the volume. */
-static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *record = NULL;
-
-        return schema_is_beside_pve(v->core->schema) &&
-               job_record_read(j, &running_record_kind, other, &record, &ignored) >= 0 &&
-               !running_has_name(json_get(record, "guests"), v->volname, true) &&
-               job_in_io_thread(j, is_in_a_config, &(ConfigSearch) { other, volname_canonical(v->volname) },
-                                &ignored) == 0;
-}
-
 /*
  * Tells whether a node's answer shows that it has the volume open. If the operation changes the volume, an open
  * snapshot counts, too.
@@ -214,7 +169,7 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
                 return error_set(err, -EBUSY,
                                  "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s", v->storage,
                                  v->volname, refusal->node, refusal->err.text);
-        if (is_ruled_out_by_pve(j, v, refusal->node))
+        if (MODULE_CALL(is_volume_unused_on, false, j, refusal->node, v->volname))
                 return 0;
         return error_set(err, -EBUSY,
                          "can't activate volume '%s:%s': node '%s' may use it without a lease (%.500s); start "
@@ -367,9 +322,8 @@ static int give_leases(Core *c, void *data, struct storaged_error *err)
                 for (size_t i = 0; r >= 0 && (row = json_get_row(json_get(a->first.items[node].data, "active"), i));
                      i++) {
                         const char *lv = json_get_string(row, "lv") ?: "";
-                        struct storaged_volname name;
 
-                        if (is_used(a, node, lv) && volname_parse(STORAGED_NAMING_LVM, lv, &name, NULL) >= 0)
+                        if (is_used(a, node, lv) && volname_is_standard_device(lv))
                                 r = give_lease(c, a, node, lv, err);
                 }
         return r;

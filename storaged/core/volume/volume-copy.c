@@ -132,12 +132,12 @@ static int derive_name(Copy *copy, const Type *from, const Type *to, struct stor
                 copy->target_volname = strdup(source);
                 return copy->target_volname ? 0 : error_set(err, -ENOMEM, "out of memory");
         }
-        dot = from->naming == STORAGED_NAMING_FILE ? strrchr(v.name, '.') : NULL;
+        dot = type_has_files(from) ? strrchr(v.name, '.') : NULL;
         if (dot)
                 *dot = '\0';
         rest = str_skip(v.name, "base-") ?: str_skip(v.name, "basevol-");
         prefix = !rest ? "" : str_eq(v.format, "subvol") ? "subvol-" : "vm-";
-        if (to->naming != STORAGED_NAMING_FILE)
+        if (!type_has_files(to))
                 r = str_printf(&copy->target_volname, "%s%s", prefix, rest ? rest : v.name);
         else if (copy->is_rebuilt)
                 r = str_printf(&copy->target_volname, "%u/%s%s.qcow2", v.vmid, prefix, rest ? rest : v.name);

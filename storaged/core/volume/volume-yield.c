@@ -7,6 +7,7 @@
  * Proxmox VE's own code does rely on the storage's lock: once it has chosen a name, it overwrites any file of that
  * name. So on Proxmox VE, the lock is released only for a storage that storaged manages.
  */
+#include "core/config/traits.h"
 #include "core/volume/volume-job.h"
 
 #include "core/config/foreign.h"
@@ -22,7 +23,7 @@ bool job_volume_may_yield(Job *j, const VolumeJob *v)
         if (v->op != &volume_ops[VOLUME_ALLOC] && v->op != &volume_ops[VOLUME_CLONE] &&
             v->op != &volume_ops[VOLUME_FREE])
                 return false;
-        return s && s->is_shared && s->type && s->type->naming == STORAGED_NAMING_FILE &&
+        return storage_has_files(s) && s->is_shared &&
                (!schema_is_beside_pve(v->core->schema) || job_managed_get(j, v->storage, &ignored) > 0);
 }
 

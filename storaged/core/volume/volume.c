@@ -459,9 +459,8 @@ static bool needs_live_server(const VolumeJob *j)
 {
         const StorageConfig *s = config_find(j->core->config, j->storage);
 
-        return s && s->is_shared && s->type &&
-               (s->type->naming == STORAGED_NAMING_FILE || s->type->naming == STORAGED_NAMING_RBD) &&
-               volume_op_has(j->op, OP_LOCKED) && volume_op_get_scope(j->op) == LOCK_STORAGE;
+        return storage_depends_on_server(s) && volume_op_has(j->op, OP_LOCKED) &&
+               volume_op_get_scope(j->op) == LOCK_STORAGE;
 }
 
 /* Starts and changes wait through a stall. They do so before the lock is taken, so that other nodes don't wait, too. */
@@ -575,13 +574,14 @@ static int alloc_format(const StorageConfig *s, const char *filename, const char
         if (by_name && wish && by_name != format_from_string(wish))
                 return error_set_param(err, -EINVAL, "format", "format '%s' does not match the file name '%s'", wish,
                                        filename);
-        if (!by_name && s->type->naming == STORAGED_NAMING_LVM && filename && *filename && !wish)
+        if (!by_name && storage_has_raw_by_name(s) && filename && *filename && !wish)
                 by_name = STORAGED_FORMAT_RAW;
-        format = by_name                                                           ? by_name
-                 : wish                                                            ? format_from_string(wish)
-                 : configured                                                      ? format_from_string(configured)
-                 : s->type->naming == STORAGED_NAMING_LVM && storage_has_chains(s) ? STORAGED_FORMAT_QCOW2
-                                                                                   : s->type->default_format;
+        if (by_name)
+                format = by_name;
+        else if (wish || configured)
+                format = format_from_string(wish ?: configured);
+        else
+                format = storage_get_default_format(s);
         if (!(format & s->type->formats))
                 return error_set_param(err, -EINVAL, "format", "storage '%s' of type '%s' has no format '%s'", s->id,
                                        s->type_name,
@@ -689,7 +689,7 @@ static void attributes_begin(VolumeJob *j)
 int volume_parse_leased(const StorageConfig *s, const char *volname, struct storaged_volname *ret,
                         struct storaged_error *err)
 {
-        bool is_loose = s->type->naming != STORAGED_NAMING_FILE || str_skip(volname, VOLNAME_LOOSE);
+        bool is_loose = !storage_has_files(s) || str_skip(volname, VOLNAME_LOOSE);
 
         return is_loose && !storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES)
                        ? volname_parse(s->type->naming, volname, ret, err)

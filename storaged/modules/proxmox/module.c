@@ -13,6 +13,7 @@
 #include "modules/proxmox/record-kinds.h"
 #include "modules/proxmox/settings.h"
 #include "modules/proxmox/thin-nodes.h"
+#include "modules/proxmox/volume-use.h"
 
 extern const Route manage_routes[]; /* manage-api.c */
 
@@ -62,6 +63,8 @@ const Module proxmox_module = {
                 .before_stop = claim_idle_release_at_stop,
                 .before_definition = before_definition,
                 .after_definition = manage_on_defined,
+                .is_temporary_volume = volume_use_is_temporary,
+                .is_volume_unused_on = volume_use_is_ruled_out,
         },
         .close = close_module,
 };

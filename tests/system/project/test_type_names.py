@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """tools/check-layers refuses the name of a storage type in the daemon."""
 import pathlib
+import re
 import shutil
 
 from tests.lib.base.harness import REPO, DaemonTest, main, run
@@ -28,15 +29,21 @@ class TypeNames(DaemonTest):
                            ("host/x.c", 'schema_find(schema, "dir");'),
                            ("modules/drain/x.c", "str_eq(s->type_name, LUN_PLUGIN)"),
                            ("modules/drain/x.c", 'vg = storage_config_get(s, "vgname");'),
+                           ("core/volume/x.c", "return s->type->naming == STORAGED_NAMING_RBD;"),
+                           ("core/volume/x.c", 'return strstr(volname, "-fleece-");'),
+                           ("core/volume/x.c", 'layer = str_skip(lv, "snap_");'),
+                           ("core/record-kinds.c", 'w.undo = "pvesm undrain {name}";'),
                            ("wire/qemu-args.c", 'is(driver, "rbd") || is(type, "nfs")')]:
             with self.subTest(line):
                 result = self.check(file, line)
                 self.assertEqual(result.rc, 1)
-                self.assertIn(f"storaged/{file}:1: {line}", result.out)
+                self.assertRegex(result.out, f"storaged/{file}:1: ?{re.escape(line)}")
 
     def test_the_rooms_of_types_and_the_exceptions_pass(self):
         for file, line in [("modules/san/vg.c", 'type = "lvm";'),
                            ("wire/qemu-args.c", 'is(driver, "rbd")'),
+                           ("modules/proxmox/x.c", 'return strstr(volname, "-fleece-");'),
+                           ("core/config/traits.c", "return s->type->naming == STORAGED_NAMING_RBD;"),
                            ("modules/move/x.c", '/* such as "nfs" */'),
                            ("modules/guest/x.c", 'json_add_string(args, "dir", dir);')]:
             with self.subTest(line):

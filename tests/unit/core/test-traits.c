@@ -97,6 +97,41 @@ static void a_type_that_declares_nothing_is_granted_nothing(void **state)
         assert_null(storage_get_qemu_driver(S("flat"), "nbd://host/disk"));
 }
 
+static void some_answers_follow_from_the_naming_scheme(void **state)
+{
+        (void) state;
+        assert_true(storage_has_files(S("top")));
+        assert_false(storage_has_files(S("plain")));
+        assert_false(storage_has_files(S("tree"))); /* its type is unknown */
+        assert_false(storage_has_files(NULL));
+        assert_true(storage_depends_on_server(S("v3")));
+        assert_true(storage_depends_on_server(S("ceph")));
+        assert_false(storage_depends_on_server(S("top")));
+        assert_true(storage_has_raw_by_name(S("chain")));
+        assert_false(storage_has_raw_by_name(S("top")));
+        assert_int_equal(storage_get_default_format(S("plain")), STORAGED_FORMAT_RAW);
+        assert_int_equal(storage_get_default_format(S("chain")), STORAGED_FORMAT_QCOW2);
+}
+
+static void only_numbered_images_hide_their_renames(void **state)
+{
+        static const char inode[] = ",\"actions\":[{\"name\":\"inode\",\"description\":\"x\"}]";
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        StorageConfig s = { 0 };
+        Type type;
+
+        (void) state;
+        assert_int_equal(add_plugin("numbered", inode, &err), 0);
+        type = *schema_find(schema, "numbered");
+        s.type = &type;
+        assert_true(storage_numbers_disks(&s));
+        assert_false(storage_hides_renames(&s));
+        type.naming = STORAGED_NAMING_RBD;
+        assert_true(storage_hides_renames(&s));
+        assert_false(storage_hides_renames(S("ceph"))); /* no plugin gives it the action */
+        assert_false(storage_numbers_disks(NULL));
+}
+
 static void qemu_opens_a_path_by_its_form_and_the_protocol(void **state)
 {
         (void) state;
@@ -191,6 +226,8 @@ int main(void)
                 cmocka_unit_test(a_type_that_declares_nothing_is_granted_nothing),
                 cmocka_unit_test(qemu_opens_a_path_by_its_form_and_the_protocol),
                 cmocka_unit_test(some_answers_depend_on_the_definition),
+                cmocka_unit_test(some_answers_follow_from_the_naming_scheme),
+                cmocka_unit_test(only_numbered_images_hide_their_renames),
                 cmocka_unit_test(storages_overlap_by_path_or_source),
                 cmocka_unit_test(unknown_traits_are_ignored_and_broken_ones_refused),
                 cmocka_unit_test(members_beyond_the_declared_size_are_not_read),

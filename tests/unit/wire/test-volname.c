@@ -434,6 +434,20 @@ static void a_linked_clone_has_one_canonical_id(void **state)
         assert_false(volid_is_same(NULL, "s:vm-901-disk-0"));
 }
 
+static void devices_are_told_by_their_names(void **state)
+{
+        (void) state;
+        assert_true(volname_is_standard_device("vm-100-disk-0"));
+        assert_true(volname_is_standard_device("vm-100-disk-0.qcow2"));
+        assert_false(volname_is_standard_device("database"));
+        assert_false(volname_is_standard_device("snap_vm-100-disk-0_a.qcow2"));
+        assert_true(volname_is_snapshot_device("snap_vm-100-disk-1_a.qcow2", "vm-100-disk-1.qcow2"));
+        assert_true(volname_is_snapshot_device("snap_vm-100-disk-1_a", "base-9-disk-0/vm-100-disk-1"));
+        assert_false(volname_is_snapshot_device("snap_vm-100-disk-10_a.qcow2", "vm-100-disk-1.qcow2"));
+        assert_false(volname_is_snapshot_device("vm-100-disk-1.qcow2", "vm-100-disk-1.qcow2"));
+        assert_false(volname_is_snapshot_device("snap_vm", "vm-100-disk-1.qcow2"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -442,6 +456,7 @@ int main(void)
                 cmocka_unit_test(names_up_to_the_limit_and_no_longer),
                 cmocka_unit_test(snapshot_names),
                 cmocka_unit_test(a_linked_clone_has_one_canonical_id),
+                cmocka_unit_test(devices_are_told_by_their_names),
                 cmocka_unit_test(storage_ids),
                 cmocka_unit_test(volume_id_splits_at_the_first_colon),
                 cmocka_unit_test(next_disk_takes_the_lowest_gap),
