@@ -418,6 +418,8 @@ static int job_init(Job *j, struct storaged_error *err)
 
 static int job_open_task(Job *j, const TaskSpec *spec, struct storaged_error *err)
 {
+        if (!j->core->tasks)
+                return error_set(err, -EOPNOTSUPP, "the task '%s' needs a running storaged", j->name);
         TRY(task_new(j->core->tasks, j->type, j->id, spec->user, &j->task, err));
         if (spec->storage)
                 task_set_storage(j->task, spec->storage, spec->volname);

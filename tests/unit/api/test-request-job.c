@@ -238,6 +238,17 @@ static void no_task_begins_while_storaged_stops(void **state)
         assert_null(get_task());
 }
 
+static void a_passive_core_refuses_a_task(void **state)
+{
+        TaskStore *tasks = TAKE(play->core.tasks);
+        AUTO(request_unrefp) Request *r = dispatch("POST", "thing=a");
+
+        (void) state;
+        run_until(have_jobs_ended);
+        play->core.tasks = tasks;
+        assert_answer(r, 501, "the task 'try a' needs a running storaged");
+}
+
 static void the_limit_of_jobs_refuses_a_request(void **state)
 {
         AUTO(request_unrefp) Request *r = NULL;
@@ -264,6 +275,7 @@ int main(void)
                 TEST(the_request_outlives_its_answer_and_its_client),
                 TEST(a_job_may_answer_by_itself),
                 TEST(no_task_begins_while_storaged_stops),
+                TEST(a_passive_core_refuses_a_task),
                 TEST(the_limit_of_jobs_refuses_a_request),
         };
 
