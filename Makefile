@@ -80,6 +80,7 @@ FUZZ_BIN := $(FUZZ_SRC:tests/fuzz/%.c=build-fuzz/%)
 all: $(B)/storaged $(B)/storaged-worker $(B)/pvesm $(PLUGINS:%=$(B)/plugins/%.so) ## build everything into build/
 
 include cli/cli.mk
+include storaged/wire/messages.mk
 include $(wildcard plugins/*/plugin.mk)
 -include $(wildcard tests/*.mk docs/*.mk)
 -include clusterfs/clusterfs.mk

@@ -7,6 +7,7 @@
  *
  * Calls on a session have no timeout, so all of them run under the watch (docs/decisions/0016, 0023).
  */
+#include "base/message.h"
 #include "cephfs/cephfs.h"
 
 #include <errno.h>
@@ -62,12 +63,14 @@ static void look_at_servers(CephCluster *c, char *ret, size_t size)
         if (ceph_mon(c, &map, NULL, "fs dump", NULL) >= 0)
                 count_servers(map, f->name, &active, &late);
         if (active == 0)
-                (void) snprintf(ret, size, "mds down: no metadata server of file system '%s' is active",
-                                f->name ? f->name : "(the first)");
+                (void) snprintf(
+                        ret, size,
+                        PUBLIC_MSG(CEPH_MDS_DOWN, "mds down: no metadata server of file system '%s' is active", name),
+                        f->name ? f->name : MSG(THE_FIRST, "(the first)"));
         else
                 (void) snprintf(ret, size, "mds silent: no answer, although %zu metadata server%s reported as active%s",
                                 active, active == 1 ? " is" : "s are",
-                                late ? " (but the monitors miss its beacons)" : "");
+                                late ? MSG(BUT_MONITORS_MISS_BEACONS, " (but the monitors miss its beacons)") : "");
 }
 
 /* look_at_servers() gets from the cluster to its CephFs. */
@@ -109,7 +112,8 @@ int cephfs_init(CephFs *f, const struct storaged_host *host, const struct storag
         f->name = name && *name ? strdup(name) : NULL;
         f->cluster.file_system = f->name;
         f->subdir = absolute_of(storaged_config_get(config, "subdir"));
-        return !f->subdir || (name && *name && !f->name) ? error_set(err, -ENOMEM, "out of memory") : 0;
+        return !f->subdir || (name && *name && !f->name) ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
+                                                         : 0;
 }
 
 void cephfs_deinit(CephFs *f)
@@ -138,7 +142,8 @@ void cephfs_disconnect(CephFs *f)
         if (!f->session)
                 return;
         /* Waits for the servers' answer. */
-        CEPH_WATCH(&f->cluster.watch, CEPH_SHORT_MS, "end the session with the metadata servers");
+        CEPH_WATCH(&f->cluster.watch, CEPH_SHORT_MS,
+                   ACTION_MSG(TO_END_SESSION_METADATA_SERVERS, "end the session with the metadata servers"));
         cephfs_nudge_end(&f->nudge);
         ceph_shutdown(TAKE(f->session));
 }
@@ -174,12 +179,16 @@ static int take_slot(CephFs *f, char ret[static SESSION_NAME_MAX], STORAGED_ERR)
                 if (r == -EWOULDBLOCK)
                         continue;
                 if (r < 0)
-                        return error_set(err, r, "storage '%s': can't create a lock file in %s: %s", c->storage,
-                                         c->host->run_dir, strerror(-r));
+                        return error_set(
+                                err, r,
+                                "storage '%s': " MSG(CANNOT_CREATE_LOCK_FILE, "can't create a lock file in %s: %s"),
+                                c->storage, c->host->run_dir, strerror(-r));
                 f->slot = r;
                 return 0;
         }
-        return error_set(err, -EAGAIN, "storage '%s': it is already used by %u workers on this node; try again later",
+        return error_set(err, -EAGAIN,
+                         "storage '%s': " MSG(ALREADY_USED_WORKERS_NODE,
+                                              "it is already used by %u workers on this node; try again later"),
                          c->storage, N_SLOTS);
 }
 
@@ -195,17 +204,21 @@ static int check_name(CephFs *f, STORAGED_ERR)
                 return r;
         n = json_count_rows(all);
         if (n == 0)
-                return error_set(err, -ENOENT,
-                                 "storage '%s': the Ceph cluster has no file system, or none that client.%s may see",
-                                 f->cluster.storage, f->cluster.user);
+                return error_set(
+                        err, -ENOENT,
+                        "storage '%s': " MSG(CEPH_CLUSTER_NO_FS_NONE_CLIENT,
+                                             "the Ceph cluster has no file system, or none that client.%s may see"),
+                        f->cluster.storage, f->cluster.user);
         if (!f->name || ceph_json_find(all, "name", f->name))
                 return 0;
         for (size_t i = 0; i < n && used < sizeof(names); i++)
                 used += (size_t) snprintf(names + used, sizeof(names) - used, "%s%s", i ? ", " : "",
                                           json_get_string(json_object_array_get_idx(all, i), "name"));
         return error_set_param(err, -ENOENT, "fs-name",
-                               "storage '%s': the Ceph cluster has no file system '%s'; it has: %s", f->cluster.storage,
-                               f->name, names);
+                               "storage '%s': " PUBLIC_MSG(CEPH_NO_FILE_SYSTEM,
+                                                           "the Ceph cluster has no file system '%s'; it has: %s", name,
+                                                           text),
+                               f->cluster.storage, f->name, names);
 }
 
 static void shutdown_sessionp(struct ceph_mount_info **session)
@@ -240,16 +253,22 @@ static int begin_session(CephFs *f, const char *name, STORAGED_ERR)
         if (r >= 0)
                 r = ceph_init(s);
         if (r < 0)
-                return cephfs_fail(f, r, err, "prepare a session with the metadata servers");
+                return cephfs_fail(
+                        f, r, err,
+                        ACTION_MSG(TO_PREPARE_SESSION_METADATA_SERVERS, "prepare a session with the metadata servers"));
         end_old_session(s, name);
         end_orphaned_sessions(f, s);
         ceph_set_uuid(s, name);
         r = ceph_mount(s, f->subdir);
         if (r == -ENOENT || r == -ENOTDIR)
-                return error_set_param(err, r, "subdir", "storage '%s': the Ceph file system has no directory '%s'",
+                return error_set_param(err, r, "subdir",
+                                       "storage '%s': " PUBLIC_MSG(CEPH_NO_DIRECTORY,
+                                                                   "the Ceph file system has no directory '%s'", path),
                                        f->cluster.storage, f->subdir);
         if (r < 0) /* -ENXIO: no server is up */
-                return cephfs_fail(f, r == -ENXIO ? -ETIMEDOUT : r, err, "start a session with the metadata servers");
+                return cephfs_fail(
+                        f, r == -ENXIO ? -ETIMEDOUT : r, err,
+                        ACTION_MSG(TO_START_SESSION_METADATA_SERVERS, "start a session with the metadata servers"));
         f->session = TAKE(s);
         cephfs_nudge_begin(&f->nudge, f->cluster.rados, f->subdir);
         return 0;
@@ -287,7 +306,10 @@ static int ask_server(CephFs *f, STORAGED_ERR)
                 r = ceph_statx(f->session, "/", &root, CEPH_STATX_NLINK, AT_SYMLINK_NOFOLLOW);
         if (r >= 0 && root.stx_nlink == 0)
                 r = -ESTALE;
-        return r < 0 ? cephfs_fail(f, r, err, "get an answer from the metadata servers") : 0;
+        return r < 0 ? cephfs_fail(
+                               f, r, err,
+                               ACTION_MSG(TO_GET_ANSWER_METADATA_SERVERS, "get an answer from the metadata servers"))
+                     : 0;
 }
 
 int cephfs_check(CephFs *f, unsigned limit_ms, STORAGED_ERR)
@@ -296,7 +318,7 @@ int cephfs_check(CephFs *f, unsigned limit_ms, STORAGED_ERR)
         bool was_there = f->session != NULL;
         int r;
 
-        CEPH_WATCH(&f->cluster.watch, limit_ms, "reach the metadata servers");
+        CEPH_WATCH(&f->cluster.watch, limit_ms, ACTION_MSG(TO_REACH_METADATA_SERVERS, "reach the metadata servers"));
         r = connect_session(f, &why);
         if (r >= 0)
                 r = ask_server(f, &why);

@@ -8,6 +8,7 @@
  * the mount table are unreliable, because the same file system may be mounted with other addresses or names. But with
  * FUSE every root has the same inode, so our ceph-fuse puts the directory's name into the mount table.
  */
+#include "base/message.h"
 #include "cephfs/cephfs.h"
 
 #include <errno.h>
@@ -50,29 +51,34 @@ int cephfs_mount_check(CephFs *f, const char *path, unsigned limit_ms, STORAGED_
         struct stat st;
         int r;
 
-        CEPH_WATCH(&f->cluster.watch, limit_ms, "read the mount on %.100s, whose client may hang", path);
+        CEPH_WATCH(&f->cluster.watch, limit_ms,
+                   ACTION_MSG(TO_READ_MOUNT_CLIENT_MAY_HANG, "read the mount on %.100s, whose client may hang"), path);
         r = ceph_statx(f->session, "/", &want, CEPH_STATX_INO, AT_SYMLINK_NOFOLLOW);
         if (r < 0)
-                return cephfs_fail(f, r, err, "read the root of the file system");
+                return cephfs_fail(f, r, err, ACTION_MSG(TO_READ_ROOT_FS, "read the root of the file system"));
         if (lstat(path, &st) < 0)
                 return error_set(err,
                                  errno == EIO || errno == EACCES || errno == ESHUTDOWN || errno == ESTALE ? -ENOTCONN
                                                                                                           : -errno,
-                                 "storage '%s': the mount on '%s' does not answer: %s", f->cluster.storage, path,
-                                 strerror(errno));
+                                 "storage '%s': " MSG(MOUNT_NOT_ANSWER, "the mount on '%s' does not answer: %s"),
+                                 f->cluster.storage, path, strerror(errno));
         if (st.st_nlink == 0)
-                return error_set(err, -ENOTCONN, "storage '%s': the mount on '%s' is stale: its directory was removed",
+                return error_set(err, -ENOTCONN,
+                                 "storage '%s': " MSG(MOUNT_STALE_DIRECTORY_REMOVED,
+                                                      "the mount on '%s' is stale: its directory was removed"),
                                  f->cluster.storage, path);
         (void) rados_cluster_fsid(f->cluster.rados, ours, sizeof(ours));
         if (getxattr(path, "ceph.cluster_fsid", theirs, sizeof(theirs) - 1) < 0)
                 theirs[0] = '\0'; /* not supported by older clients */
         if ((st.st_ino == want.stx_ino || st.st_ino == FUSE_ROOT_INODE) && (!theirs[0] || strcmp(ours, theirs) == 0))
                 return 0;
-        return error_set_param(err, -EBUSY, "path",
-                               "storage '%s': another CephFS directory is mounted on '%s' (cluster %s, inode %llu; "
-                               "expected cluster %s, inode %llu): unmount it, or choose another path",
-                               f->cluster.storage, path, theirs[0] ? theirs : "?", (unsigned long long) st.st_ino, ours,
-                               (unsigned long long) want.stx_ino);
+        return error_set_param(
+                err, -EBUSY, "path",
+                "storage '%s': " MSG(ANOTHER_CEPHFS_DIRECTORY_MOUNTED,
+                                     "another CephFS directory is mounted on '%s' (cluster %s, inode %llu; expected "
+                                     "cluster %s, inode %llu): unmount it, or choose another path"),
+                f->cluster.storage, path, theirs[0] ? theirs : "?", (unsigned long long) st.st_ino, ours,
+                (unsigned long long) want.stx_ino);
 }
 
 /* --- the kernel's client */
@@ -95,7 +101,7 @@ static int mount_by_kernel(const MountPlan *plan, const char *path, STORAGED_ERR
         strbuf_addf(&options, ",mount_timeout=%d%s%s%s%s%s", MOUNT_TIMEOUT_S, p->mode, f->name ? ",mds_namespace=" : "",
                     f->name ?: "", *p->options ? "," : "", p->options);
         if (strbuf_error(&options) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return mount_with_libmount(path, plan, "ceph", options.data, err);
 }
 
@@ -112,7 +118,7 @@ static int make_by_kernel(CephFs *f, const char *path, const char *options, bool
                 return r;
         r = str_printf(&source, "%s:%s", monitors.data, f->subdir);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         p.plan.source = source;
         return mount_make(path, &p.plan, may_create, err);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* `pvesm scan cephfs`: the monitors list the file systems that the user may see. */
+#include "base/message.h"
 #include "cephfs/cephfs.h"
 
 #include "common-ceph/ceph-cluster.h"
@@ -30,7 +31,7 @@ static int ask(CephCluster *c, json_object **ret, STORAGED_ERR)
 {
         int r;
 
-        CEPH_WATCH(&c->watch, CEPH_SHORT_MS, "list file systems");
+        CEPH_WATCH(&c->watch, CEPH_SHORT_MS, ACTION_MSG(TO_LIST_FSS, "list file systems"));
         r = ceph_cluster_connect(c, err);
         return r < 0 ? r : ceph_mon(c, ret, err, "fs ls", NULL);
 }

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "cephfs/cephfs.h"
 #include "common-ceph/ceph-degraded.h"
 #include "common-ceph/ceph-fence.h"
@@ -40,11 +41,11 @@ static int find_mount(CephStore *s, int *ret_id, STORAGED_ERR)
         if (r <= 0)
                 return r;
         if (!cephfs_mount_is_possible(&s->fs, &m))
-                return error_set_param(
-                        err, -EBUSY, "path",
-                        "storage '%s': '%s' (%s) is mounted on '%s', not directory '%s' of the Ceph file "
-                        "system: unmount it, or choose another path",
-                        s->files.storage, m.source, m.type, s->files.path, s->fs.subdir);
+                return error_set_param(err, -EBUSY, "path",
+                                       "storage '%s': " MSG(MOUNTED_NOT_DIRECTORY_CEPH_FS,
+                                                            "'%s' (%s) is mounted on '%s', not directory '%s' of the "
+                                                            "Ceph file system: unmount it, or choose another path"),
+                                       s->files.storage, m.source, m.type, s->files.path, s->fs.subdir);
         *ret_id = m.id;
         return 1;
 }
@@ -55,9 +56,12 @@ static int make_mount(CephStore *s, STORAGED_ERR)
         int r = s->files.host->fault(s->files.host->handle, "cephfs.activate.before-mount");
 
         if (r < 0)
-                return error_set(err, r, "storage '%s': %s", s->files.storage, strerror(-r));
+                return error_set(err, r, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), s->files.storage,
+                                 strerror(-r));
         r = cephfs_mount_make(&s->fs, s->files.path, s->is_fuse, s->options, s->files.is_creating_base, &why);
-        return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", s->files.storage, why.text) : 0;
+        return r < 0 ? error_set_param(err, r, why.param, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason),
+                                       s->files.storage, why.text)
+                     : 0;
 }
 
 /* Detaches a mount whose ceph-fuse has died, or which the servers have evicted: it would never recover. */
@@ -71,7 +75,9 @@ static int drop_dead_mount(CephStore *s, STORAGED_ERR)
         s->files.host->log(s->files.host->handle, STORAGED_LOG_WARNING, "%s; mounting it again", why.text);
         filestore_release_mount(&s->files);
         r = mount_detach(s->files.path, &why);
-        return r < 0 ? error_set(err, r, "storage '%s': %s", s->files.storage, why.text) : 0;
+        return r < 0 ? error_set(err, r, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), s->files.storage,
+                                 why.text)
+                     : 0;
 }
 
 /* Opens the data tree, after checking that the mount is alive and belongs to this storage. */
@@ -90,8 +96,10 @@ static int open_mount(CephStore *s, STORAGED_ERR)
                 return r;
         if (r == 0) {
                 filestore_release_mount(&s->files);
-                return error_set(err, -ENOTCONN, "storage '%s': not mounted on '%s': activate the storage",
-                                 s->files.storage, s->files.path);
+                return error_set(
+                        err, -ENOTCONN,
+                        "storage '%s': " PUBLIC_MSG(NOT_MOUNTED, "not mounted on '%s': activate the storage", path),
+                        s->files.storage, s->files.path);
         }
         return filestore_take_mount(&s->files, id, err);
 }
@@ -105,7 +113,7 @@ static int reach_within(CephStore *s, unsigned planes, unsigned limit_ms, STORAG
         if (!s->files.control) {
                 r = cephfs_tree_new(&s->fs, &s->files.control);
                 if (r < 0)
-                        return error_set(err, r, "out of memory");
+                        return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         return planes & FILESTORE_DATA ? open_mount(s, err) : 0;
 }
@@ -120,7 +128,7 @@ static int cephstore_health(FileStore *files, storaged_finding_fn fn, void *user
         CephCluster *c = &((CephStore *) files)->fs.cluster;
 
         (void) err;
-        CEPH_WATCH(&c->watch, CEPH_SHORT_MS, "list the monitors");
+        CEPH_WATCH(&c->watch, CEPH_SHORT_MS, ACTION_MSG(TO_LIST_MONITORS, "list the monitors"));
         return ceph_cluster_check_monhost(c, fn, userdata);
 }
 
@@ -143,18 +151,24 @@ static int cephstore_check_config(const struct storaged_host *host, const struct
         if (monhost) {
                 ceph_monitors_parse(monhost, &monitors);
                 if (monitors.n + monitors.n_names == 0)
-                        return error_set_param(err, -EINVAL, "monhost", "monhost '%s' contains no monitor", monhost);
+                        return error_set_param(err, -EINVAL, "monhost",
+                                               MSG(MONHOST_CONTAINS_NO_MONITOR, "monhost '%s' contains no monitor"),
+                                               monhost);
         }
         if (user && (!*user || strlen(user) > 128 || strpbrk(user, ",/@ ")))
                 return error_set_param(err, -EINVAL, "username",
-                                       "invalid username '%s': use 1 to 128 characters, but not , / @ or a space",
+                                       MSG(INVALID_USERNAME_USE_CHARACTERS,
+                                           "invalid username '%s': use 1 to 128 characters, but not , / @ or a space"),
                                        user);
         if (subdir && strpbrk(subdir, ",\\\n"))
                 return error_set_param(err, -EINVAL, "subdir",
-                                       "subdir '%s' must not contain a comma, backslash or line break", subdir);
+                                       MSG(SUBDIR_MUST_NOT_CONTAIN_COMMA,
+                                           "subdir '%s' must not contain a comma, backslash or line break"),
+                                       subdir);
         if (subdir && (strstr(subdir, "/../") || strncmp(subdir, "../", 3) == 0 || strcmp(subdir, "..") == 0 ||
                        (strlen(subdir) > 2 && strcmp(subdir + strlen(subdir) - 3, "/..") == 0)))
-                return error_set_param(err, -EINVAL, "subdir", "subdir '%s' must not contain '..'", subdir);
+                return error_set_param(err, -EINVAL, "subdir",
+                                       MSG(SUBDIR_MUST_NOT_CONTAIN, "subdir '%s' must not contain '..'"), subdir);
         return filestore_check_config(config, err);
 }
 
@@ -183,7 +197,7 @@ static int cephstore_start(const struct storaged_host *host, const struct storag
         int r;
 
         if (!s)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         s->fs.slot = -EBADF;
         r = cephstore_check_config(host, config, err);
         if (r < 0)
@@ -191,7 +205,7 @@ static int cephstore_start(const struct storaged_host *host, const struct storag
         s->options = strdup(options ? options : "");
         s->is_fuse = storaged_config_get_bool(config, "fuse");
         if (!s->options)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = cephfs_init(&s->fs, host, config, err);
         if (r >= 0)
                 r = filestore_init(&s->files, &cephfs_kind, host, config, err);
@@ -234,13 +248,17 @@ static int cephstore_deactivate_storage(void *self, STORAGED_ERR)
                 return r;
         r = cephfs_check(&s->fs, CEPH_SHORT_MS, &why);
         if (r == -ETIMEDOUT)
-                return error_set(err, r, "storage '%s' stays mounted on '%s', because unmounting it now would hang: %s",
+                return error_set(err, r,
+                                 MSG(STORAGE_STAYS_MOUNTED_BECAUSE_UNMOUNTING,
+                                     "storage '%s' stays mounted on '%s', because unmounting it now would hang: %s"),
                                  s->files.storage, s->files.path, why.text);
         if (r >= 0 && cephfs_mount_check(&s->fs, s->files.path, CEPH_SHORT_MS, &why) == -ENOTCONN)
                 r = mount_detach(s->files.path, &why);
         else
                 r = mount_end(s->files.path, &why);
-        return r < 0 ? error_set(err, r, "storage '%s': %s", s->files.storage, why.text) : 0;
+        return r < 0 ? error_set(err, r, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), s->files.storage,
+                                 why.text)
+                     : 0;
 }
 
 #define POOLS_MAX 16u
@@ -254,7 +272,7 @@ static int find_pools(CephStore *s, json_object **ret_all, const char *ret[stati
         size_t n = 0;
         int r;
 
-        CEPH_WATCH(&s->fs.cluster.watch, CEPH_STATUS_MS, "list file systems");
+        CEPH_WATCH(&s->fs.cluster.watch, CEPH_STATUS_MS, ACTION_MSG(TO_LIST_FSS, "list file systems"));
         r = ceph_mon(&s->fs.cluster, ret_all, err, "fs ls", NULL);
         if (r < 0)
                 return r;
@@ -283,7 +301,7 @@ static int ask_osd(CephStore *s, const char *pool, STORAGED_ERR)
         time_t mtime;
         int r;
 
-        CEPH_WATCH(&c->watch, CEPH_STATUS_MS, "read pool '%.100s'", pool);
+        CEPH_WATCH(&c->watch, CEPH_STATUS_MS, ACTION_MSG(TO_READ_POOL, "read pool '%.100s'"), pool);
         c->look = NULL; /* here only OSDs can be the reason */
         r = ceph_cluster_open_pool(c, pool, NULL, &io, err);
         if (r >= 0) {
@@ -292,7 +310,7 @@ static int ask_osd(CephStore *s, const char *pool, STORAGED_ERR)
                     r == -EACCES) /* it has answered; the user may only have caps for a part of the pool */
                         r = 0;
                 else if (r < 0)
-                        r = ceph_fail(c, r, err, "read pool '%s'", pool);
+                        r = ceph_fail(c, r, err, ACTION_MSG(TO_READ_POOL, "read pool '%s'"), pool);
         }
         c->look = look;
         return r;
@@ -303,7 +321,8 @@ static void limit_to_pool(CephStore *s, const char *pool, struct storaged_status
 {
         AUTO_JSON *df = NULL;
 
-        CEPH_WATCH(&s->fs.cluster.watch, CEPH_STATUS_MS, "read the quota of pool '%.100s'", pool);
+        CEPH_WATCH(&s->fs.cluster.watch, CEPH_STATUS_MS,
+                   ACTION_MSG(TO_READ_QUOTA_POOL, "read the quota of pool '%.100s'"), pool);
         if (ceph_mon(&s->fs.cluster, &df, NULL, "df", "detail", "detail", NULL) >= 0)
                 ceph_quota_limit(json_get(ceph_json_find(json_get(df, "pools"), "name", pool), "stats"), status);
 }
@@ -327,7 +346,8 @@ static int cephstore_status(void *self, struct storaged_status *ret, STORAGED_ER
                 return r;
         r = s->files.control->ops->space(s->files.control, &space);
         if (r < 0)
-                return cephfs_fail(&s->fs, r, err, "get the free space of the file system");
+                return cephfs_fail(&s->fs, r, err,
+                                   ACTION_MSG(TO_GET_FREE_SPACE_FS, "get the free space of the file system"));
         status.total_bytes = space.total_bytes;
         status.avail_bytes = space.avail_bytes;
         status.used_bytes = space.used_bytes;
@@ -338,13 +358,15 @@ static int cephstore_status(void *self, struct storaged_status *ret, STORAGED_ER
                 r = cephfs_mount_check(&s->fs, s->files.path, CEPH_STATUS_MS, &why) < 0 ? -ENOTCONN : 1;
         status.is_active = r == 1;
         if (r == 0)
-                (void) snprintf(status.reason, sizeof(status.reason), "not mounted on '%.200s': activate the storage",
+                (void) snprintf(status.reason, sizeof(status.reason),
+                                PUBLIC_MSG(NOT_MOUNTED, "not mounted on '%.200s': activate the storage", path),
                                 s->files.path);
         else if (r < 0)
                 (void) snprintf(status.reason, sizeof(status.reason), "%.*s", (int) sizeof(status.reason) - 1,
                                 why.text);
         else {
-                CEPH_WATCH(&s->fs.cluster.watch, CEPH_STATUS_MS, "read the cluster's health");
+                CEPH_WATCH(&s->fs.cluster.watch, CEPH_STATUS_MS,
+                           ACTION_MSG(TO_READ_CLUSTER_HEALTH, "read the cluster's health"));
                 ceph_add_degraded(&s->fs.cluster, pools, true, &status, NULL);
         }
         *ret = status;
@@ -365,12 +387,12 @@ static int cephstore_identify(void *self, const struct storaged_identify_spec *s
         if (r < 0)
                 return r;
         {
-                CEPH_WATCH(&s->fs.cluster.watch, CEPH_SHORT_MS, "identify the file system");
+                CEPH_WATCH(&s->fs.cluster.watch, CEPH_SHORT_MS, ACTION_MSG(TO_IDENTIFY_FS, "identify the file system"));
                 r = rados_cluster_fsid(s->fs.cluster.rados, fsid, sizeof(fsid));
                 if (r >= 0)
                         r = ceph_statx(s->fs.session, "/", &root, CEPH_STATX_INO, AT_SYMLINK_NOFOLLOW);
                 if (r < 0)
-                        return cephfs_fail(&s->fs, r, err, "identify the file system");
+                        return cephfs_fail(&s->fs, r, err, ACTION_MSG(TO_IDENTIFY_FS, "identify the file system"));
                 (void) rados_conf_get(s->fs.cluster.rados, "mon_host", hosts, sizeof(hosts)); /* for people */
         }
         r = filestore_mark(&s->files, spec, &id.mark, err);
@@ -412,12 +434,14 @@ static int try_write(CephStore *s, STORAGED_ERR)
         char path[48];
         int r;
 
-        CEPH_WATCH(&s->fs.cluster.watch, CEPH_SHORT_MS, "try a write");
+        CEPH_WATCH(&s->fs.cluster.watch, CEPH_SHORT_MS, ACTION_MSG(TO_TRY_WRITE, "try a write"));
         (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
         r = ceph_mkdir(s->fs.session, path, 0700);
         if (r >= 0)
                 r = ceph_rmdir(s->fs.session, path);
-        return r < 0 ? cephfs_fail(&s->fs, r, err, "create and remove a directory") : 0;
+        return r < 0 ? cephfs_fail(&s->fs, r, err,
+                                   ACTION_MSG(TO_CREATE_REMOVE_DIRECTORY, "create and remove a directory"))
+                     : 0;
 }
 
 /* Caps with root_squash let a node in, and refuse only root's writes. */
@@ -442,13 +466,16 @@ static int cephstore_act(const struct storaged_host *host, void *self, const cha
         if (str_eq(action, "fence-try"))
                 return answer_trial(s, &call, err);
         if (storaged_config_get_bool(args, "keep-ceph") && str_eq(s->fs.cluster.user, "admin"))
-                return error_set(err, -EOPNOTSUPP,
-                                 "storage '%s' uses client.admin, which can't be limited: give it a user of its own",
-                                 s->fs.cluster.storage);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(STORAGE_USES_CLIENT_ADMIN,
+                            "storage '%s' uses client.admin, which can't be limited: give it a user of its own"),
+                        s->fs.cluster.storage);
         if (storaged_config_get_bool(args, "keep-ceph"))
                 return error_set(err, -EOPNOTSUPP,
-                                 "a node that keeps a pool of the Ceph cluster can't be cut off from its "
-                                 "file system: limit client.%s with `ceph auth caps`",
+                                 MSG(KEEPS_POOL_CEPH_CLUSTER_CANNOT_CUT,
+                                     "a node that keeps a pool of the Ceph cluster can't be cut off from its file "
+                                     "system: limit client.%s with `ceph auth caps`"),
                                  s->fs.cluster.user);
         if (s->fs.cluster.is_stale) /* the session must end before its connection */
                 cephfs_disconnect(&s->fs);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Storage type cifs: a share of an SMB server, which all nodes mount with the kernel's client. */
+#include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "cifs/share.h"
@@ -22,7 +23,9 @@ static int run_mount(const MountPlan *plan, const char *path, STORAGED_ERR)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (access("/sbin/mount.cifs", X_OK) < 0)
-                return error_set(err, -ENOPKG, "/sbin/mount.cifs is missing: install the package cifs-utils");
+                return error_set(
+                        err, -ENOPKG,
+                        MSG(SBIN_MOUNT_CIFS_MISSING, "/sbin/mount.cifs is missing: install the package cifs-utils"));
         if (mount_with_libmount(path, plan, "cifs", ((const CifsPlan *) plan)->options, &why) < 0)
                 return share_explain_mount(why.text, err);
         return 0;
@@ -39,7 +42,7 @@ static int cifs_mount(FileStore *fs, const char *path, STORAGED_ERR)
         TRY(share_open_credentials(&c->share, &credentials, err));
         p.options = options = share_mount_options(&c->share, filestore_get_disk_dir(fs) != NULL, credentials);
         if (!options)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return mount_make(path, &p.plan, fs->is_creating_base, err);
 }
 
@@ -79,12 +82,14 @@ static int cifs_health(FileStore *fs, storaged_finding_fn fn, void *userdata, ST
         char summary[128];
         const struct storaged_finding unfit = {
                 sizeof(unfit), "SMB_OPTION_MISSING", "error", summary,
-                "unmount it, and storaged mounts it with that option; or add it in /etc/fstab"
+                MSG(UNMOUNT_STORAGED_MOUNTS_OPTION,
+                    "unmount it, and storaged mounts it with that option; or add it in /etc/fstab")
         };
         int r = has_soft_disks(fs, options) ? fn(userdata, &soft) : 0;
 
         (void) err;
-        (void) snprintf(summary, sizeof(summary), "guests can't write to their disks, because the mount lacks %s",
+        (void) snprintf(summary, sizeof(summary),
+                        MSG(GUESTS_CANNOT_WRITE_DISKS, "guests can't write to their disks, because the mount lacks %s"),
                         missing ?: "");
         return r == 0 && missing && filestore_get_disk_dir(fs) ? fn(userdata, &unfit) : r;
 }
@@ -136,12 +141,12 @@ static int cifs_start(const struct storaged_host *host, const struct storaged_co
         AUTO(cifs_stopp) Cifs *c = calloc(1, sizeof(*c));
 
         if (!c)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(share_init(&c->share, host, config, err));
         TRY(filestore_init(&c->store.files, &cifs_kind.files, host, config, err));
         c->store.source = share_source(&c->share);
         if (!c->store.source)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret_self = TAKE(c);
         return 0;
 }
@@ -175,7 +180,8 @@ static int list_shares(const Share *s, int credentials, storaged_scan_fn fn, voi
         if (result.status == 0)
                 return share_parse_list(out, fn, userdata);
         return error_set(err, -EIO,
-                         "SMB server '%s' does not list its shares (%.*s): check username, password and domain",
+                         MSG(SMB_SERVER_NOT_LIST_SHARES,
+                             "SMB server '%s' does not list its shares (%.*s): check username, password and domain"),
                          s->server.name, (int) strcspn(reason, ")\n"), reason);
 }
 
@@ -188,8 +194,9 @@ static int cifs_scan(const struct storaged_host *host, const struct storaged_con
         TRY(share_init(&s, host, args, err));
         TRY(share_open_credentials(&s, &credentials, err));
         if (s.password_file[0] && credentials < 0)
-                return error_set_param(err, -EINVAL, "password",
-                                       "a password must not be part of a URL: send it with POST");
+                return error_set_param(
+                        err, -EINVAL, "password",
+                        MSG(PASSWORD_MUST_NOT_PART_URL, "a password must not be part of a URL: send it with POST"));
         TRY(share_ping(&s, wait_now_ms() + WAIT_SILENCE_MS, err));
         return list_shares(&s, credentials, fn, userdata, err);
 }

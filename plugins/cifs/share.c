@@ -8,6 +8,7 @@
 #include <pwd.h>
 #include <sys/mman.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "common/text.h"
@@ -49,8 +50,9 @@ int share_init(Share *s, const struct storaged_host *host, const struct storaged
         take_text(config, "password", s->password_file);
         port = strtoul(share_find_option(s->options, "port") ?: "0", &end, 10);
         if (port > UINT16_MAX || (*end && *end != ','))
-                return error_set_param(err, -EINVAL, "options",
-                                       "invalid mount option 'port': use a number from 0 to 65535");
+                return error_set_param(
+                        err, -EINVAL, "options",
+                        MSG(INVALID_MOUNT_OPTION_PORT, "invalid mount option 'port': use a number from 0 to 65535"));
         s->port = (uint16_t) (port ?: SMB_PORT);
         return remote_init(&s->server, host, "SMB", storaged_config_get(config, "server") ?: "", err);
 }
@@ -63,7 +65,9 @@ void share_deinit(Share *s)
 static int check_text(const char *key, const char *value, STORAGED_ERR)
 {
         if (strchr(value, ',') || str_has_control(value))
-                return error_set_param(err, -EINVAL, key, "%s '%.200s' must not contain a comma or a control character",
+                return error_set_param(err, -EINVAL, key,
+                                       MSG(MUST_NOT_CONTAIN_COMMA_CONTROL,
+                                           "%s '%.200s' must not contain a comma or a control character"),
                                        key, value);
         return 0;
 }
@@ -75,15 +79,19 @@ int share_check(const Share *s, STORAGED_ERR)
         for (const char *const *key = secrets; *key; key++)
                 if (share_find_option(s->options, *key))
                         return error_set_param(err, -EINVAL, "options",
-                                               "every user of the node could read the mount option '%s': remove it, "
-                                               "and use --password",
+                                               MSG(EVERY_USER_NODE_COULD_READ_MOUNT,
+                                                   "every user of the node could read the mount "
+                                                   "option '%s': remove it, and use --password"),
                                                *key);
         if (strchr(SLASHES, s->name[0]))
                 return error_set_param(err, -EINVAL, "share",
-                                       "invalid share '%.200s': use a name that `pvesm scan cifs %s` lists", s->name,
-                                       s->server.name);
+                                       MSG(INVALID_SHARE_USE_NAME_SCAN_CIFS,
+                                           "invalid share '%.200s': use a name that `pvesm scan cifs %s` lists"),
+                                       s->name, s->server.name);
         if (strstr(s->subdir, "/../") || str_ends_with(s->subdir, "/.."))
-                return error_set_param(err, -EINVAL, "subdir", "subdir '%.200s' must not contain '..'", s->subdir);
+                return error_set_param(err, -EINVAL, "subdir",
+                                       MSG(SUBDIR_MUST_NOT_CONTAIN, "subdir '%.200s' must not contain '..'"),
+                                       s->subdir);
         TRY(check_text("share", s->name, err));
         TRY(check_text("subdir", s->subdir, err));
         TRY(check_text("username", s->username, err));
@@ -166,7 +174,9 @@ int share_open_credentials(const Share *s, int *ret_fd, STORAGED_ERR)
                                                                 : 0;
 
         if (r < 0)
-                return error_set_param(err, -EIO, "password", "can't read the password's file: %s", strerror(-r));
+                return error_set_param(err, -EIO, "password",
+                                       MSG(CANNOT_READ_PASSWORD_FILE, "can't read the password's file: %s"),
+                                       strerror(-r));
         if (!text)
                 return 0;
         /*
@@ -175,12 +185,14 @@ int share_open_credentials(const Share *s, int *ret_fd, STORAGED_ERR)
          */
         if (!str_skip(text, "pass") && !strstr(text, "\npass"))
                 return error_set_param(err, -EINVAL, "password",
-                                       "the password's file has no line 'password=': set the password again");
+                                       MSG(PASSWORD_FILE_NO_LINE,
+                                           "the password's file has no line 'password=': set the password again"));
         if (!s->username[0] && !str_skip(text, "user") && !strstr(text, "\nuser"))
                 return error_set_param(err, -EINVAL, "username", "'password' needs 'username'");
         fd = memfd_create("credentials", 0);
         if (fd < 0 || !write_credentials(s, fd, text))
-                return error_set(err, -EIO, "can't pass the password on: %s", strerror(errno));
+                return error_set(err, -EIO, MSG(CANNOT_PASS_PASSWORD, "can't pass the password on: %s"),
+                                 strerror(errno));
         *ret_fd = TAKE_FD(fd);
         return 0;
 }
@@ -260,10 +272,11 @@ int share_explain_mount(const char *message, STORAGED_ERR)
                 int code;
                 const char *text;
         } known[] = {
-                { EACCES, "the server refuses access: check username, password and domain, and that the share admits "
-                          "this node" },
+                { EACCES, MSG(SERVER_REFUSES_ACCESS_USERNAME, "the server refuses access: check username, password and "
+                                                              "domain, and that the share admits this node") },
                 { EKEYEXPIRED, "the password or the account has expired: renew it on the server" },
-                { ENOENT, "the server has no such share or directory: `pvesm scan cifs` lists the shares" },
+                { ENOENT, MSG(SERVER_NO_SUCH_SHARE_DIRECTORY,
+                              "the server has no such share or directory: `pvesm scan cifs` lists the shares") },
                 { ENOKEY, "root has no Kerberos ticket for the server: check /etc/krb5.keytab, and use the server's "
                           "full name" },
                 { EOPNOTSUPP,

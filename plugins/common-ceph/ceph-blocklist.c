@@ -124,7 +124,10 @@ int blocklist_read(CephCluster *c, json_object **ret, STORAGED_ERR)
 
         TRY(ceph_mon(c, &map, err, "osd dump", NULL));
         if (!json_object_is_type(json_get(map, "blocklist"), json_type_object))
-                return error_set(err, -EPROTO, "storage '%s': Ceph's blocklist has an unknown form", c->storage);
+                return error_set(
+                        err, -EPROTO,
+                        "storage '%s': " MSG(CEPH_BLOCKLIST_UNKNOWN_FORM, "Ceph's blocklist has an unknown form"),
+                        c->storage);
         *ret = json_object_get(json_get(map, "blocklist"));
         return 0;
 }
@@ -141,7 +144,9 @@ int blocklist_find(CephCluster *c, const char *address, BlocklistEntry *ret, STO
                 const BlocklistRecord record = load_record(c, address);
 
                 if (blocklist_parse_time(until, &entry.end_s) < 0)
-                        return error_set(err, -EPROTO, "storage '%s': Ceph's blocklist has an unknown form",
+                        return error_set(err, -EPROTO,
+                                         "storage '%s': " MSG(CEPH_BLOCKLIST_UNKNOWN_FORM,
+                                                              "Ceph's blocklist has an unknown form"),
                                          c->storage);
                 (void) snprintf(entry.until, sizeof(entry.until), "%s", until);
                 entry.owner = blocklist_find_owner(&record, entry.end_s, time(NULL));
@@ -165,9 +170,11 @@ int blocklist_command(CephCluster *c, const char *operation, const char *address
                 (void) json_object_object_add(o, "expire", json_object_new_double((double) seconds));
         r = ceph_mon_object(c, o, NULL, &why);
         if ((r == -EACCES || r == -EPERM) && str_eq(operation, "add"))
-                return error_set(err, r,
-                                 "storage '%s': permission denied: client.%s may not add to Ceph's blocklist: %s",
-                                 c->storage, c->user, BLOCKLIST_REMEDY);
+                return error_set(
+                        err, r,
+                        "storage '%s': " MSG(PERMISSION_DENIED_CLIENT,
+                                             "permission denied: client.%s may not add to Ceph's blocklist: %s"),
+                        c->storage, c->user, BLOCKLIST_REMEDY);
         return r < 0 ? error_set(err, r, "%s", why.text) : r;
 }
 
@@ -191,8 +198,9 @@ static int check_duration(CephCluster *c, const char *address, const BlocklistEn
         if (entry->end_s >= time(NULL) + BLOCKLIST_DAY_S - BLOCKLIST_TOLERANCE_S)
                 return 0;
         return error_set(err, -EBUSY,
-                         "storage '%s': %s is blocklisted only until %s, and Ceph does not prolong an entry: power the "
-                         "node off, run `ceph osd blocklist rm %s`, then try again",
+                         "storage '%s': " MSG(BLOCKLISTED_ONLY,
+                                              "%s is blocklisted only until %s, and Ceph does not prolong an entry: "
+                                              "power the node off, run `ceph osd blocklist rm %s`, then try again"),
                          c->storage, address, entry->until, address);
 }
 
@@ -247,7 +255,8 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const ch
                 entry.record.boot[0] = '\0';
                 r = store_record(c, address, &entry.record);
                 if (r < 0)
-                        return error_set(err, r, "can't write %s: %s", RECORD_DIRECTORY, strerror(-r));
+                        return error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), RECORD_DIRECTORY,
+                                         strerror(-r));
         }
         /* Turn the entry into a fence, so that the blocklisted node no longer removes it after a reboot. */
         if (entry.owner == BLOCKLIST_TAKEOVER && is_fence) {
@@ -265,7 +274,7 @@ int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR)
         TRY(blocklist_command(c, "rm", address, 0, err));
         TRY(blocklist_read(c, &list, err));
         if (json_get(list, address))
-                return error_set(err, -EBUSY, "%s is still on Ceph's blocklist", address);
+                return error_set(err, -EBUSY, MSG(STILL_CEPH_BLOCKLIST, "%s is still on Ceph's blocklist"), address);
         make_record_path(c, address, path);
         (void) unlink(path); /* a leftover record is harmless, as it matches no entry */
         return 0;

@@ -4,6 +4,7 @@
  * The entries of Ceph's blocklist, and the records that say which of them storaged has made. Ceph stores only an
  * address and an expiry time, and Ceph's administrator uses the list, too. Times are in seconds since 1970.
  */
+#include "base/message.h"
 #include "common-ceph/ceph-cluster.h"
 #include "wire/json.h"
 
@@ -67,6 +68,6 @@ int blocklist_check_fence(CephCluster *c, const char *address, STORAGED_ERR);
 /* Removes an entry of storaged's, and its record. Returns 0 only if the list lacks the address afterwards. */
 int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR);
 
-#define BLOCKLIST_REMEDY "add 'profile rbd' to its mon caps with `ceph auth caps`"
+#define BLOCKLIST_REMEDY MSG(ADD_PROFILE_RBD_MON_CAPS_CEPH, "add 'profile rbd' to its mon caps with `ceph auth caps`")
 /* The monitors' capability that removing an entry needs. */
 #define BLOCKLIST_REMOVAL_CAP "allow command \"osd blocklist\""

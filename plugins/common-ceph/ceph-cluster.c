@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 
+#include "base/message.h"
 #include "common-ceph/ceph-login.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
@@ -114,7 +115,7 @@ int ceph_cluster_init(CephCluster *c, const struct storaged_host *host, const st
         (void) ceph_watch_init(&c->watch, host, c->storage ? c->storage : "", reason_of_silence, c);
         if (r < 0) {
                 ceph_cluster_deinit(c);
-                return error_set(err, r, "storage '%s': out of memory", config->storage);
+                return error_set(err, r, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), config->storage);
         }
         return 0;
 }
@@ -178,11 +179,11 @@ static void shutdownp(rados_t *rados)
 /* QEMU and Proxmox VE read the same file, so it would not help to convert it only for our own connection. */
 static int refuse_keyring(const CephCluster *c, const char *why, STORAGED_ERR)
 {
-        return error_set(
-                err, -EBADMSG,
-                "storage '%s': Ceph can't read the keyring %s: %s; pass this file to `pvesm set` or `pvesm add` "
-                "with --keyring, which converts it",
-                c->storage, c->keyring, why);
+        return error_set(err, -EBADMSG,
+                         "storage '%s': " MSG(CEPH_CANNOT_READ_KEYRING,
+                                              "Ceph can't read the keyring %s: %s; pass this file to `pvesm set` or "
+                                              "`pvesm add` with --keyring, which converts it"),
+                         c->storage, c->keyring, why);
 }
 
 /* A keyring that was copied into place by hand is as its editor saved it. */
@@ -209,19 +210,22 @@ static int make_handle(CephCluster *c, const CephLogin *login, rados_t *ret, STO
         (void) snprintf(name, sizeof(name), "client.%s", login->user);
         r = rados_create2(&rados, "ceph", name, 0);
         if (r < 0)
-                return error_set(err, r, "storage '%s': invalid Ceph user '%s': %s", c->storage, name, strerror(-r));
+                return error_set(err, r, "storage '%s': " MSG(INVALID_CEPH_USER, "invalid Ceph user '%s': %s"),
+                                 c->storage, name, strerror(-r));
         if (login->conf) {
                 r = rados_conf_read_file(rados, login->conf);
                 if (r < 0)
                         return error_set(err, r,
-                                         "storage '%s': can't read '%s', the configuration of the local Ceph cluster: "
-                                         "%s; for an external cluster set monhost",
+                                         "storage '%s': " MSG(CANNOT_READ_CONFIG_LOCAL_CEPH,
+                                                              "can't read '%s', the configuration of the local Ceph "
+                                                              "cluster: %s; for an external cluster set monhost"),
                                          c->storage, login->conf, strerror(-r));
         }
         r = set_options(c, login, rados);
         if (r < 0)
-                return error_set(err, r, "storage '%s': librados rejects the configuration: %s", c->storage,
-                                 strerror(-r));
+                return error_set(
+                        err, r, "storage '%s': " MSG(LIBRADOS_REJECTS_CONFIG, "librados rejects the configuration: %s"),
+                        c->storage, strerror(-r));
         *ret = TAKE(rados);
         return 0;
 }
@@ -256,14 +260,17 @@ int ceph_cluster_check_monhost(CephCluster *c, storaged_finding_fn fn, void *use
         ceph_monitors_parse(c->monhost, &wanted);
         if (c->map.n == 0 || ceph_monitors_format_missing(&wanted, &c->map, unknown, sizeof(unknown)) == 0)
                 return 0;
-        (void) snprintf(summary, sizeof(summary), "monhost has addresses that are not monitors of the cluster: %s",
-                        unknown);
+        (void) snprintf(
+                summary, sizeof(summary),
+                MSG(MONHOST_ADDRESSES_NOT_MONITORS, "monhost has addresses that are not monitors of the cluster: %s"),
+                unknown);
         return fn(userdata, &(struct storaged_finding) {
                                     .size = sizeof(struct storaged_finding),
                                     .code = "MONHOST_UNKNOWN",
                                     .severity = "warning",
                                     .summary = summary,
-                                    .action = "set monhost to the addresses that `ceph mon dump` shows",
+                                    .action = PUBLIC_MSG(DO_SET_MONITORS,
+                                                         "set monhost to the addresses that `ceph mon dump` shows"),
                             });
 }
 
@@ -294,10 +301,16 @@ static int fail_login(CephCluster *c, const CephLogin *login, rados_t rados, int
         const bool is_key_rejected = code == -EIO || code == -EINVAL || (code == -ENOENT && type > CEPH_KEY_AES256K);
 
         if (is_key_rejected && ceph_login_check_key_type(login, rados, "librados", &why) < 0)
-                return error_set(err, why.code, "storage '%s': %s", c->storage, why.text);
+                return error_set(err, why.code, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), c->storage,
+                                 why.text);
         if (login->key_file && (code == -EIO || type == -EBADMSG || has_syntax_error(login)))
-                return refuse_keyring(c, "it lacks the final newline, is not UTF-8, or has an invalid key", err);
-        return ceph_fail(c, code, err, "connect to the Ceph cluster as client.%s", login->user);
+                return refuse_keyring(c,
+                                      MSG(LACKS_FINAL_NEWLINE_NOT_UTF,
+                                          "it lacks the final newline, is not UTF-8, or has an invalid key"),
+                                      err);
+        return ceph_fail(c, code, err,
+                         ACTION_MSG(TO_CONNECT_CEPH_CLUSTER_CLIENT, "connect to the Ceph cluster as client.%s"),
+                         login->user);
 }
 
 static int log_in(CephCluster *c, const CephLogin *login, rados_t *ret, STORAGED_ERR)
@@ -375,10 +388,12 @@ int ceph_cluster_open_pool(CephCluster *c, const char *pool, const char *namespa
         if (r < 0)
                 return r;
         if (!ceph_json_find(pools, "poolname", pool))
-                return error_set(err, -ENOENT, "storage '%s': the Ceph cluster has no pool '%s'", c->storage, pool);
+                return error_set(err, -ENOENT,
+                                 "storage '%s': " PUBLIC_MSG(CEPH_NO_POOL, "the Ceph cluster has no pool '%s'", pool),
+                                 c->storage, pool);
         r = rados_ioctx_create(c->rados, pool, &io);
         if (r < 0)
-                return ceph_fail(c, r, err, "open pool '%s'", pool);
+                return ceph_fail(c, r, err, ACTION_MSG(TO_OPEN_POOL, "open pool '%s'"), pool);
         if (namespace && *namespace)
                 rados_ioctx_set_namespace(io, namespace);
         *ret = TAKE(io);
@@ -424,8 +439,8 @@ static bool tell_quota(const CephCluster *c, json_object *map, char *ret, size_t
 
         if (pool)
                 (void) snprintf(ret, size,
-                                "osd full: pool '%s' has reached its quota; raise it with "
-                                "`pvesm ceph pool set %s --quota-%s N`",
+                                MSG(OSD_FULL_POOL_REACHED_QUOTA, "osd full: pool '%s' has reached its quota; raise it "
+                                                                 "with `pvesm ceph pool set %s --quota-%s N`"),
                                 name, name, json_get_uint(pool, "quota_max_bytes", 0) ? "bytes" : "objects");
         return pool != NULL;
 }
@@ -449,7 +464,9 @@ static void reason_of_osds(CephCluster *c, char *ret, size_t size)
         size_t n, n_up = 0;
 
         if (!c->rados || ceph_mon(c, &map, NULL, "osd dump", NULL) < 0) {
-                (void) snprintf(ret, size, "no quorum: monitors answer, but they don't serve clients");
+                (void) snprintf(
+                        ret, size,
+                        MSG(NO_QUORUM_MONITORS_ANSWER, "no quorum: monitors answer, but they don't serve clients"));
                 return;
         }
         osds = json_get(map, "osds");
@@ -459,19 +476,25 @@ static void reason_of_osds(CephCluster *c, char *ret, size_t size)
         if (tell_quota(c, map, ret, size))
                 return;
         if (is_full(c, map))
-                (void) snprintf(ret, size,
-                                "osd full: the cluster accepts no more data, and may refuse removals; add OSDs");
+                (void) snprintf(
+                        ret, size,
+                        PUBLIC_MSG(CEPH_FULL,
+                                   "osd full: the cluster accepts no more data, and may refuse removals; add OSDs"));
         else if (has_word(json_get(map, "flags_set"), "pausewr") || has_word(json_get(map, "flags_set"), "pauserd"))
-                (void) snprintf(ret, size, "an administrator has paused the cluster; `ceph osd unpause` resumes it");
+                (void) snprintf(ret, size,
+                                MSG(ADMINISTRATOR_HAS_PAUSED_CLUSTER,
+                                    "an administrator has paused the cluster; `ceph osd unpause` resumes it"));
         else if (n_up < n)
-                (void) snprintf(ret, size, "osd down: %zu of %zu OSDs are up", n_up, n);
+                (void) snprintf(ret, size, PUBLIC_MSG(CEPH_OSD_DOWN, "osd down: %zu of %zu OSDs are up", count, total),
+                                n_up, n);
         else if (c->look)
                 c->look(c, ret, size);
         else
                 (void) snprintf(ret, size,
-                                "osd silent: no answer, although all %zu OSDs are reported as up (or a client that "
-                                "died still holds the image's lock, for up to 30 s; or client.%s has no osd caps: "
-                                "see `ceph auth get client.%s`)",
+                                MSG(OSD_SILENT_NO_ANSWER_ALTHOUGH,
+                                    "osd silent: no answer, although all %zu OSDs are reported as up (or a client that "
+                                    "died still holds the image's lock, for up to 30 s; or client.%s has no osd caps: "
+                                    "see `ceph auth get client.%s`)"),
                                 n, c->user, c->user);
 }
 
@@ -490,10 +513,15 @@ static void reason_of_timeout(CephCluster *c, char *ret, size_t size)
                 monitors = c->map;
         n = ceph_monitors_count_answering(&monitors, GREETING_MS);
         if (n == 0)
-                (void) snprintf(ret, size, "mon unreachable: no monitor answers%s%.400s", *hosts ? " of " : "", hosts);
+                (void) snprintf(ret, size,
+                                PUBLIC_MSG(CEPH_NO_MONITOR, "mon unreachable: no monitor answers%s%.400s", text),
+                                *hosts ? " of " : "", hosts);
         else if (!c->rados || 2 * n <= monitors.n)
-                (void) snprintf(ret, size, "no quorum: %zu of %zu monitors answer, but they don't serve clients", n,
-                                monitors.n);
+                (void) snprintf(ret, size,
+                                PUBLIC_MSG(CEPH_NO_QUORUM,
+                                           "no quorum: %zu of %zu monitors answer, but they don't serve clients", count,
+                                           total),
+                                n, monitors.n);
         else
                 reason_of_osds(c, ret, size);
 }
@@ -505,10 +533,11 @@ static void reason_of_quota(CephCluster *c, char *ret, size_t size)
 
         if (c->rados && ceph_mon(c, &map, NULL, "osd dump", NULL) >= 0 && tell_quota(c, map, ret, size))
                 return;
-        (void) snprintf(ret, size, "osd full: %s",
-                        c->caps ? "the directory's quota is used up; raise its attribute ceph.quota.max_bytes or "
-                                  "ceph.quota.max_files, or remove files"
-                                : "the pool's quota is used up; raise it with `pvesm ceph pool set`");
+        (void) snprintf(
+                ret, size, MSG(OSD_FULL, "osd full: %s"),
+                c->caps ? MSG(DIRECTORY_QUOTA_USED_UP, "the directory's quota is used up; raise its attribute "
+                                                       "ceph.quota.max_bytes or ceph.quota.max_files, or remove files")
+                        : MSG(POOL_QUOTA_USED_UP, "the pool's quota is used up; raise it with `pvesm ceph pool set`"));
 }
 
 void ceph_reason(CephCluster *c, int code, char *ret, size_t size)
@@ -518,16 +547,20 @@ void ceph_reason(CephCluster *c, int code, char *ret, size_t size)
                 reason_of_timeout(c, ret, size);
         else if (code == -EACCES || code == -EPERM)
                 (void) snprintf(ret, size,
-                                "permission denied: needs %s: client.%s must have a key that the cluster knows and the "
-                                "caps %s",
-                                c->caps ? "caps for the file system" : "profile rbd", c->user,
+                                PUBLIC_MSG(CEPH_DENIED,
+                                           "permission denied: needs %s: client.%s must have a key that the cluster "
+                                           "knows and the caps %s",
+                                           text, user, value),
+                                c->caps ? MSG(CAPS_FS, "caps for the file system") : "profile rbd", c->user,
                                 c->caps ? c->caps : "mon 'profile rbd', osd 'profile rbd pool=…'");
         else if (code == -ESHUTDOWN)
-                (void) snprintf(ret, size, "blocklisted: the cluster has fenced this client");
+                (void) snprintf(
+                        ret, size,
+                        MSG(BLOCKLISTED_CLUSTER_FENCED_CLIENT, "blocklisted: the cluster has fenced this client"));
         else if (code == -EDQUOT)
                 reason_of_quota(c, ret, size);
         else if (code == -ENOSPC)
-                (void) snprintf(ret, size, "osd full: %s", strerror(-code));
+                (void) snprintf(ret, size, MSG(OSD_FULL, "osd full: %s"), strerror(-code));
 }
 
 int ceph_fail(CephCluster *c, int code, STORAGED_ERR, const char *fmt, ...)

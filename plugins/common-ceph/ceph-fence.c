@@ -25,7 +25,7 @@
 #include "common-ceph/ceph-mon.h"
 #include "wire/json-rows.h"
 
-#define METHOD "Ceph blocklist"
+#define METHOD MSG(CEPH_BLOCKLIST, "Ceph blocklist")
 #define CLOCKS_S 5 /* maximum difference between the clocks of two nodes */
 
 /* --- addresses */
@@ -59,7 +59,9 @@ int ceph_own_address(CephCluster *c, char ret[static CEPH_ADDRESS_MAX], STORAGED
         if (r >= 0)
                 r = ceph_address_ip(text, ret);
         free(text);
-        return r < 0 ? ceph_fail(c, r, err, "get the address of this node's client") : 0;
+        return r < 0 ? ceph_fail(c, r, err,
+                                 ACTION_MSG(TO_GET_ADDRESS_NODE_CLIENT, "get the address of this node's client"))
+                     : 0;
 }
 
 static bool read_boot_id(char ret[static BLOCKLIST_BOOT_SIZE])
@@ -89,8 +91,10 @@ int ceph_client_tell(CephCluster *c, const char *const *clients, size_t n, char 
                 (void) json_object_object_add(o, "boot", json_object_new_string(boot));
         text = json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN);
         if (!text || strlen(text) >= size)
-                return error_set(err, -ENAMETOOLONG, "storage '%s': too many clients on this node to record",
-                                 c->storage);
+                return error_set(
+                        err, -ENAMETOOLONG,
+                        "storage '%s': " MSG(TOO_MANY_CLIENTS_NODE_RECORD, "too many clients on this node to record"),
+                        c->storage);
         (void) snprintf(ret, size, "%s", text);
         return 0;
 }
@@ -187,9 +191,11 @@ int ceph_fence(CephCluster *c, const char *node, const char *recorded, STORAGED_
         int r, n;
 
         if (!ip)
-                return error_set(err, -EINVAL,
-                                 "storage '%s': the address of node '%s' was not recorded, so it can't be fenced",
-                                 c->storage, node);
+                return error_set(
+                        err, -EINVAL,
+                        "storage '%s': " MSG(ADDRESS_NODE_NOT_RECORDED,
+                                             "the address of node '%s' was not recorded, so it can't be fenced"),
+                        c->storage, node);
         r = ceph_own_address(c, mine, err);
         if (r < 0)
                 return r;
@@ -201,15 +207,20 @@ int ceph_fence(CephCluster *c, const char *node, const char *recorded, STORAGED_
                 r = fence_address(c, node, o, may_undo, err);
         else if (n == 0)
                 r = error_set(err, -EBUSY,
-                              "storage '%s': can't fence node '%s': it has the same address %s as this node, and none "
-                              "of its clients was recorded",
+                              "storage '%s': " MSG(CANNOT_FENCE_NODE_SAME,
+                                                   "can't fence node '%s': it has the same address %s as this node, "
+                                                   "and none of its clients was recorded"),
                               c->storage, node, ip);
         if (r >= 0)
                 r = c->host->fault(c->host->handle, "ceph.fence.listed");
         if (r < 0)
                 return r;
         r = rados_wait_for_latest_osdmap(c->rados); /* has no timeout, but the watch has */
-        return r < 0 ? ceph_fail(c, r, err, "wait for the map in which node '%s' is fenced", node) : 0;
+        return r < 0 ? ceph_fail(
+                               c, r, err,
+                               ACTION_MSG(TO_WAIT_FOR_MAP_NODE_FENCED, "wait for the map in which node '%s' is fenced"),
+                               node)
+                     : 0;
 }
 
 /* --- after a reboot */
@@ -244,7 +255,7 @@ static int lift_as_admin(const CephCluster *c, const char *address, STORAGED_ERR
 
         if (r < 0)
                 return r;
-        CEPH_WATCH(&admin.watch, CEPH_LONG_MS, "use the blocklist");
+        CEPH_WATCH(&admin.watch, CEPH_LONG_MS, ACTION_MSG(TO_USE_BLOCKLIST, "use the blocklist"));
         r = ceph_cluster_connect(&admin, err);
         if (r < 0)
                 return r;
@@ -266,14 +277,16 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
                 return r;
         if (entry.owner == BLOCKLIST_FOREIGN)
                 return error_set(err, -ESHUTDOWN,
-                                 "storage '%s': blocklisted: this node (%s) is on Ceph's blocklist until %s, and "
-                                 "storaged has no record of that entry; if it is no longer needed, reboot this node, "
-                                 "then run `ceph osd blocklist rm %s`",
+                                 "storage '%s': " MSG(BLOCKLISTED_NODE_CEPH_BLOCKLIST,
+                                                      "blocklisted: this node (%s) is on Ceph's blocklist until %s, "
+                                                      "and storaged has no record of that entry; if it is no longer "
+                                                      "needed, reboot this node, then run `ceph osd blocklist rm %s`"),
                                  c->storage, ip, entry.until, address);
         if (entry.owner == BLOCKLIST_FENCE)
                 return error_set(err, -ESHUTDOWN,
-                                 "storage '%s': blocklisted: this node (%s) is fenced; reboot it, then run "
-                                 "`pvesm unfence %s` on another node",
+                                 "storage '%s': " MSG(BLOCKLISTED_NODE_FENCED_REBOOT,
+                                                      "blocklisted: this node (%s) is fenced; reboot it, then run "
+                                                      "`pvesm unfence %s` on another node"),
                                  c->storage, ip, c->host->node);
         has_booted = has_booted_since(&entry.record);
         may_undo = may_unfence(c) || lift_as_admin(c, NULL, NULL) >= 0;
@@ -283,12 +296,14 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
         }
         if (!may_undo)
                 (void) snprintf(rest, sizeof(rest),
-                                "an administrator must run `ceph osd blocklist rm %s`, which client.%.60s is not "
-                                "allowed to; the entry expires at %.40s",
+                                MSG(ADMINISTRATOR_MUST_RUN_CEPH_OSD,
+                                    "an administrator must run `ceph osd blocklist rm %s`, which client.%.60s is not "
+                                    "allowed to; the entry expires at %.40s"),
                                 address, c->user, entry.until);
         return error_set(err, -ESHUTDOWN,
-                         "storage '%s': blocklisted: this node (%s) was fenced because another one took over from it; "
-                         "%s%s",
+                         "storage '%s': " MSG(
+                                 BLOCKLISTED_NODE_FENCED,
+                                 "blocklisted: this node (%s) was fenced because another one took over from it; %s%s"),
                          c->storage, ip, has_booted ? "" : "reboot it, then ", rest);
 }
 
@@ -305,7 +320,10 @@ int ceph_unfence_self(CephCluster *c, STORAGED_ERR)
         c->host->log(c->host->handle, STORAGED_LOG_WARNING,
                      "this node has rebooted since it was fenced: lifting storaged's blocklist entry %s", address);
         r = rados_wait_for_latest_osdmap(c->rados);
-        return r < 0 ? ceph_fail(c, r, err, "wait for the map in which this node is not fenced") : 1;
+        return r < 0 ? ceph_fail(c, r, err,
+                                 ACTION_MSG(TO_WAIT_MAP_NODE_NOT_FENCED,
+                                            "wait for the map in which this node is not fenced"))
+                     : 1;
 }
 
 /* --- a whole node, until the administrator unfences it */
@@ -334,8 +352,8 @@ int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR)
                         return init_as(c, "admin", path, ret, err);
         }
         return error_set(err, -EOPNOTSUPP,
-                         "to change the caps of client.%s, node '%s' needs "
-                         "/etc/ceph/ceph.client.admin.keyring",
+                         MSG(CHANGE_CAPS_CLIENT_NODE_NEEDS_ETC,
+                             "to change the caps of client.%s, node '%s' needs /etc/ceph/ceph.client.admin.keyring"),
                          c->user, c->host->node);
 }
 
@@ -355,8 +373,9 @@ static int unfence_address(CephCluster *c, const char *address, STORAGED_ERR)
         r = blocklist_lift(c, address, err);
         if (is_denied(r))
                 return error_set(err, r,
-                                 "client.%s may not remove entries: run `ceph osd blocklist rm %s` as an "
-                                 "administrator, then try again",
+                                 MSG(CLIENT_MAY_NOT_REMOVE_ENTRIES,
+                                     "client.%s may not remove entries: run `ceph osd blocklist "
+                                     "rm %s` as an administrator, then try again"),
                                  c->user, address);
         return r;
 }
@@ -391,15 +410,18 @@ static int confirm_all(CephCluster *c, const FencingCall *f, const StrList *addr
                 entry_of_address(addresses->items[i], address);
                 TRY(blocklist_find(c, address, &entry, err));
                 if (entry.owner == BLOCKLIST_ABSENT)
-                        return error_set(err, -EBUSY, "%s is not on Ceph's blocklist", address);
+                        return error_set(err, -EBUSY, MSG(NOT_CEPH_BLOCKLIST, "%s is not on Ceph's blocklist"),
+                                         address);
                 if (entry.end_s < first.end_s)
                         first = entry;
         }
         r = rados_wait_for_latest_osdmap(c->rados);
         if (r < 0)
-                return ceph_fail(c, r, err, "wait for the map in which the node is fenced");
+                return ceph_fail(c, r, err,
+                                 ACTION_MSG(TO_WAIT_MAP_NODE_FENCED, "wait for the map in which the node is fenced"));
         if (first.owner == BLOCKLIST_ABSENT)
-                return fencing_answer(f, true, METHOD, "the OSD map lists %s", fencing_get(f, "addresses"));
+                return fencing_answer(f, true, METHOD, MSG(OSD_MAP_LISTS, "the OSD map lists %s"),
+                                      fencing_get(f, "addresses"));
         proof = xasprintf("the OSD map lists %s, but only until %s", fencing_get(f, "addresses"), first.until);
         return fencing_answer_until(f, METHOD, proof, first.end_s);
 }
@@ -442,7 +464,7 @@ static bool change_with_keyring(const CephCluster *c, const char *keyring, const
 
                 if (sscanf(line, " [client.%128[^]]", user) != 1 || init_as(c, user, keyring, &other, NULL) < 0)
                         continue;
-                CEPH_WATCH(&other.watch, CEPH_LONG_MS, "use the blocklist");
+                CEPH_WATCH(&other.watch, CEPH_LONG_MS, ACTION_MSG(TO_USE_BLOCKLIST, "use the blocklist"));
                 is_done = connect_and_change(&other, action, addresses, NULL) >= 0;
         }
         explicit_bzero(line, sizeof(line));
@@ -483,7 +505,7 @@ static int probe_undo(CephCluster *c, const FencingCall *f, STORAGED_ERR)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        CEPH_WATCH(&c->watch, CEPH_LONG_MS, "use the blocklist");
+        CEPH_WATCH(&c->watch, CEPH_LONG_MS, ACTION_MSG(TO_USE_BLOCKLIST, "use the blocklist"));
         TRY(ceph_cluster_connect(c, err));
         r = check_right(c, "rm", &why);
         if (r < 0 && !is_denied(r))
@@ -491,8 +513,9 @@ static int probe_undo(CephCluster *c, const FencingCall *f, STORAGED_ERR)
         if (r >= 0 || may_undo_as_other(c))
                 return fencing_answer(f, false, METHOD, "entries can be removed");
         return fencing_answer(f, true, METHOD,
-                              "client.%s may not remove entries from Ceph's blocklist: add '%s' to its mon caps with "
-                              "`ceph auth caps`",
+                              MSG(CLIENT_MAY_NOT_REMOVE_ENTRIES_CEPH,
+                                  "client.%s may not remove entries from Ceph's blocklist: add "
+                                  "'%s' to its mon caps with `ceph auth caps`"),
                               c->user, BLOCKLIST_REMOVAL_CAP);
 }
 
@@ -531,7 +554,7 @@ static int change_blocklist(CephCluster *c, const FencingCall *f, STORAGED_ERR)
         int r;
 
         TRY(fencing_get_addresses(f, "addresses", &addresses, err));
-        CEPH_WATCH(&c->watch, CEPH_LONG_MS, "use the blocklist");
+        CEPH_WATCH(&c->watch, CEPH_LONG_MS, ACTION_MSG(TO_USE_BLOCKLIST, "use the blocklist"));
         r = connect_and_change(c, f->action, &addresses, &why);
         if (is_denied(r) && is_probe && is_listed_already(c, &addresses))
                 r = 0;
@@ -556,5 +579,5 @@ int ceph_fence_answer_trial(const FencingCall *f, const char *method, int code)
         return fencing_answer(f, code < 0, method, "%s",
                               code >= 0            ? "accepted"
                               : code == -ESHUTDOWN ? "blocklisted"
-                                                   : "permission denied");
+                                                   : MSG(PERMISSION_DENIED, "permission denied"));
 }

@@ -15,6 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "common-ceph/ceph-login.h"
 #include "common-ceph/ceph-mon.h"
 #include "common/sysfs.h"
@@ -50,9 +51,14 @@ int ceph_kernel_load(CephCluster *c, const char *module, STORAGED_ERR)
         if (r >= 0 && result.status == 0)
                 return 0;
         if (r == -ETIMEDOUT || r == -ECANCELED)
-                return error_set(err, r, "the kernel module %s is still loading: try again in a moment", module);
-        return error_set(err, -EOPNOTSUPP, "can't load the kernel module %s (%.300s): install it, or set %s", module,
-                         r < 0 ? why.text : result.last_error, strcmp(module, "rbd") == 0 ? "krbd 0" : "fuse 1");
+                return error_set(err, r,
+                                 MSG(KERNEL_MODULE_STILL_LOADING,
+                                     "the kernel module %s is still loading: try again in a moment"),
+                                 module);
+        return error_set(
+                err, -EOPNOTSUPP,
+                MSG(CANNOT_LOAD_KERNEL_MODULE, "can't load the kernel module %s (%.300s): install it, or set %s"),
+                module, r < 0 ? why.text : result.last_error, strcmp(module, "rbd") == 0 ? "krbd 0" : "fuse 1");
 }
 
 int ceph_kernel_give_key(CephCluster *c, StrBuf *options, STORAGED_ERR)
@@ -69,8 +75,9 @@ int ceph_kernel_give_key(CephCluster *c, StrBuf *options, STORAGED_ERR)
                 return 0;
         if (r < 0)
                 return error_set(err, -ENOKEY,
-                                 "storage '%s': the kernel's client needs the key of client.%s in the storage's own "
-                                 "keyring: set --keyring",
+                                 "storage '%s': " MSG(KERNEL_CLIENT_NEEDS_KEY_STORAGE,
+                                                      "the kernel's client needs the key of client.%s in the storage's "
+                                                      "own keyring: set --keyring"),
                                  c->storage, login.user);
         r = ceph_keyring_decode(key, payload, sizeof(payload));
         (void) snprintf(name, sizeof(name), "client.%s", login.user);
@@ -81,8 +88,9 @@ int ceph_kernel_give_key(CephCluster *c, StrBuf *options, STORAGED_ERR)
         explicit_bzero(payload, sizeof(payload));
         if (r < 0 && ceph_login_check_key_type(&login, c->rados, "Linux", err) < 0)
                 return -EKEYREJECTED;
-        return r < 0 ? error_set(err, r, "storage '%s': the kernel rejects the key of %s: %s", c->storage, name,
-                                 strerror(-r))
+        return r < 0 ? error_set(err, r,
+                                 "storage '%s': " MSG(KERNEL_REJECTS_KEY, "the kernel rejects the key of %s: %s"),
+                                 c->storage, name, strerror(-r))
                      : 0;
 }
 
@@ -129,9 +137,11 @@ int ceph_kernel_monitors(CephCluster *c, const char *options, StrBuf *to, const 
         if (to->len == 0)
                 list_monitors(map, "v1", to);
         if (strbuf_error(to) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return to->len > 0 ? 0
-                           : error_set(err, -EPROTONOSUPPORT,
-                                       "storage '%s': no monitor speaks Ceph's protocol v1: set another ms_mode",
-                                       c->storage);
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        return to->len > 0
+                       ? 0
+                       : error_set(err, -EPROTONOSUPPORT,
+                                   "storage '%s': " MSG(NO_MONITOR_SPEAKS_CEPH_PROTOCOL_V1,
+                                                        "no monitor speaks Ceph's protocol v1: set another ms_mode"),
+                                   c->storage);
 }

@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/message.h"
+
 int ceph_keyring_decode(const char *text, unsigned char *ret, size_t size)
 {
         static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -110,12 +112,13 @@ const char *ceph_keyring_find_flaw(const char *bytes, size_t n)
         bool is_free_text = false; /* the rest of the line is a comment, a quoted value or a user's name */
 
         if (memchr(bytes, '\0', n))
-                return "it is UTF-16, or not text";
+                return MSG(UTF_NOT_TEXT, "it is UTF-16, or not text");
         if (memmem(bytes, n, "\xef\xbb\xbf", 3))
-                return "it has a byte-order mark";
+                return MSG(HAS_BYTE_ORDER_MARK, "it has a byte-order mark");
         for (size_t i = 0; i < n; i++) {
                 if (!is_free_text && (unsigned char) bytes[i] > 0x7f)
-                        return "it has a no-break space or another character that is not ASCII";
+                        return MSG(NO_BREAK_SPACE_ANOTHER_CHARACTER,
+                                   "it has a no-break space or another character that is not ASCII");
                 is_free_text = bytes[i] != '\n' && (is_free_text || strchr("#;\"[", bytes[i]));
         }
         return NULL;

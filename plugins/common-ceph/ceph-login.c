@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/message.h"
+
 #define TEXT_MAX 8192
 
 CephLogin ceph_login_get(const CephCluster *c, enum ceph_consumer consumer)
@@ -99,9 +101,9 @@ int ceph_login_check_key_type(const CephLogin *login, rados_t rados, const char 
 
         if (type <= CEPH_KEY_AES)
                 return 0;
-        return error_set(
-                err, -EKEYREJECTED,
-                "%s on this node does not know the key type %d%s of client.%s: upgrade it, or give that user a "
-                "key of the type aes",
-                reader, type, type == CEPH_KEY_AES256K ? " (aes256k)" : "", login->user);
+        return error_set(err, -EKEYREJECTED,
+                         MSG(NODE_NOT_KNOW_KEY_TYPE_CLIENT,
+                             "%s on this node does not know the key type %d%s of client.%s: "
+                             "upgrade it, or give that user a key of the type aes"),
+                         reader, type, type == CEPH_KEY_AES256K ? " (aes256k)" : "", login->user);
 }

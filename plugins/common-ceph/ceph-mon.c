@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "base/message.h"
 #include "wire/json-rows.h"
 
 /* --- documents */
@@ -61,14 +62,14 @@ int ceph_mon_object(CephCluster *c, json_object *command, json_object **ret, STO
         int r;
 
         if (json_object_object_add(command, "format", json_object_new_string("json")) < 0)
-                return error_set(err, -ENOMEM, "storage '%s': no memory", c->storage);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(NO_MEMORY, "no memory"), c->storage);
         text = json_object_to_json_string_ext(command, JSON_C_TO_STRING_PLAIN);
         r = rados_mon_command(c->rados, &text, 1, "", 0, &out, &out_length, &words, &words_length);
         if (r < 0 && words_length > 0 && r != -EACCES && r != -ETIMEDOUT)
-                r = error_set(err, r, "storage '%s': the monitors reject '%s': %.*s", c->storage, prefix,
-                              (int) words_length, words);
+                r = error_set(err, r, "storage '%s': " MSG(MONITORS_REJECT, "the monitors reject '%s': %.*s"),
+                              c->storage, prefix, (int) words_length, words);
         else if (r < 0)
-                r = ceph_fail(c, r, err, "run '%s' on the monitors", prefix);
+                r = ceph_fail(c, r, err, ACTION_MSG(TO_RUN_MONITORS, "run '%s' on the monitors"), prefix);
         else if (ret)
                 *ret = ceph_mon_parse(out, out_length);
         rados_buffer_free(out);
@@ -82,7 +83,7 @@ int ceph_mon(CephCluster *c, json_object **ret, STORAGED_ERR, const char *prefix
         va_list ap;
 
         if (!command || json_object_object_add(command, "prefix", json_object_new_string(prefix)) < 0)
-                return error_set(err, -ENOMEM, "storage '%s': no memory", c->storage);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(NO_MEMORY, "no memory"), c->storage);
         va_start(ap, prefix);
         for (const char *key = va_arg(ap, const char *); key; key = va_arg(ap, const char *))
                 (void) json_object_object_add(command, key, json_object_new_string(va_arg(ap, const char *)));

@@ -15,6 +15,8 @@
 #include <stdarg.h>
 #include <time.h>
 
+#include "base/message.h"
+
 uint64_t ceph_now_ms(void)
 {
         struct timespec t;
@@ -30,7 +32,8 @@ static void watch_give_up(CephWatch *w)
 
         w->reason(w->userdata, reason, sizeof(reason));
         (void) error_set(&err, -ETIMEDOUT, "storage '%s': could not %s within %.1f s: %s", w->storage, w->what,
-                         w->limit_ms / 1000.0, reason[0] ? reason : "no answer from the Ceph cluster");
+                         w->limit_ms / 1000.0,
+                         reason[0] ? reason : MSG(NO_ANSWER_CEPH_CLUSTER, "no answer from the Ceph cluster"));
         w->host->give_up(w->host->handle, &err);
 }
 

@@ -50,14 +50,17 @@ static int check_references(FileStore *fs, int fd, const char *name, struct stor
         if (r == 0 && !image_refers_to_files(&info) && has_vmdk_name)
                 r = image_vmdk_read(read_fd, &fd, &info);
         if (r == -EBADMSG)
-                return error_set(err, -EINVAL, "\"%.128s\" is a disk image with an invalid header", name);
+                return error_set(err, -EINVAL,
+                                 MSG(DISK_IMAGE_INVALID_HEADER, "\"%.128s\" is a disk image with an invalid header"),
+                                 name);
         if (r < 0)
                 return store_fail(fs, err, r, "read", name);
         if (image_refers_to_files(&info))
                 return error_set(err, -EINVAL,
-                                 "\"%.128s\" is a disk image that refers to another file (%.128s), which is not "
-                                 "allowed: merge both with `qemu-img convert`",
-                                 name, info.backing[0] ? info.backing : "external data");
+                                 MSG(DISK_IMAGE_REFERS_ANOTHER_FILE,
+                                     "\"%.128s\" is a disk image that refers to another file (%.128s), which is not "
+                                     "allowed: merge both with `qemu-img convert`"),
+                                 name, info.backing[0] ? info.backing : MSG(EXTERNAL_DATA, "external data"));
         return 0;
 }
 
@@ -81,7 +84,7 @@ static int check_appliance(FileStore *fs, int fd, struct storaged_error *err)
         int r = ova_list(fs->host, fd, check_member, &a, err);
 
         if (r == 0 && !a.has_description)
-                return error_set(err, -EINVAL, "the OVA has no .ovf file inside");
+                return error_set(err, -EINVAL, MSG(OVA_NO_OVF_FILE_INSIDE, "the OVA has no .ovf file inside"));
         return r;
 }
 
@@ -94,7 +97,10 @@ int admit_file(FileStore *fs, STORAGED_VOL, const char *rel, const char *tmp, st
         int r;
 
         if (vol->content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0)
-                return error_set(err, -EPERM, "backup \"%s\" is protected and can't be replaced", vol->volname);
+                return error_set(
+                        err, -EPERM,
+                        MSG(BACKUP_PROTECTED_CANNOT_REPLACED, "backup \"%s\" is protected and can't be replaced"),
+                        vol->volname);
         if (!(vol->content & (STORAGED_CONTENT_ISO | STORAGED_CONTENT_IMPORT)))
                 return 0;
         if (format & (STORAGED_FORMAT_QCOW2 | STORAGED_FORMAT_VMDK))
@@ -106,7 +112,7 @@ int admit_file(FileStore *fs, STORAGED_VOL, const char *rel, const char *tmp, st
         if (r == 0 && strcmp(vol->format, "ova") == 0)
                 r = check_appliance(fs, fd, &why);
         if (r < 0)
-                return error_set(err, r, "%s storage \"%s\": %s was not stored: %s", fs->kind->type, fs->storage,
-                                 vol->volname, why.text);
+                return error_set(err, r, MSG(STORAGE_NOT_STORED, "%s storage \"%s\": %s was not stored: %s"),
+                                 fs->kind->type, fs->storage, vol->volname, why.text);
         return 0;
 }

@@ -20,8 +20,9 @@ static int check_size(const char *param, uint64_t bytes, unsigned unit, struct s
 {
         if (bytes == 0 || bytes % unit || bytes > INT64_MAX)
                 return error_set_param(err, -EINVAL, param,
-                                       "size must be a multiple of %u bytes, from %u to 2^63 - 1024; got %llu", unit,
-                                       unit, (unsigned long long) bytes);
+                                       MSG(SIZE_MUST_MULTIPLE_BYTES,
+                                           "size must be a multiple of %u bytes, from %u to 2^63 - 1024; got %llu"),
+                                       unit, unit, (unsigned long long) bytes);
         return 0;
 }
 
@@ -41,10 +42,12 @@ int filestore_alloc(void *self, const struct storaged_alloc_spec *spec, char ret
         int r;
 
         if (!*format || (spec->format == STORAGED_FORMAT_SUBVOL && fs->kind->has_no_subvol))
-                return error_set_param(err, -EINVAL, "format", "%s storage \"%s\" doesn't support this format",
+                return error_set_param(err, -EINVAL, "format",
+                                       MSG(STORAGE_NOT_SUPPORT_FORMAT, "%s storage \"%s\" doesn't support this format"),
                                        fs->kind->type, fs->storage);
         if (spec->format == STORAGED_FORMAT_SUBVOL && spec->bytes != 0)
-                return error_set_param(err, -EINVAL, "size", "a subvol on a %s storage has no size: use 0",
+                return error_set_param(err, -EINVAL, "size",
+                                       MSG(SUBVOL_STORAGE_NO_SIZE, "a subvol on a %s storage has no size: use 0"),
                                        fs->kind->type);
         r = spec->format == STORAGED_FORMAT_SUBVOL ? 0 : check_size("size", spec->bytes, ALLOC_UNIT, err);
         if (r < 0)
@@ -158,10 +161,15 @@ int filestore_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_e
         int r;
 
         if (!(format & (STORAGED_FORMAT_RAW | STORAGED_FORMAT_QCOW2)))
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\": only raw and qcow2 images can be resized",
+                return error_set(err, -EOPNOTSUPP,
+                                 "volume \"%s\": " MSG(ONLY_RAW_QCOW2_IMAGES_CAN_RESIZED,
+                                                       "only raw and qcow2 images can be resized"),
                                  vol->volname);
         if (vol->is_base)
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template, it cannot be resized", vol->volname);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(VOLUME_TEMPLATE_CANNOT_RESIZED, "volume \"%s\" is a template, it cannot be resized"),
+                        vol->volname);
         r = check_size("size", bytes, RESIZE_UNIT, err);
         if (r < 0)
                 return r;
@@ -175,8 +183,10 @@ int filestore_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_e
         if (r < 0)
                 return r;
         if (bytes < old)
-                return error_set_param(err, -EINVAL, "size", "volume \"%s\" has %llu bytes and can't be shrunk",
-                                       vol->volname, (unsigned long long) old);
+                return error_set_param(
+                        err, -EINVAL, "size",
+                        MSG(VOLUME_BYTES_CANNOT_SHRUNK, "volume \"%s\" has %llu bytes and can't be shrunk"),
+                        vol->volname, (unsigned long long) old);
         r = store_fault(fs, "resize.before", err);
         if (r == 0)
                 r = store_may_commit(fs, err);

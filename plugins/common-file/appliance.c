@@ -42,8 +42,10 @@ int filestore_open_appliance(void *self, STORAGED_VOL, int *ret_fd, struct stora
         int r;
 
         if (!is_archive && strcmp(vol->format, "ovf") != 0)
-                return error_set_param(err, -EINVAL, "volume", "\"%s\" is no appliance: name an .ova or .ovf file",
-                                       vol->volname);
+                return error_set_param(
+                        err, -EINVAL, "volume",
+                        MSG(NO_APPLIANCE_NAME_OVA_OVF_FILE, "\"%s\" is no appliance: name an .ova or .ovf file"),
+                        vol->volname);
         TRY(store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err));
         fd = tree_local_openat(fs->data, rel, O_RDONLY | O_NONBLOCK, 0);
         if (fd < 0)
@@ -57,11 +59,13 @@ int filestore_open_appliance(void *self, STORAGED_VOL, int *ret_fd, struct stora
                 if (r < 0)
                         return r;
                 if (r == 0)
-                        return error_set(err, -EINVAL, "the OVA has no .ovf file inside");
+                        return error_set(err, -EINVAL, MSG(OVA_NO_OVF_FILE_INSIDE, "the OVA has no .ovf file inside"));
         }
         if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size > DESCRIPTION_MAX)
-                return error_set(err, -EINVAL, "the description of \"%s\" is not a file of at most %d MiB",
-                                 vol->volname, DESCRIPTION_MAX >> 20);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(DESCRIPTION_NOT_FILE_MOST_MIB, "the description of \"%s\" is not a file of at most %d MiB"),
+                        vol->volname, DESCRIPTION_MAX >> 20);
         *ret_fd = TAKE_FD(fd);
         return 0;
 }

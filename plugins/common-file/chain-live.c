@@ -170,9 +170,11 @@ static int add_overlay(FileStore *fs, STORAGED_VOL, const char *snap, struct sto
 
         TRY(chain_read(fs, vol, &c, err));
         if (c.n == 0 && c.n_internal > 0)
-                return error_set(err, -EOPNOTSUPP,
-                                 "volume \"%s\" has snapshots inside its image; delete them before starting a chain",
-                                 vol->volname);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(VOLUME_SNAPSHOTS_INSIDE_IMAGE,
+                            "volume \"%s\" has snapshots inside its image; delete them before starting a chain"),
+                        vol->volname);
         return chain_snapshot(fs, vol, &c, snap, err);
 }
 
@@ -211,7 +213,9 @@ static int begin(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
         char rel[TREE_PATH_MAX];
 
         if (!layout_is_image(vol) || strcmp(vol->format, "qcow2") != 0)
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" has no chain: only qcow2 images do", vol->volname);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(VOLUME_HAS_NO_CHAIN, "volume \"%s\" has no chain: only qcow2 images do"),
+                                 vol->volname);
         return store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
 }
 
@@ -219,8 +223,10 @@ static int need_chains(const FileStore *fs, struct storaged_error *err)
 {
         if (fs->has_chain)
                 return 0;
-        return error_set(err, -EOPNOTSUPP, "%s storage \"%s\" has no chains: it lacks snapshot-as-volume-chain",
-                         fs->kind->type, fs->storage);
+        return error_set(
+                err, -EOPNOTSUPP,
+                MSG(STORAGE_HAS_NO_CHAINS, "%s storage \"%s\" has no chains: it lacks snapshot-as-volume-chain"),
+                fs->kind->type, fs->storage);
 }
 
 int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *spec, struct storaged_error *err)
@@ -230,7 +236,10 @@ int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_s
 
         TRY(begin(fs, vol, err));
         if (vol->is_base)
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template and can't be changed", vol->volname);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(VOLUME_TEMPLATE_CANNOT_CHANGED, "volume \"%s\" is a template and can't be changed"),
+                        vol->volname);
         TRY(need_chains(fs, err));
         TRY(chain_reconcile_rename(fs, vol, err));
         TRY(scan_chain(fs, vol, &c, err));

@@ -33,8 +33,10 @@ static int snap_file(STORAGED_VOL, const char *snap, char ret[static TREE_NAME_M
         int n = snprintf(ret, TREE_NAME_MAX, "snap-%s-%s", snap, vol->name);
 
         if (n < 0 || n >= TREE_NAME_MAX)
-                return error_set_param(err, -ENAMETOOLONG, "snapshot",
-                                       "snapshot name \"%.64s\" is too long for volume \"%s\"", snap, vol->volname);
+                return error_set_param(
+                        err, -ENAMETOOLONG, "snapshot",
+                        MSG(SNAPSHOT_NAME_TOO_LONG_VOLUME, "snapshot name \"%.64s\" is too long for volume \"%s\""),
+                        snap, vol->volname);
         return 0;
 }
 
@@ -154,7 +156,9 @@ int chain_need_content(FileStore *fs, STORAGED_VOL, const char *snap, struct sto
                 return 0;
         return error_set_param(
                 err, -EBUSY, "snapshot",
-                "volume %s:%s: the deletion of snapshot \"%s\" has begun, so it has lost its content; delete it again",
+                "volume %s:%s: " MSG(
+                        DELETION_SNAPSHOT_HAS_BEGUN,
+                        "the deletion of snapshot \"%s\" has begun, so it has lost its content; delete it again"),
                 fs->storage, vol->volname, snap);
 }
 
@@ -201,7 +205,9 @@ int chain_refuse_broken(STORAGED_VOL, const Chain *c, struct storaged_error *err
 {
         if (!c->is_broken)
                 return 0;
-        return error_set(err, -EIO, "volume \"%s\": the snapshot file %s is missing or damaged; restore it first",
+        return error_set(err, -EIO,
+                         "volume \"%s\": " MSG(SNAPSHOT_FILE_MISSING_DAMAGED,
+                                               "the snapshot file %s is missing or damaged; restore it first"),
                          vol->volname, c->links[c->n].file);
 }
 
@@ -230,9 +236,11 @@ static int swap_by_renames(FileStore *fs, const char *rel, const char *snap_rel,
                 return store_fail(fs, err, r, "create the snapshot file", snap_rel);
         r = store_fault(fs, "replace.aside", NULL) ?: t->ops->rename(t, tmp->rel, rel, TREE_NO_REPLACE);
         if (r < 0 && t->ops->rename(t, snap_rel, rel, TREE_NO_REPLACE) < 0)
-                return error_set(err, r,
-                                 "%s storage \"%s\": the snapshot has failed (%s): if %s is missing, rename %s to it",
-                                 fs->kind->type, fs->storage, strerror(-r), rel, snap_rel);
+                return error_set(
+                        err, r,
+                        "%s storage \"%s\": " MSG(SNAPSHOT_HAS_FAILED,
+                                                  "the snapshot has failed (%s): if %s is missing, rename %s to it"),
+                        fs->kind->type, fs->storage, strerror(-r), rel, snap_rel);
         if (r < 0)
                 return store_fail(fs, err, r, "put the overlay in place of", rel);
         tmp->tree = NULL;
@@ -254,7 +262,9 @@ static int add_overlay(FileStore *fs, STORAGED_VOL, const Chain *c, const char *
         if (r < 0)
                 return r;
         if (c->n >= CHAIN_NEW_MAX)
-                return error_set(err, -EMLINK, "volume \"%s\" has %zu snapshots, which is the limit; delete some",
+                return error_set(err, -EMLINK,
+                                 MSG(VOLUME_HAS_SNAPSHOTS_LIMIT,
+                                     "volume \"%s\" has %zu snapshots, which is the limit; delete some"),
                                  vol->volname, c->n);
         chain_forget_deleting(fs, vol, snap); /* of an earlier snapshot of that name */
         r = make_overlay(fs, rel, file, c->bytes, &tmp, err);
@@ -309,7 +319,9 @@ static int find_link(STORAGED_VOL, const Chain *c, const char *snap, size_t *ret
                         *ret = i;
                         return 0;
                 }
-        return error_set_param(err, -ENOENT, "snapshot", "volume \"%s\" has no snapshot \"%s\"", vol->volname, snap);
+        return error_set_param(err, -ENOENT, "snapshot",
+                               MSG(PLUGIN_VOLUME_HAS_NO_SNAPSHOT, "volume \"%s\" has no snapshot \"%s\""), vol->volname,
+                               snap);
 }
 
 int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, bool is_dry_run,
@@ -331,8 +343,9 @@ int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
                                           c->links[i].snap);
         if (at > 0)
                 return error_set(err, -EBUSY,
-                                 "volume \"%s\": can only be rolled back to its newest snapshot; to roll back to "
-                                 "\"%s\", first delete: %s",
+                                 MSG(CAN_ONLY_ROLLED_BACK_NEWEST,
+                                     "volume \"%s\": can only be rolled back to its newest "
+                                     "snapshot; to roll back to \"%s\", first delete: %s"),
                                  vol->volname, snap, blockers);
         r = make_overlay(fs, rel, c->links[0].file, c->links[0].bytes, &tmp, err);
         if (r < 0 || is_dry_run)
@@ -515,14 +528,16 @@ int chain_remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct st
         if (r < 0)
                 return r;
         if (fs->control->ops->stat(fs->control, rel, &attr) < 0)
-                return error_set_param(err, -ENOENT, "snapshot", "volume \"%s\" has no snapshot \"%s\"", vol->volname,
-                                       snap);
+                return error_set_param(err, -ENOENT, "snapshot",
+                                       MSG(PLUGIN_VOLUME_HAS_NO_SNAPSHOT, "volume \"%s\" has no snapshot \"%s\""),
+                                       vol->volname, snap);
         r = fs->control->ops->list(fs->control, dir, 0, check_use, &use);
         if (r < 0)
                 return store_fail(fs, err, r, "read all images in", dir);
         if (use.is_used)
                 return error_set_param(err, -ENOENT, "snapshot",
-                                       "volume \"%s\" has no snapshot \"%s\": %s belongs to another volume",
+                                       MSG(VOLUME_HAS_NO_SNAPSHOT_BELONGS,
+                                           "volume \"%s\" has no snapshot \"%s\": %s belongs to another volume"),
                                        vol->volname, snap, file);
         r = store_may_commit(fs, err);
         if (r < 0)

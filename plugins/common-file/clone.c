@@ -23,8 +23,10 @@ static int make_clone(FileStore *fs, STORAGED_VOL, uint64_t bytes, NewFile *f, s
         int r = store_absolute(fs, f->tmp.rel, path, err);
 
         if (n < 0 || (size_t) n >= sizeof(backing))
-                return error_set(err, -ENAMETOOLONG, "volume \"%s\": the name is too long for a backing file",
-                                 vol->volname);
+                return error_set(
+                        err, -ENAMETOOLONG,
+                        "volume \"%s\": " MSG(NAME_TOO_LONG_BACKING_FILE, "the name is too long for a backing file"),
+                        vol->volname);
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) (bytes + 511) / 512 * 512);
         if (r == 0)
                 r = store_qemu_img(fs,
@@ -51,12 +53,15 @@ int filestore_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid,
 
         if (snap)
                 return error_set_param(err, -EOPNOTSUPP, "snapshot",
-                                       "volume \"%s\": a %s storage can only clone templates, not snapshots",
+                                       "volume \"%s\": " MSG(CAN_ONLY_CLONE_TEMPLATES,
+                                                             "a %s storage can only clone templates, not snapshots"),
                                        vol->volname, fs->kind->type);
         if (!vol->is_base || !layout_is_image(vol) || layout_format(vol->format) == STORAGED_FORMAT_SUBVOL)
-                return error_set(err, -EOPNOTSUPP,
-                                 "volume \"%s\": only templates (base-…) in raw, qcow2 or vmdk format can be cloned",
-                                 vol->volname);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        "volume \"%s\": " MSG(ONLY_TEMPLATES_BASE_RAW_QCOW2_VMDK,
+                                              "only templates (base-…) in raw, qcow2 or vmdk format can be cloned"),
+                        vol->volname);
         r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
         if (r < 0)
                 return r;
@@ -98,12 +103,15 @@ static int base_file(STORAGED_VOL, char ret[static TREE_NAME_MAX], struct storag
                         continue;
                 k = snprintf(ret, TREE_NAME_MAX, "base-%s", vol->name + n);
                 return k < 0 || k >= TREE_NAME_MAX
-                               ? error_set(err, -ENAMETOOLONG, "the name of \"%s\" is too long", vol->volname)
+                               ? error_set(err, -ENAMETOOLONG, MSG(NAME_OF_TOO_LONG, "the name of \"%s\" is too long"),
+                                           vol->volname)
                                : 0;
         }
-        return error_set(err, -EINVAL,
-                         "volume \"%s\": only volumes called vm-… or subvol-… can become templates; rename it first",
-                         vol->volname);
+        return error_set(
+                err, -EINVAL,
+                "volume \"%s\": " MSG(ONLY_VOLUMES_CALLED_VM_SUBVOL,
+                                      "only volumes called vm-… or subvol-… can become templates; rename it first"),
+                vol->volname);
 }
 
 /* Read-only, and immutable if possible: changing a template would corrupt all its clones. */
@@ -139,7 +147,9 @@ static int refuse_snapshots(FileStore *fs, STORAGED_VOL, struct storaged_error *
         if (r < 0)
                 return r;
         if (c.n > 0 || c.is_broken || c.n_internal > 0)
-                return error_set(err, -EBUSY, "volume \"%s\" has snapshots; delete them before making it a template",
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_HAS_SNAPSHOTS_MAKING,
+                                     "volume \"%s\" has snapshots; delete them before making it a template"),
                                  vol->volname);
         return 0;
 }
@@ -153,8 +163,10 @@ static int refuse_irregular(FileStore *fs, STORAGED_VOL, const char *rel, struct
         if (r < 0)
                 return store_fail_volume(fs, err, r, "read", vol, rel);
         if (attr.type != TREE_FILE && !(attr.type == TREE_DIR && strcmp(vol->format, "subvol") == 0))
-                return error_set(err, -EINVAL, "volume \"%s\" of storage \"%s\" is not a regular file", vol->volname,
-                                 fs->storage);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(VOLUME_STORAGE_NOT_REGULAR_FILE, "volume \"%s\" of storage \"%s\" is not a regular file"),
+                        vol->volname, fs->storage);
         return 0;
 }
 
@@ -167,9 +179,11 @@ int filestore_template(void *self, STORAGED_VOL, char ret_volname[static STORAGE
         int r;
 
         if (!layout_is_image(vol) || vol->is_base)
-                return error_set(err, vol->is_base ? -EEXIST : -EOPNOTSUPP, "volume \"%s\" %s", vol->volname,
-                                 vol->is_base ? "is already a template"
-                                              : "is not a guest image and can't become a template");
+                return error_set(err, vol->is_base ? -EEXIST : -EOPNOTSUPP, MSG(VOLUME_WITH_FAULT, "volume \"%s\" %s"),
+                                 vol->volname,
+                                 vol->is_base ? MSG(ALREADY_TEMPLATE, "is already a template")
+                                              : MSG(NOT_GUEST_IMAGE_CANNOT_BECOME,
+                                                    "is not a guest image and can't become a template"));
         r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
         if (r == 0)
                 r = base_file(vol, file, err);

@@ -76,8 +76,10 @@ static int export_image_file(FileStore *fs, STORAGED_VOL, const char *rel, struc
         if (r < 0)
                 return store_fail(fs, err, r, "read the header of", rel);
         if (info.backing[0] || info.has_data_file || info.has_extents)
-                return error_set(err, -EINVAL, "volume \"%s\" depends on another file (%.128s); export it as raw+size",
-                                 vol->volname, info.backing[0] ? info.backing : "its data file");
+                return error_set(err, -EINVAL,
+                                 MSG(VOLUME_DEPENDS_ANOTHER_FILE,
+                                     "volume \"%s\" depends on another file (%.128s); export it as raw+size"),
+                                 vol->volname, info.backing[0] ? info.backing : MSG(ITS_DATA_FILE, "its data file"));
         return export_file(fs, rel, info.bytes, s, err);
 }
 
@@ -97,7 +99,8 @@ static int export_chain(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t f
 
         if (r == 0 && image_read(fs->data, rel, format, &info) == 0 && info.is_encrypted)
                 return error_set(err, -EOPNOTSUPP,
-                                 "volume \"%s\" is encrypted, and storaged has no key: copy its file instead",
+                                 MSG(VOLUME_ENCRYPTED_STORAGED_NO_KEY,
+                                     "volume \"%s\" is encrypted, and storaged has no key: copy its file instead"),
                                  vol->volname);
         if (r == 0)
                 r = store_absolute(fs, rel, path, err);
@@ -116,14 +119,16 @@ static int export_raw(FileStore *fs, STORAGED_VOL, const char *rel, const char *
 
         if (format == STORAGED_FORMAT_RAW) {
                 if (snap)
-                        return error_set_param(err, -EOPNOTSUPP, "snapshot", "volume \"%s\" has no snapshots",
+                        return error_set_param(err, -EOPNOTSUPP, "snapshot",
+                                               MSG(VOLUME_HAS_NO_SNAPSHOTS, "volume \"%s\" has no snapshots"),
                                                vol->volname);
                 r = fs->data->ops->stat(fs->data, rel, &attr);
                 return r < 0 ? store_fail_volume(fs, err, r, "export", vol, rel)
                              : export_file(fs, rel, attr.bytes, s, err);
         }
         if (snap && format != STORAGED_FORMAT_QCOW2)
-                return error_set_param(err, -EOPNOTSUPP, "snapshot", "volume \"%s\" has no snapshots", vol->volname);
+                return error_set_param(err, -EOPNOTSUPP, "snapshot",
+                                       MSG(VOLUME_HAS_NO_SNAPSHOTS, "volume \"%s\" has no snapshots"), vol->volname);
         if (snap) {
                 r = chain_read(fs, vol, &c, err);
                 if (r < 0)
@@ -149,7 +154,8 @@ int filestore_export_stream(void *self, STORAGED_VOL, const char *stream_format,
         int r;
 
         if (!is_exportable(vol, stream_format, with_snapshots))
-                return error_set_param(err, -EOPNOTSUPP, "format", "volume \"%s\" cannot be exported as %.32s%s",
+                return error_set_param(err, -EOPNOTSUPP, "format",
+                                       MSG(VOLUME_CANNOT_EXPORTED, "volume \"%s\" cannot be exported as %.32s%s"),
                                        vol->volname, stream_format,
                                        with_snapshots ? " with snapshots" : " without snapshots");
         r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
@@ -165,8 +171,10 @@ int filestore_export_stream(void *self, STORAGED_VOL, const char *stream_format,
         if (strcmp(stream_format, "raw+size") == 0)
                 return export_raw(fs, vol, rel, snap, &s, err);
         if (snap)
-                return error_set_param(err, -EOPNOTSUPP, "snapshot",
-                                       "%s contains the image with all its snapshots; a single one can't be exported",
-                                       stream_format);
+                return error_set_param(
+                        err, -EOPNOTSUPP, "snapshot",
+                        MSG(CONTAINS_IMAGE_ALL_SNAPSHOTS,
+                            "%s contains the image with all its snapshots; a single one can't be exported"),
+                        stream_format);
         return export_image_file(fs, vol, rel, &s, err);
 }

@@ -83,8 +83,9 @@ static int parse_preallocation(const char *value, uint32_t *ret, struct storaged
                         *ret = i;
                         return 0;
                 }
-        return error_set_param(err, -EINVAL, "preallocation", "preallocation \"%s\": use off, metadata, falloc or full",
-                               value);
+        return error_set_param(
+                err, -EINVAL, "preallocation",
+                MSG(PREALLOCATION_USE_OFF_METADATA, "preallocation \"%s\": use off, metadata, falloc or full"), value);
 }
 
 /* On by default, unless the older property `mkdir` is off. */
@@ -107,15 +108,17 @@ int filestore_init(FileStore *fs, const FileStoreKind *kind, const struct storag
         fs->kind = kind;
         fs->host = host;
         if (n == 0 || path[0] != '/' || n >= TREE_PATH_MAX)
-                return error_set_param(err, -EINVAL, "path", "path must be absolute and shorter than %d bytes",
-                                       TREE_PATH_MAX);
+                return error_set_param(
+                        err, -EINVAL, "path",
+                        MSG(PATH_MUST_ABSOLUTE_SHORTER_BYTES, "path must be absolute and shorter than %d bytes"),
+                        TREE_PATH_MAX);
         while (n > 1 && path[n - 1] == '/')
                 n--;
         fs->path = strndup(path, n);
         fs->storage = strdup(config->storage);
         fs->cache = image_cache_new();
         if (!fs->path || !fs->storage || !fs->cache)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = layout_init(fs, config, err);
         if (r < 0)
                 return r;
@@ -162,8 +165,10 @@ int filestore_take_mount(FileStore *fs, int id, struct storaged_error *err)
         filestore_release_mount(fs);
         r = tree_local_new(fs->path, &fs->data);
         if (r < 0)
-                return error_set(err, r, "storage '%s': cannot open the directory '%s' of the mount: %s", fs->storage,
-                                 fs->path, strerror(-r));
+                return error_set(err, r,
+                                 "storage '%s': " MSG(CANNOT_OPEN_DIRECTORY_MOUNT,
+                                                      "cannot open the directory '%s' of the mount: %s"),
+                                 fs->storage, fs->path, strerror(-r));
         fs->mount_id = id;
         return 0;
 }
@@ -200,11 +205,13 @@ static int check_unique_dirs(FileStore *fs, struct storaged_error *err)
                         if (!same && !(is_there[i] && is_there[k] && attrs[i].inode == attrs[k].inode &&
                                        attrs[i].dev == attrs[k].dev))
                                 continue;
-                        return error_set_param(err, -EINVAL, "content-dirs",
-                                               "%s storage \"%s\": contents %s and %s use the same directory %s/%s; "
-                                               "set a different one for each with content-dirs",
-                                               fs->kind->type, fs->storage, layout_contents[k].name,
-                                               layout_contents[i].name, fs->path, fs->dirs[i]);
+                        return error_set_param(
+                                err, -EINVAL, "content-dirs",
+                                "%s storage \"%s\": " MSG(CONTENTS_USE_SAME_DIRECTORY,
+                                                          "contents %s and %s use the same directory %s/%s; set a "
+                                                          "different one for each with content-dirs"),
+                                fs->kind->type, fs->storage, layout_contents[k].name, layout_contents[i].name, fs->path,
+                                fs->dirs[i]);
                 }
         }
         return 0;

@@ -12,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "common-file/filestore.h"
 
@@ -60,16 +61,18 @@ static int run_client(const struct storaged_host *host, const FuseClient *c, STO
         if (access("/dev/fuse", R_OK | W_OK) < 0)
                 return error_set(err, -errno, "can't use /dev/fuse: %s", strerror(errno));
         if ((!filestore_is_trial_path(host, c->path) && add_scope(&argv, c) < 0) || add_words(&argv, c->argv) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         proc.argv = (const char *const *) argv.items;
         r = host->proc_run(host->handle, &proc, &result, err);
         free(result.out);
         if (r == -ENOENT)
-                return error_set(err, r, "%s not found: install the package %s", c->argv[0], c->package);
+                return error_set(err, r, MSG(NOT_FOUND_INSTALL_PACKAGE, "%s not found: install the package %s"),
+                                 c->argv[0], c->package);
         if (r < 0 || result.status == 0)
                 return r;
         return error_set(err, result.timed_out ? -ETIMEDOUT : -EIO, "%s: %s", c->argv[0],
-                         result.last_error[0] ? result.last_error : "failed without a message");
+                         result.last_error[0] ? result.last_error
+                                              : MSG(FAILED_WITHOUT_MESSAGE, "failed without a message"));
 }
 
 /* --- running a short-lived FUSE client for a test mount */
@@ -120,7 +123,7 @@ static int start_for_trial(const struct storaged_host *host, const FuseClient *c
         int fds[2];
 
         if (pipe2(fds, O_CLOEXEC) < 0)
-                return error_set(err, -errno, "can't run %s: %s", c->argv[0], strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_RUN, "can't run %s: %s"), c->argv[0], strerror(errno));
         answer_fd = fds[0];
         pid = fork();
         if (pid == 0) {
@@ -132,7 +135,7 @@ static int start_for_trial(const struct storaged_host *host, const FuseClient *c
         if (pid > 0)
                 (void) waitpid(pid, NULL, 0);
         if (TEMP_FAILURE_RETRY(read(answer_fd, &why, sizeof(why))) != sizeof(why))
-                return error_set(err, -EAGAIN, "can't run %s: %s", c->argv[0], strerror(EAGAIN));
+                return error_set(err, -EAGAIN, MSG(CANNOT_RUN, "can't run %s: %s"), c->argv[0], strerror(EAGAIN));
         return why.code < 0 ? error_set(err, why.code, "%s", why.text) : 0;
 }
 

@@ -62,16 +62,19 @@ static int check_format(const Walk *w, const Level *l, const ImageInfo *info, co
         if (strcmp(info->backing_format, format) == 0 || (!info->backing_format[0] && !w->is_by_headers))
                 return 0;
         if (info->backing_format[0])
-                return error_set(err, -EINVAL,
-                                 "volume \"%s\": the header of %s says that its %s backing file \"%.128s\" is %s",
-                                 w->vol->volname, l->rel, format, info->backing, info->backing_format);
+                return error_set(
+                        err, -EINVAL,
+                        "volume \"%s\": " MSG(HEADER_SAYS_BACKING_FILE,
+                                              "the header of %s says that its %s backing file \"%.128s\" is %s"),
+                        w->vol->volname, l->rel, format, info->backing, info->backing_format);
         backing = shell_quote(info->backing);
         file = shell_quote(l->rel);
         if (!backing || !file)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return error_set(err, -EINVAL,
-                         "volume \"%s\": the header of %s lacks the format of its backing file; stop its guest, then "
-                         "add it with `qemu-img rebase -u -f %s -b %s -F %s %s/%s`",
+                         "volume \"%s\": " MSG(HEADER_LACKS_FORMAT_BACKING_FILE,
+                                               "the header of %s lacks the format of its backing file; stop its guest, "
+                                               "then add it with `qemu-img rebase -u -f %s -b %s -F %s %s/%s`"),
                          w->vol->volname, l->rel, layout_format_name(l->format), backing, format, w->fs->path, file);
 }
 
@@ -87,7 +90,8 @@ static int descend(const Walk *w, Level *l, struct storaged_error *err)
                 return store_fail(w->fs, err, r, "read the header of", l->rel);
         if (info.has_data_file || info.has_extents)
                 return error_set(err, -EINVAL,
-                                 "volume \"%s\": %s keeps its data in other files, which is not supported",
+                                 "volume \"%s\": " MSG(KEEPS_DATA_OTHER_FILES,
+                                                       "%s keeps its data in other files, which is not supported"),
                                  w->vol->volname, l->rel);
         if (!info.backing[0] || w->is_alone)
                 return 0;
@@ -97,10 +101,11 @@ static int descend(const Walk *w, Level *l, struct storaged_error *err)
         else if (layout_parse_base(info.backing, &vmid, &file))
                 format = layout_image_format(file);
         else
-                return error_set(
-                        err, -EINVAL,
-                        "volume \"%s\": %s has the backing file \"%.128s\", which isn't a template of this storage",
-                        w->vol->volname, l->rel, info.backing);
+                return error_set(err, -EINVAL,
+                                 "volume \"%s\": " MSG(
+                                         HAS_BACKING_FILE_TEMPLATE,
+                                         "%s has the backing file \"%.128s\", which isn't a template of this storage"),
+                                 w->vol->volname, l->rel, info.backing);
         r = check_format(w, l, &info, layout_format_name(format), err);
         if (r == 0)
                 r = layout_image_path(w->fs, vmid, file, l->rel, err);
@@ -122,8 +127,10 @@ static int walk(Walk *w, const char *rel, uint32_t format, struct storaged_error
                 TreeAttr attr;
 
                 if (n == CHAIN_MAX + 1)
-                        return error_set(err, -EINVAL, "volume \"%s\" has more than %d backing files", w->vol->volname,
-                                         CHAIN_MAX);
+                        return error_set(
+                                err, -EINVAL,
+                                MSG(VOLUME_MORE_THAN_BACKING_FILES, "volume \"%s\" has more than %d backing files"),
+                                w->vol->volname, CHAIN_MAX);
                 r = w->fs->data->ops->stat(w->fs->data, l.rel, &attr);
                 if (r == 0 && attr.type != TREE_FILE)
                         r = -EINVAL;
@@ -152,11 +159,11 @@ static int walk_to_name(Walk *w, const char *rel, uint32_t format, char **ret, s
 
         w->out = open_memstream(&text, &size);
         if (!w->out)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = walk(w, rel, format, err);
         is_whole = !ferror(w->out);
         if (fclose(w->out) != 0 || !is_whole)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r == 0)
                 *ret = TAKE(text);
         return r;

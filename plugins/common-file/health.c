@@ -32,15 +32,19 @@ static int tell_leftover(void *userdata, const char *rel, bool is_ours)
         Checkup *c = userdata;
         char summary[TREE_PATH_MAX + 128];
 
-        (void) snprintf(summary, sizeof(summary), "%s/%s was left by an interrupted operation of %s", c->fs->path, rel,
-                        is_ours ? "this node" : "another node, or is in use there");
+        (void) snprintf(
+                summary, sizeof(summary),
+                MSG(LEFT_INTERRUPTED_OPERATION, "%s/%s was left by an interrupted operation of %s"), c->fs->path, rel,
+                is_ours ? MSG(THIS_NODE, "this node") : MSG(ANOTHER_NODE_IN_USE, "another node, or is in use there"));
         return c->fn(c->userdata, &(struct storaged_finding) {
                                           .size = sizeof(struct storaged_finding),
                                           .code = is_ours ? CODE_STALE : CODE_FOREIGN,
                                           .severity = "info",
                                           .summary = summary,
-                                          .action = is_ours ? "repair removes it, and so does the next activation"
-                                                            : "that node removes it at its next activation",
+                                          .action = is_ours ? MSG(REPAIR_REMOVES_NEXT_ACTIVATION,
+                                                                  "repair removes it, and so does the next activation")
+                                                            : MSG(NODE_REMOVES_NEXT_ACTIVATION,
+                                                                  "that node removes it at its next activation"),
                                           .is_repairable = is_ours,
                                   });
 }
@@ -50,11 +54,13 @@ static int tell_upload(void *userdata, const struct storaged_partial *p)
         Checkup *c = userdata;
         char summary[STORAGED_VOLNAME_MAX + 512], action[256];
 
-        (void) snprintf(summary, sizeof(summary), "the unfinished upload of %s by %s takes %llu bytes",
-                        p->volname ? p->volname : "a file", p->user ? p->user : "an unknown user",
+        (void) snprintf(summary, sizeof(summary),
+                        MSG(UNFINISHED_UPLOAD_TAKES_BYTES, "the unfinished upload of %s by %s takes %llu bytes"),
+                        p->volname ? p->volname : "a file", p->user ? p->user : MSG(UNKNOWN_USER, "an unknown user"),
                         (unsigned long long) p->bytes);
-        (void) snprintf(action, sizeof(action), "resume it, or run `pvesm transfer remove %s %s`", c->fs->storage,
-                        p->key);
+        (void) snprintf(action, sizeof(action),
+                        MSG(RESUME_RUN_TRANSFER_REMOVE, "resume it, or run `pvesm transfer remove %s %s`"),
+                        c->fs->storage, p->key);
         return c->fn(c->userdata, &(struct storaged_finding) {
                                           .size = sizeof(struct storaged_finding),
                                           .code = CODE_UPLOAD,
@@ -102,29 +108,33 @@ static int tell_image(void *userdata, const ListedImage *image)
                 return 0;
         if (!image->is_valid) {
                 (void) snprintf(summary, sizeof(summary),
-                                "volume \"%u/%s\": it has no valid %s header, so the image can't be used", image->vmid,
-                                image->file, layout_format_name(image->format));
-                return c->fn(c->userdata, &(struct storaged_finding) {
-                                                  .size = sizeof(struct storaged_finding),
-                                                  .code = CODE_INVALID,
-                                                  .severity = "error",
-                                                  .summary = summary,
-                                                  .action = "keep a copy of the file; then try `qemu-img check`, or "
-                                                            "restore it from a backup",
-                                          });
+                                MSG(VOLUME_NO_VALID_HEADER,
+                                    "volume \"%u/%s\": it has no valid %s header, so the image can't be used"),
+                                image->vmid, image->file, layout_format_name(image->format));
+                return c->fn(c->userdata,
+                             &(struct storaged_finding) {
+                                     .size = sizeof(struct storaged_finding),
+                                     .code = CODE_INVALID,
+                                     .severity = "error",
+                                     .summary = summary,
+                                     .action = PUBLIC_MSG(DO_CHECK_IMAGE, "keep a copy of the file; then try `qemu-img "
+                                                                          "check`, or restore it from a backup"),
+                             });
         }
         if (!image->basevmid || layout_image_path(c->fs, image->basevmid, image->base, rel, NULL) < 0 ||
             c->fs->control->ops->stat(c->fs->control, rel, &attr) != -ENOENT)
                 return 0;
-        (void) snprintf(summary, sizeof(summary), "volume \"%u/%s\" is a linked clone of \"%u/%s\", which is missing",
+        (void) snprintf(summary, sizeof(summary),
+                        MSG(VOLUME_LINKED_CLONE, "volume \"%u/%s\" is a linked clone of \"%u/%s\", which is missing"),
                         image->vmid, image->file, image->basevmid, image->base);
-        return c->fn(c->userdata, &(struct storaged_finding) {
-                                          .size = sizeof(struct storaged_finding),
-                                          .code = CODE_BASE,
-                                          .severity = "error",
-                                          .summary = summary,
-                                          .action = "restore the template at its old place",
-                                  });
+        return c->fn(c->userdata,
+                     &(struct storaged_finding) {
+                             .size = sizeof(struct storaged_finding),
+                             .code = CODE_BASE,
+                             .severity = "error",
+                             .summary = summary,
+                             .action = PUBLIC_MSG(DO_RESTORE_TEMPLATE, "restore the template at its old place"),
+                     });
 }
 
 /* Directories that can't be used; the rest of the storage can. */
@@ -147,7 +157,9 @@ static int tell_links(Checkup *c)
                                   .code = CODE_LINK,
                                   .severity = "warning",
                                   .summary = summary,
-                                  .action = "change the link or its permissions, or mount the other disk there",
+                                  .action = PUBLIC_MSG(
+                                          DO_CHANGE_LINK,
+                                          "change the link or its permissions, or mount the other disk there"),
                           });
         }
         return r;
@@ -170,16 +182,19 @@ static int tell_name(void *userdata, const char *name, const TreeAttr *attr)
         for (char *p = shown; *p; p++)
                 if (*p < ' ' || *p > '~')
                         *p = '?';
-        (void) snprintf(summary, sizeof(summary), "%s/%s/%s can't be used as a volume: its name is not UTF-8",
+        (void) snprintf(summary, sizeof(summary),
+                        MSG(CANNOT_USED_VOLUME, "%s/%s/%s can't be used as a volume: its name is not UTF-8"),
                         n->checkup->fs->path, n->dir, shown);
-        return n->checkup->fn(n->checkup->userdata,
-                              &(struct storaged_finding) {
-                                      .size = sizeof(struct storaged_finding),
-                                      .code = "NAME_ENCODING",
-                                      .severity = "warning",
-                                      .summary = summary,
-                                      .action = "rename the file with mv, and correct the guests that name it",
-                              });
+        return n->checkup->fn(
+                n->checkup->userdata,
+                &(struct storaged_finding) {
+                        .size = sizeof(struct storaged_finding),
+                        .code = "NAME_ENCODING",
+                        .severity = "warning",
+                        .summary = summary,
+                        .action = PUBLIC_MSG(DO_RENAME_FILE,
+                                             "rename the file with mv, and correct the guests that name it"),
+                });
 }
 
 /* A directory that can't be listed fails `list`, or is reported by tell_links(). */
@@ -227,7 +242,9 @@ int filestore_repair(void *self, const char *code, bool dry_run, storaged_findin
         int r;
 
         if (strcmp(code, CODE_STALE) != 0)
-                return error_set_param(err, -EOPNOTSUPP, "code", "\"%.64s\" can't be repaired automatically", code);
+                return error_set_param(err, -EOPNOTSUPP, "code",
+                                       MSG(CANNOT_REPAIRED_AUTOMATICALLY, "\"%.64s\" can't be repaired automatically"),
+                                       code);
         r = store_reach(fs, FILESTORE_CONTROL | (dry_run ? 0 : FILESTORE_CHANGE), err);
         if (r < 0)
                 return r;

@@ -53,11 +53,14 @@ int holders_refuse_busy(FileStore *fs, STORAGED_VOL, const char *rel, struct sto
         if (r == HOLDER_WRITER || r == HOLDER_READER)
                 return error_set(
                         err, -EBUSY,
-                        "volume \"%s\" is in use by a QEMU process on this node or another; stop the guest first",
+                        MSG(IN_USE_QEMU_PROCESS_NODE,
+                            "volume \"%s\" is in use by a QEMU process on this node or another; stop the guest first"),
                         vol->volname);
         if (r == -EACCES || r == -EPERM) /* removing and renaming need no rights on the file */
-                return error_set(err, r, "volume \"%s\" may be in use, as its locks can't be read: %s", vol->volname,
-                                 LISTING_READ_REMEDY);
+                return error_set(err, r,
+                                 MSG(MAY_IN_USE_LOCKS_CANNOT_READ,
+                                     "volume \"%s\" may be in use, as its locks can't be read: %s"),
+                                 vol->volname, LISTING_READ_REMEDY);
         return 0; /* on other errors let the operation fail by itself */
 }
 
@@ -101,8 +104,10 @@ int filestore_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t
         int r;
 
         if (snap && strcmp(vol->format, "qcow2") != 0)
-                return error_set_param(err, -EOPNOTSUPP, "snapshot", "volume \"%s\": only qcow2 images have snapshots",
-                                       vol->volname);
+                return error_set_param(
+                        err, -EOPNOTSUPP, "snapshot",
+                        "volume \"%s\": " MSG(ONLY_QCOW2_IMAGES_SNAPSHOTS, "only qcow2 images have snapshots"),
+                        vol->volname);
         r = layout_path(fs, vol, rel, err);
         if (r < 0)
                 return r;
@@ -114,7 +119,8 @@ int filestore_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t
         if (r < 0)
                 return r;
         if (strlen(path) >= ret_size)
-                return error_set(err, -ENAMETOOLONG, "the path of volume \"%s\" is too long", vol->volname);
+                return error_set(err, -ENAMETOOLONG,
+                                 MSG(PATH_OF_VOLUME_TOO_LONG, "the path of volume \"%s\" is too long"), vol->volname);
         memcpy(ret, path, strlen(path) + 1);
         return 0;
 }

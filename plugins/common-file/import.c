@@ -101,28 +101,35 @@ int import_check_image(FileStore *fs, Tree *tree, const char *rel, uint32_t form
         int r = image_read(tree, rel, format, &info);
 
         if (r == -EBADMSG)
-                return error_set(err, -EINVAL,
-                                 "%s storage \"%s\": the imported data is not a valid %s image; nothing was created",
-                                 fs->kind->type, fs->storage, layout_format_name(format));
+                return error_set(
+                        err, -EINVAL,
+                        "%s storage \"%s\": " MSG(IMPORTED_DATA_NOT_VALID_IMAGE,
+                                                  "the imported data is not a valid %s image; nothing was created"),
+                        fs->kind->type, fs->storage, layout_format_name(format));
         if (r == 0)
                 r = tree->ops->stat(tree, rel, &attr);
         if (r < 0)
                 return store_fail(fs, err, r, "read", rel);
         if (image_refers_to_files(&info))
-                return error_set(err, -EINVAL,
-                                 "%s storage \"%s\": the image refers to another file (%.128s), which is not allowed "
-                                 "in an import: merge both with `qemu-img convert`; nothing was created",
-                                 fs->kind->type, fs->storage, info.backing[0] ? info.backing : "external data");
+                return error_set(
+                        err, -EINVAL,
+                        "%s storage \"%s\": " MSG(IMAGE_REFERS_ANOTHER_FILE,
+                                                  "the image refers to another file (%.128s), which is not allowed in "
+                                                  "an import: merge both with `qemu-img convert`; nothing was created"),
+                        fs->kind->type, fs->storage,
+                        info.backing[0] ? info.backing : MSG(EXTERNAL_DATA, "external data"));
         if (size != STORAGED_SIZE_UNKNOWN && info.bytes != size)
-                return error_set(err, -EINVAL,
-                                 "%s storage \"%s\": the stream announces %llu bytes, but its image has %llu; nothing "
-                                 "was created",
-                                 fs->kind->type, fs->storage, (unsigned long long) size,
-                                 (unsigned long long) info.bytes);
+                return error_set(
+                        err, -EINVAL,
+                        "%s storage \"%s\": " MSG(
+                                STREAM_ANNOUNCES_BYTES,
+                                "the stream announces %llu bytes, but its image has %llu; nothing was created"),
+                        fs->kind->type, fs->storage, (unsigned long long) size, (unsigned long long) info.bytes);
         if (info.metadata_end > attr.bytes)
                 return error_set(err, -EIO,
-                                 "%s storage \"%s\": the image is truncated: it ends after %llu bytes, before its own "
-                                 "tables; nothing was created",
+                                 "%s storage \"%s\": " MSG(IMAGE_TRUNCATED_ENDS_AFTER_BYTES,
+                                                           "the image is truncated: it ends after %llu bytes, before "
+                                                           "its own tables; nothing was created"),
                                  fs->kind->type, fs->storage, (unsigned long long) attr.bytes);
         return 0;
 }
@@ -140,8 +147,9 @@ static int check_tables(FileStore *fs, const char *rel, const char *format, stru
                 return r;
         if (result.status == 0 || result.status == QEMU_IMG_LEAKS)
                 return 0;
-        return error_set(err, -EUCLEAN, "%s storage \"%s\": the %s image is damaged or truncated: %s", fs->kind->type,
-                         fs->storage, format, result.last_error);
+        return error_set(err, -EUCLEAN,
+                         "%s storage \"%s\": " MSG(IMAGE_DAMAGED_TRUNCATED, "the %s image is damaged or truncated: %s"),
+                         fs->kind->type, fs->storage, format, result.last_error);
 }
 
 static int receive_image(FileStore *fs, NewFile *f, struct storaged_stream *s, struct storaged_error *err)
@@ -164,7 +172,10 @@ static int receive(FileStore *fs, NewFile *f, const char *stream_format, struct 
         if (f->format == STORAGED_FORMAT_SUBVOL)
                 return receive_tar(fs, f, s, err);
         if (s->bytes == 0 && f->vmid)
-                return error_set(err, -EINVAL, "storage \"%s\": the stream announces a volume of 0 bytes", fs->storage);
+                return error_set(err, -EINVAL,
+                                 "storage \"%s\": " MSG(STREAM_ANNOUNCES_VOLUME_BYTES,
+                                                        "the stream announces a volume of 0 bytes"),
+                                 fs->storage);
         if (strcmp(stream_format, "raw+size") != 0)
                 return receive_image(fs, f, s, err);
         if (f->format == STORAGED_FORMAT_RAW)
@@ -195,8 +206,9 @@ static int begin_other(FileStore *fs, STORAGED_VOL, NewFile *f, struct storaged_
         if (r < 0)
                 return r;
         if (fs->data->ops->stat(fs->data, f->rel, &attr) == 0)
-                return error_set(err, -EEXIST, "%s storage \"%s\": volume %s already exists", fs->kind->type,
-                                 fs->storage, vol->volname);
+                return error_set(err, -EEXIST,
+                                 MSG(STORAGE_VOLUME_ALREADY_EXISTS, "%s storage \"%s\": volume %s already exists"),
+                                 fs->kind->type, fs->storage, vol->volname);
         r = tree_mkdir_p(fs->data, layout_dir(fs, vol->content), STORE_DIR_MODE);
         if (r < 0)
                 return store_fail(fs, err, r, "create the directory", layout_dir(fs, vol->content));
@@ -218,7 +230,8 @@ int filestore_import_stream(void *self, const struct storaged_import_spec *spec,
 
         if (!is_accepted(spec->stream_format, format) || (format == STORAGED_FORMAT_SUBVOL && fs->kind->has_no_subvol))
                 return error_set_param(err, -EOPNOTSUPP, "format",
-                                       "%s storage \"%s\": a %.32s stream can't be imported as volume \"%s\"",
+                                       "%s storage \"%s\": " MSG(STREAM_CANNOT_IMPORTED_VOLUME,
+                                                                 "a %.32s stream can't be imported as volume \"%s\""),
                                        fs->kind->type, fs->storage, spec->stream_format, vol->volname);
         r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
         if (r == 0)

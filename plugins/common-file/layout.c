@@ -9,6 +9,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/message.h"
+
 const LayoutContent layout_contents[LAYOUT_N_CONTENTS] = {
         { STORAGED_CONTENT_IMAGES, "images", "images" }, { STORAGED_CONTENT_ROOTDIR, "rootdir", "private" },
         { STORAGED_CONTENT_ISO, "iso", "template/iso" }, { STORAGED_CONTENT_VZTMPL, "vztmpl", "template/cache" },
@@ -84,14 +86,16 @@ int layout_parse_dirs(const char *value, char *dirs[static LAYOUT_N_CONTENTS], s
 
                 if (i < 0 || k >= n)
                         return error_set_param(err, -EINVAL, "content-dirs",
-                                               "content-dirs: invalid entry \"%.*s\": use CONTENT=DIRECTORY with a "
-                                               "content type such as images or iso",
+                                               MSG(CONTENT_DIRS_INVALID_ENTRY,
+                                                   "content-dirs: invalid entry \"%.*s\": use CONTENT=DIRECTORY with a "
+                                                   "content type such as images or iso"),
                                                (int) n, p);
                 if (!is_sane_dir(dir, n_dir))
-                        return error_set_param(
-                                err, -EINVAL, "content-dirs",
-                                "content-dirs: \"%.*s\" must be a directory below the storage's path, without \"..\"",
-                                (int) n_dir, dir);
+                        return error_set_param(err, -EINVAL, "content-dirs",
+                                               MSG(CONTENT_DIRS_MUST_DIRECTORY_BELOW,
+                                                   "content-dirs: \"%.*s\" must be a directory "
+                                                   "below the storage's path, without \"..\""),
+                                               (int) n_dir, dir);
                 while (n_dir > 1 && dir[n_dir - 1] == '/')
                         n_dir--;
                 copy = strndup(dir, n_dir);
@@ -113,7 +117,7 @@ int layout_init(FileStore *fs, const struct storaged_config *config, struct stor
         for (int i = 0; i < LAYOUT_N_CONTENTS; i++) {
                 fs->dirs[i] = strdup(layout_contents[i].dir);
                 if (!fs->dirs[i])
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         r = layout_parse_dirs(value, fs->dirs, err);
         return r;
@@ -177,8 +181,10 @@ int layout_image_path(const FileStore *fs, uint32_t vmid, const char *file, char
                 name_add(&b, file);
         }
         if (b.room == 0 || (file && strlen(file) >= TREE_NAME_MAX))
-                return error_set_param(err, -ENAMETOOLONG, "volume",
-                                       "the file name of the volume is longer than %d bytes", TREE_NAME_MAX - 1);
+                return error_set_param(
+                        err, -ENAMETOOLONG, "volume",
+                        MSG(FILE_NAME_VOLUME_LONGER_BYTES, "the file name of the volume is longer than %d bytes"),
+                        TREE_NAME_MAX - 1);
         return 0;
 }
 
@@ -194,17 +200,23 @@ int layout_path(const FileStore *fs, const struct storaged_volname *vol, char re
                 return 0;
         }
         if (vol->name[0] == '.' || !vol->name[0])
-                return error_set_param(err, -EINVAL, "volume", "volume \"%s\": names of volumes can't begin with a dot",
+                return error_set_param(err, -EINVAL, "volume",
+                                       "volume \"%s\": " MSG(NAMES_VOLUMES_CANNOT_BEGIN_DOT,
+                                                             "names of volumes can't begin with a dot"),
                                        vol->volname);
         if (!dir || strchr(vol->name, '/') || strncmp(vol->format, "ova+", 4) == 0)
-                return error_set_param(err, -EINVAL, "volume",
-                                       "volume \"%s\" is part of an archive: use the archive itself", vol->volname);
+                return error_set_param(
+                        err, -EINVAL, "volume",
+                        MSG(VOLUME_PART_ARCHIVE, "volume \"%s\" is part of an archive: use the archive itself"),
+                        vol->volname);
         if (layout_is_image(vol))
                 return layout_image_path(fs, vol->vmid, vol->name, ret, err);
         n = snprintf(ret, TREE_PATH_MAX, "%s/%s", dir, vol->name);
         if (n < 0 || n >= TREE_PATH_MAX || strlen(vol->name) >= TREE_NAME_MAX)
-                return error_set_param(err, -ENAMETOOLONG, "volume",
-                                       "the file name of the volume is longer than %d bytes", TREE_NAME_MAX - 1);
+                return error_set_param(
+                        err, -ENAMETOOLONG, "volume",
+                        MSG(FILE_NAME_VOLUME_LONGER_BYTES, "the file name of the volume is longer than %d bytes"),
+                        TREE_NAME_MAX - 1);
         return 0;
 }
 
@@ -297,7 +309,8 @@ int layout_volname(uint32_t basevmid, const char *base, uint32_t vmid, const cha
         name_add(&b, "/");
         name_add(&b, file);
         if (b.room == 0)
-                return error_set(err, -ENAMETOOLONG, "the volume name would be longer than %d bytes",
+                return error_set(err, -ENAMETOOLONG,
+                                 MSG(VOLUME_NAME_LONGER_BYTES, "the volume name would be longer than %d bytes"),
                                  STORAGED_VOLNAME_MAX - 1);
         memcpy(ret, name, (size_t) (b.p - name) + 1);
         return 0;

@@ -188,7 +188,7 @@ int listing_images(FileStore *fs, uint32_t vmid, ListedImageFn fn, void *userdat
                 return walk_guest(&w, vmid);
         b = malloc(sizeof(*b));
         if (!b)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         b->walk = &w;
         b->n = 0;
         r = fs->control->ops->list(fs->control, dir, TREE_NAMES_ONLY, walk_vmid, b);
@@ -215,7 +215,8 @@ int listing_image(FileStore *fs, STORAGED_VOL, ListedImageFn fn, void *userdata,
                 return store_fail_volume(fs, err, r, "find", vol, rel);
         if (attr.type == TREE_LINK)
                 return error_set(err, -ELOOP,
-                                 "%s storage \"%s\": %s/%s is a symbolic link; volumes must be regular files",
+                                 "%s storage \"%s\": " MSG(SYMBOLIC_LINK_VOLUMES_MUST_REGULAR,
+                                                           "%s/%s is a symbolic link; volumes must be regular files"),
                                  fs->kind->type, fs->storage, fs->path, rel);
         return walk_file(&w, vol->name, &attr);
 }
@@ -247,7 +248,9 @@ static int check_parts(FileStore *fs, struct storaged_error *err)
 
         if (!fs->kind->check_parts || fs->kind->check_parts(fs, &why) >= 0)
                 return 0;
-        return error_set(err, -EBUSY, "storage '%s': can't search for linked clones: %s", fs->storage, why.text);
+        return error_set(err, -EBUSY,
+                         "storage '%s': " MSG(CANNOT_SEARCH_LINKED_CLONES, "can't search for linked clones: %s"),
+                         fs->storage, why.text);
 }
 
 /* Searches all images. The storage must have all its parts before and after that, or the search may miss a clone. */
@@ -274,8 +277,8 @@ int listing_find_clone(FileStore *fs, uint32_t basevmid, const char *base, char 
                 r = search_images(fs, &s, err);
         if (r == 0 && s.read_error)
                 return error_set(err, -EBUSY,
-                                 "volume \"%u/%s\" may be the template of \"%s\", which can't be read "
-                                 "(%s): " LISTING_READ_REMEDY,
+                                 MSG(VOLUME_MAY_TEMPLATE, "volume \"%u/%s\" may be the template of \"%s\", which can't "
+                                                          "be read (%s): " LISTING_READ_REMEDY),
                                  basevmid, base, ret, strerror(-s.read_error));
         return r < 0 ? r : 0;
 }

@@ -76,10 +76,12 @@ int filestore_try(FileStore *fs, const struct storaged_identify_spec *spec, stru
         if (spec->mark != STORAGED_MARK_WRITE || r < 0)
                 removed = mark_change(fs->data, spec->name, false);
         if (r < 0)
-                return error_set(err, r, "can't write a file there: %s", strerror(-r));
+                return error_set(err, r, PUBLIC_MSG(NOT_WRITABLE, "can't write a file there: %s", reason),
+                                 strerror(-r));
         if (removed < 0)
-                return error_set(err, removed, "can't remove the file " MARK_PREFIX "%s there: %s", spec->name,
-                                 strerror(-removed));
+                return error_set(err, removed,
+                                 MSG(CANNOT_REMOVE_FILE, "can't remove the file " MARK_PREFIX "%s there: %s"),
+                                 spec->name, strerror(-removed));
         r = fs->control->ops->space(fs->control, &space);
         if (r < 0)
                 return store_fail(fs, err, r, "get the free space of", "");

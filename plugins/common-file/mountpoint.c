@@ -19,6 +19,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/str.h"
 
 #include <libmount/libmount.h>
@@ -89,10 +90,11 @@ int mount_find(const char *table, const char *path, MountInfo *ret, STORAGED_ERR
         int r;
 
         if (!t || !where)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = mnt_table_parse_file(t, table);
         if (r < 0)
-                return error_set(err, r, "cannot read the mount table %s: %s", table, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ_MOUNT_TABLE, "cannot read the mount table %s: %s"), table,
+                                 strerror(-r));
         /*
          * Backwards, as the last mount on a directory is the visible one. Without a cache, which would access the
          * directories.
@@ -101,7 +103,7 @@ int mount_find(const char *table, const char *path, MountInfo *ret, STORAGED_ERR
         if (!fs)
                 return 0;
         r = take_info(fs, ret);
-        return r < 0 ? error_set(err, r, "out of memory") : r;
+        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
 }
 
 /* Whether a line of the file holds the word, between blanks, slashes, dots or the line's ends. */
@@ -229,13 +231,13 @@ int mount_with_libmount(const char *path, const MountPlan *plan, const char *typ
         AUTO(free_contextp) struct libmnt_context *c = mnt_new_context();
 
         if (!c)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         (void) mnt_context_disable_canonicalize(c, 1);
         (void) mnt_context_disable_mtab(c, 1);
         (void) mnt_context_disable_helpers(c, !plan->has_helper);
         if (mnt_context_set_fstype(c, type) < 0 || mnt_context_set_source(c, plan->source) < 0 ||
             mnt_context_set_target(c, path) < 0 || mnt_context_set_options(c, options) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return run_context(c, mnt_context_mount, err);
 }
 int mount_make(const char *path, const MountPlan *plan, bool may_create, STORAGED_ERR)
@@ -248,20 +250,26 @@ int mount_make(const char *path, const MountPlan *plan, bool may_create, STORAGE
 
         r = mount_find(MOUNT_TABLE, path, &m, err);
         if (r != 0)
-                return r < 0 ? r : error_set(err, -EEXIST, "'%s' is already mounted on '%s'", m.source, path);
+                return r < 0 ? r
+                             : error_set(err, -EEXIST, MSG(ALREADY_MOUNTED, "'%s' is already mounted on '%s'"),
+                                         m.source, path);
         if (lstat(path, &st) < 0) {
                 if (errno != ENOENT || !may_create)
                         return error_set_param(
-                                err, -errno, "path", "cannot mount on '%s': %s%s", path, strerror(errno),
+                                err, -errno, "path", MSG(CANNOT_MOUNT, "cannot mount on '%s': %s%s"), path,
+                                strerror(errno),
                                 errno == ENOENT ? " (create-base-path is off): create the directory first" : "");
                 r = make_directories(path, &first_made);
                 if (r < 0) {
                         remove_directories(path, first_made);
-                        return error_set_param(err, r, "path", "cannot create the mount point '%s': %s", path,
-                                               strerror(-r));
+                        return error_set_param(err, r, "path",
+                                               MSG(CANNOT_CREATE_MOUNT_POINT, "cannot create the mount point '%s': %s"),
+                                               path, strerror(-r));
                 }
         } else if (!S_ISDIR(st.st_mode)) {
-                return error_set_param(err, -ENOTDIR, "path", "cannot mount on '%s': it is not a directory", path);
+                return error_set_param(err, -ENOTDIR, "path",
+                                       MSG(CANNOT_MOUNT_NOT_DIRECTORY, "cannot mount on '%s': it is not a directory"),
+                                       path);
         }
         r = plan->mount(plan, path, &why);
         if (r == 0) {
@@ -269,10 +277,13 @@ int mount_make(const char *path, const MountPlan *plan, bool may_create, STORAGE
                 r = mount_find(MOUNT_TABLE, path, &m, err);
                 if (r == 1)
                         return 0;
-                r = error_set(&why, -EIO, "the mount program reported success, but nothing is mounted");
+                r = error_set(&why, -EIO,
+                              MSG(MOUNT_PROGRAM_REPORTED_SUCCESS,
+                                  "the mount program reported success, but nothing is mounted"));
         }
         remove_directories(path, first_made);
-        return error_set(err, r, "cannot mount '%s' on '%s': %s", plan->source, path, why.text);
+        return error_set(err, r, PUBLIC_MSG(MOUNT_FAILED, "cannot mount '%s' on '%s': %s", value, path, reason),
+                         plan->source, path, why.text);
 }
 
 int mount_end(const char *path, STORAGED_ERR)
@@ -282,24 +293,25 @@ int mount_end(const char *path, STORAGED_ERR)
         int r;
 
         if (!c)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         (void) mnt_context_disable_canonicalize(c, 1);
         if (mnt_context_set_target(c, path) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = run_context(c, mnt_context_umount, &why);
         if (r == -EBUSY)
                 return error_set(err, r,
-                                 "cannot unmount '%s': it is in use; end the processes that `fuser -vm %s` lists, then "
-                                 "unmount it",
+                                 MSG(CANNOT_UNMOUNT_IN_USE, "cannot unmount '%s': it is in use; end the processes that "
+                                                            "`fuser -vm %s` lists, then unmount it"),
                                  path, path);
-        return r < 0 ? error_set(err, r, "cannot unmount '%s': %s", path, why.text) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_UNMOUNT, "cannot unmount '%s': %s"), path, why.text) : 0;
 }
 
 int mount_detach(const char *path, STORAGED_ERR)
 {
         if (umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) == 0 || errno == EINVAL)
                 return 0;
-        return error_set(err, -errno, "cannot detach the mount from '%s': %s", path, strerror(errno));
+        return error_set(err, -errno, MSG(CANNOT_DETACH_MOUNT, "cannot detach the mount from '%s': %s"), path,
+                         strerror(errno));
 }
 
 /* --- options */

@@ -50,7 +50,9 @@ void netstore_deinit(NetStore *n)
 
 static int name_storage(const NetStore *n, int r, const struct storaged_error *why, STORAGED_ERR)
 {
-        return r < 0 ? error_set_param(err, r, why->param, "storage '%s': %s", n->files.storage, why->text) : r;
+        return r < 0 ? error_set_param(err, r, why->param, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason),
+                                       n->files.storage, why->text)
+                     : r;
 }
 
 static int check_server(NetStore *n, unsigned wait_ms, STORAGED_ERR)
@@ -99,14 +101,17 @@ static int explain_failure(NetStore *n, int code, STORAGED_ERR)
         if (r < 0 || code == -EINPROGRESS)
                 return error_set(
                         err, -ETIMEDOUT,
-                        "storage '%s': '%s' does not answer on its mount: check the server, its load and the network",
+                        "storage '%s': " MSG(
+                                NOT_ANSWER_MOUNT,
+                                "'%s' does not answer on its mount: check the server, its load and the network"),
                         fs->storage, n->source);
         if (!kind_of(n)->is_stale(n, code))
                 return error_set(err, -EHOSTDOWN, "storage '%s': '%s' fails with \"%s\": %s", fs->storage, n->source,
                                  strerror(-code), kind_of(n)->if_failing);
         return error_set(err, -ESTALE,
-                         "storage '%s': the mount on '%s' is stale (%s): if that lasts, stop the guests and programs "
-                         "that use it on this node, and storaged mounts it again",
+                         "storage '%s': " MSG(MOUNT_STALE_IF_LASTS_STOP_GUESTS,
+                                              "the mount on '%s' is stale (%s): if that lasts, stop the guests and "
+                                              "programs that use it on this node, and storaged mounts it again"),
                          fs->storage, fs->path, strerror(-code));
 }
 
@@ -167,8 +172,10 @@ static int find_live_mount(NetStore *n, unsigned wait_ms, STORAGED_ERR)
 static int fail_not_mounted(NetStore *n, STORAGED_ERR)
 {
         TRY(check_server(n, WAIT_SILENCE_MS, err));
-        return error_set(err, -ENOTCONN, "storage '%s' is not mounted on '%s': `pvesm status` says why",
-                         n->files.storage, n->files.path);
+        return error_set(
+                err, -ENOTCONN,
+                MSG(STORAGE_NOT_MOUNTED_STATUS, "storage '%s' is not mounted on '%s': `pvesm status` says why"),
+                n->files.storage, n->files.path);
 }
 
 int netstore_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
@@ -240,7 +247,8 @@ static int lock_mount(const FileStore *fs, STORAGED_ERR)
         (void) snprintf(path, sizeof(path), "%s/mount-%s.lock", fs->host->run_dir, fs->storage);
         fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (fd < 0 || flock(fd, LOCK_EX) < 0)
-                return error_set(err, -errno, "storage '%s': can't lock %s: %s", fs->storage, path, strerror(errno));
+                return error_set(err, -errno, "storage '%s': " MSG(CANNOT_LOCK, "can't lock %s: %s"), fs->storage, path,
+                                 strerror(errno));
         return TAKE_FD(fd);
 }
 
@@ -296,7 +304,10 @@ int netstore_deactivate(void *self, STORAGED_ERR)
         filestore_release_mount(&n->files);
         r = find_live_mount(n, BUSY_MS, &why);
         if (r < 0 && n->probe)
-                return error_set(err, r, "%s; it stays mounted, because unmounting it now would hang", why.text);
+                return error_set(err, r,
+                                 MSG(STAYS_MOUNTED_BECAUSE_UNMOUNTING,
+                                     "%s; it stays mounted, because unmounting it now would hang"),
+                                 why.text);
         return name_storage(n, mount_end(n->files.path, &why), &why, err);
 }
 
@@ -380,11 +391,15 @@ int netstore_run_scan(const Remote *server, const char *const *argv, int stdin_f
         ret->size = sizeof(*ret);
         r = server->host->proc_run(server->host->handle, &proc, ret, err);
         if (r == -ENOENT)
-                return error_set(err, -ENOPKG, "%s is missing on node '%s': install the package %s", argv[0],
-                                 server->host->node, package);
+                return error_set(
+                        err, -ENOPKG,
+                        MSG(MISSING_NODE_INSTALL_PACKAGE, "%s is missing on node '%s': install the package %s"),
+                        argv[0], server->host->node, package);
         if (ret->timed_out)
-                return error_set_param(err, -ETIMEDOUT, "server",
-                                       "%s server '%s' did not finish the scan within %u s: check its load and its log",
-                                       server->kind, server->name, SCAN_MS / 1000);
+                return error_set_param(
+                        err, -ETIMEDOUT, "server",
+                        MSG(SERVER_NOT_FINISH_SCAN,
+                            "%s server '%s' did not finish the scan within %u s: check its load and its log"),
+                        server->kind, server->name, SCAN_MS / 1000);
         return r;
 }

@@ -69,7 +69,7 @@ static int pick_name(FileStore *fs, NewFile *f, const char *prefix, struct stora
                 return r;
         n = snprintf(f->file, sizeof(f->file), "%s.%s", stem, layout_format_name(f->format));
         if (n < 0 || (size_t) n >= sizeof(f->file))
-                return error_set(err, -ENAMETOOLONG, "file name %s is too long", stem);
+                return error_set(err, -ENAMETOOLONG, MSG(FILE_NAME_TOO_LONG, "file name %s is too long"), stem);
         f->is_picked = true;
         return layout_image_path(fs, f->vmid, f->file, f->rel, err);
 }
@@ -84,8 +84,9 @@ static int take_name(FileStore *fs, NewFile *f, const char *wanted, struct stora
 
         if (strchr(wanted, '/') || wanted[0] == '.' || strlen(wanted) >= sizeof(f->file))
                 return error_set_param(err, -EINVAL, "filename",
-                                       "\"%.64s\" can't be the file name of a volume: use at most %d bytes, no slash, "
-                                       "and no dot at the beginning",
+                                       MSG(CANNOT_FILE_NAME_VOLUME,
+                                           "\"%.64s\" can't be the file name of a volume: use at most %d "
+                                           "bytes, no slash, and no dot at the beginning"),
                                        wanted, TREE_NAME_MAX - 1);
         r = layout_volname(0, NULL, f->vmid, wanted, volname, err);
         if (r < 0)
@@ -93,15 +94,19 @@ static int take_name(FileStore *fs, NewFile *f, const char *wanted, struct stora
         if (fs->host->parse_volname(fs->host->handle, volname, &vol, &why) < 0)
                 return error_set_param(err, -EINVAL, "filename", "%s", why.text);
         if (layout_image_format(wanted) != f->format)
-                return error_set_param(err, -EINVAL, "filename", "the extension of \"%s\" doesn't match the format %s",
-                                       wanted, layout_format_name(f->format));
+                return error_set_param(
+                        err, -EINVAL, "filename",
+                        MSG(EXTENSION_NOT_MATCH_FORMAT, "the extension of \"%s\" doesn't match the format %s"), wanted,
+                        layout_format_name(f->format));
         (void) snprintf(f->file, sizeof(f->file), "%s", wanted);
         r = layout_image_path(fs, f->vmid, f->file, f->rel, err);
         if (r < 0)
                 return r;
         if (fs->control->ops->stat(fs->control, f->rel, &attr) == 0)
-                return error_set_param(err, -EEXIST, "filename", "%s storage \"%s\": volume %s already exists",
-                                       fs->kind->type, fs->storage, volname);
+                return error_set_param(
+                        err, -EEXIST, "filename",
+                        MSG(STORAGE_VOLUME_ALREADY_EXISTS, "%s storage \"%s\": volume %s already exists"),
+                        fs->kind->type, fs->storage, volname);
         return 0;
 }
 
@@ -166,7 +171,8 @@ static int write_zeroes(FileStore *fs, NewFile *f, uint64_t bytes, struct storag
                         return -errno;
                 at += (uint64_t) k;
                 if (fs->host->progress(fs->host->handle, at, bytes) != 0)
-                        return error_set(err, -ECANCELED, "writing zeroes to %s was cancelled", f->rel);
+                        return error_set(err, -ECANCELED,
+                                         MSG(WRITING_ZEROES_CANCELLED, "writing zeroes to %s was cancelled"), f->rel);
         }
         return fsync(fd) < 0 ? -errno : 0;
 }
@@ -249,6 +255,7 @@ int newfile_publish(FileStore *fs, NewFile *f, const char *prefix, struct storag
                         return r;
         }
         return error_set(err, -EEXIST,
-                         "%s storage \"%s\": other processes keep taking the free names of guest %u; try again",
+                         "%s storage \"%s\": " MSG(OTHER_PROCESSES_KEEP_TAKING_FREE,
+                                                   "other processes keep taking the free names of guest %u; try again"),
                          fs->kind->type, fs->storage, f->vmid);
 }

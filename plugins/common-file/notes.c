@@ -69,7 +69,8 @@ int filestore_set_notes(void *self, STORAGED_VOL, const char *notes, struct stor
         if (r < 0)
                 return r;
         if (strlen(notes) > NOTES_MAX)
-                return error_set_param(err, -EINVAL, "notes", "notes are longer than %u bytes", NOTES_MAX);
+                return error_set_param(err, -EINVAL, "notes", MSG(NOTES_LONGER_BYTES, "notes are longer than %u bytes"),
+                                       NOTES_MAX);
         if (sidecar(rel, NOTES_SUFFIX, path) < 0)
                 return store_fail(fs, err, -ENAMETOOLONG, "write the notes of", rel);
         if (!*notes) {

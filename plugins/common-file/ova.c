@@ -9,6 +9,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "base/untrusted.h"
 
@@ -43,7 +44,8 @@ static int list(const struct storaged_host *host, int fd, const char *command, c
 
         *ret = result.out;
         if (r >= 0 && result.status != 0)
-                return error_set(err, -EINVAL, "the OVA is not a complete tar archive");
+                return error_set(err, -EINVAL,
+                                 MSG(OVA_NOT_COMPLETE_TAR_ARCHIVE, "the OVA is not a complete tar archive"));
         return r;
 }
 
@@ -77,11 +79,17 @@ int ova_list(const struct storaged_host *host, int fd, OvaMemberFn fn, void *use
                 if (mode && mode[0] == 'd')
                         continue;
                 if (!mode || mode[0] != '-')
-                        return error_set(err, -EINVAL, "\"%.128s\" in the OVA is a link or a special file", name);
+                        return error_set(
+                                err, -EINVAL,
+                                MSG(OVA_LINK_SPECIAL_FILE, "\"%.128s\" in the OVA is a link or a special file"), name);
                 if (n == MEMBERS_MAX)
-                        return error_set(err, -EINVAL, "the OVA has more than %d files", MEMBERS_MAX);
+                        return error_set(err, -EINVAL, MSG(OVA_HAS_MORE_THAN_FILES, "the OVA has more than %d files"),
+                                         MEMBERS_MAX);
                 if (!name[0] || !is_unambiguous(name, members, n))
-                        return error_set(err, -EINVAL, "the name \"%.128s\" in the OVA is invalid or used twice", name);
+                        return error_set(err, -EINVAL,
+                                         MSG(NAME_OVA_INVALID_USED_TWICE,
+                                             "the name \"%.128s\" in the OVA is invalid or used twice"),
+                                         name);
                 members[n++] = name;
         }
         for (size_t i = 0; r == 0 && i < n; i++)
@@ -98,11 +106,12 @@ int ova_read(const struct storaged_host *host, int fd, const char *name, size_t 
 
         /* Limit the output file to `max` bytes, so that tar fails there instead of extracting all of a large disk. */
         if (out < 0 || ftruncate(out, (off_t) max) < 0 || fcntl(out, F_ADD_SEALS, F_SEAL_GROW) < 0)
-                return error_set(err, -errno, "can't create a file in memory: %m");
+                return error_set(err, -errno, MSG(CANNOT_CREATE_FILE_MEMORY, "can't create a file in memory: %m"));
         r = untrusted_run(host, argv, fd, out, &result, err);
         free(result.out);
         if (r >= 0 && result.status != 0 && lseek(out, 0, SEEK_CUR) < (off_t) max / 2)
-                return error_set(err, -EINVAL, "can't read \"%.128s\" in the OVA: %s", name, result.last_error);
+                return error_set(err, -EINVAL, MSG(CANNOT_READ_OVA, "can't read \"%.128s\" in the OVA: %s"), name,
+                                 result.last_error);
         if (r < 0)
                 return r;
         return TAKE_FD(out);

@@ -250,10 +250,13 @@ int partial_check_free_space(FileStore *fs, STORAGED_VOL, const char *own, uint6
         if (bytes > free_bytes)
                 return error_set_param(
                         err, -ENOSPC, "size",
-                        "No space for %s on storage '%s', which is %" PRIu64 " MiB short: the file needs %" PRIu64
-                        " bytes, %" PRIu64 " are free%s",
+                        MSG(NO_SPACE_STORAGE_FILE,
+                            "No space for %s on storage '%s', which is %" PRIu64 " MiB short: the file needs %" PRIu64
+                            " bytes, %" PRIu64 " are free%s"),
                         vol->volname, fs->storage, ((bytes - free_bytes - 1) >> 20) + 1, bytes, avail,
-                        w.claimed > 0 ? ", and unfinished uploads need some of them; see `pvesm transfer list`" : "");
+                        w.claimed > 0 ? MSG(UNFINISHED_UPLOADS_NEED,
+                                            ", and unfinished uploads need some of them; see `pvesm transfer list`")
+                                      : "");
         if (ret_free_bytes)
                 *ret_free_bytes = free_bytes;
         return 0;
@@ -274,7 +277,7 @@ static int write_record(FileStore *fs, const char *rel, const struct storaged_pa
         jsonw_add_uint(&text, "size", file->total_bytes);
         jsonw_object_end(&text);
         if (strbuf_error(&text) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (tree_read_file(fs->data, rel, RECORD_MAX, &old, &n) == 0 &&
             (file->total_bytes == 0 || str_eq(old, text.data)))
                 return 0;
@@ -370,7 +373,8 @@ int filestore_remove_partial(void *self, const char *key, struct storaged_error 
         r = walk(&(Walk) { .fs = fs, .tree = fs->data, .visit = remove_own, .own = key });
         if (r == 0)
                 return error_set_param(err, -ENOENT, "id",
-                                       "storage '%s' has no unfinished upload '%s': see `pvesm transfer list`",
+                                       MSG(STORAGE_NO_UNFINISHED_UPLOAD,
+                                           "storage '%s' has no unfinished upload '%s': see `pvesm transfer list`"),
                                        fs->storage, key);
         return r < 0 ? store_fail(fs, err, r, "remove an upload from", "") : 0;
 }

@@ -26,8 +26,8 @@ int store_check_spelling(FileStore *fs, Tree *tree, const char *rel, const char 
         if (r <= 0)
                 return r < 0 ? store_fail(fs, err, r, "look up", rel) : 0;
         return error_set_param(err, -ENOENT, kind,
-                               "%s storage \"%s\" has no %s \"%s\", but one that differs only in case, which its file "
-                               "system ignores: spell the name as it is listed",
+                               MSG(STORAGE_HAS, "%s storage \"%s\" has no %s \"%s\", but one that differs only in "
+                                                "case, which its file system ignores: spell the name as it is listed"),
                                fs->kind->type, fs->storage, kind, name);
 }
 

@@ -8,6 +8,7 @@
  * non-blocking connect that the port answers.
  */
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "common-file/remote.h"
 
@@ -56,17 +57,23 @@ int remote_init(Remote *s, const struct storaged_host *host, const char *kind, c
         if (strchr(s->name, ':') || has_brackets) {
                 if (inet_pton(AF_INET6, s->name, &a6) != 1)
                         return error_set_param(err, -EINVAL, "server",
-                                               "invalid server '%s': use a host name or an IP address", name);
+                                               MSG(INVALID_SERVER_USE_HOST_NAME_IP,
+                                                   "invalid server '%s': use a host name or an IP address"),
+                                               name);
                 /* Refuse a link-local address, because it needs an interface name, which libnfs doesn't support. */
                 if (IN6_IS_ADDR_LINKLOCAL(&a6))
                         return error_set_param(
                                 err, -EINVAL, "server",
-                                "server '%s' is a link-local IPv6 address: use a global one or a host name", name);
+                                MSG(SERVER_LINK_LOCAL_IPV6_ADDRESS,
+                                    "server '%s' is a link-local IPv6 address: use a global one or a host name"),
+                                name);
                 return 0;
         }
         if (!is_host_name(s->name))
-                return error_set_param(err, -EINVAL, "server", "invalid server '%s': use a host name or an IP address",
-                                       name);
+                return error_set_param(
+                        err, -EINVAL, "server",
+                        MSG(INVALID_SERVER_USE_HOST_NAME_IP, "invalid server '%s': use a host name or an IP address"),
+                        name);
         return 0;
 }
 
@@ -130,9 +137,11 @@ static int ask_resolver(Remote *s, uint64_t deadline_ms, STORAGED_ERR)
                 take_getent(s, result.out);
         free(result.out);
         if (r == -ETIMEDOUT || result.timed_out)
-                return error_set_param(err, -ETIMEDOUT, "server",
-                                       "resolving the name of %s server '%s' timed out: check the name service (DNS)",
-                                       s->kind, s->name);
+                return error_set_param(
+                        err, -ETIMEDOUT, "server",
+                        MSG(RESOLVING_NAME_SERVER_TIMED_OUT,
+                            "resolving the name of %s server '%s' timed out: check the name service (DNS)"),
+                        s->kind, s->name);
         if (r < 0)
                 return error_set(err, r, "cannot resolve %s server '%s': %s", s->kind, s->name, why.text);
         return 0;
@@ -154,7 +163,8 @@ int remote_resolve(Remote *s, uint64_t deadline_ms, STORAGED_ERR)
         if (s->n_addrs == 0)
                 TRY(ask_resolver(s, deadline_ms, err));
         if (s->n_addrs == 0)
-                return error_set_param(err, -ENXIO, "server", "%s server '%s' has no%s address: check the name",
+                return error_set_param(err, -ENXIO, "server",
+                                       MSG(SERVER_HAS_NO_ADDRESS, "%s server '%s' has no%s address: check the name"),
                                        s->kind, s->name, describe_family(s->family));
         s->resolved_ms = wait_now_ms();
         return 0;
@@ -222,13 +232,15 @@ static int connect_error(const Remote *s, int r, uint16_t port, const char *what
 
         if (r == -ETIMEDOUT)
                 return error_set_param(err, r, "server",
-                                       "%s server '%s' (%s) does not answer on port %u (%s) within %.1f s: check that "
-                                       "it is running, and the network and firewalls in between",
+                                       MSG(SERVER_NOT_ANSWER_PORT,
+                                           "%s server '%s' (%s) does not answer on port %u (%s) within %.1f s: check "
+                                           "that it is running, and the network and firewalls in between"),
                                        s->kind, s->name, addr, port, what, WAIT_SILENCE_MS / 1000.0);
         if (r == -ECONNREFUSED)
                 return error_set_param(err, r, "server",
-                                       "%s server '%s' (%s) refuses connections on port %u (%s): check that its %s "
-                                       "service is running",
+                                       MSG(SERVER_REFUSES_CONNECTIONS_PORT,
+                                           "%s server '%s' (%s) refuses connections on port %u (%s): "
+                                           "check that its %s service is running"),
                                        s->kind, s->name, addr, port, what, s->kind);
         return error_set_param(err, r, "server", "cannot connect to %s server '%s' (%s), port %u (%s): %s", s->kind,
                                s->name, addr, port, what, strerror(-r));

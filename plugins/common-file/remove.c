@@ -64,8 +64,10 @@ static int remove_chain(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
                         return store_fail(fs, err, r, "remove", rel);
                 chain_forget_deleting(fs, vol, c.links[i - 1].snap);
         }
-        return r < 0 ? error_set(err, r, "volume \"%s\": can't read its chain of snapshots: %s", vol->volname,
-                                 strerror(-r))
+        return r < 0 ? error_set(err, r,
+                                 "volume \"%s\": " MSG(CANNOT_READ_CHAIN_SNAPSHOTS,
+                                                       "can't read its chain of snapshots: %s"),
+                                 vol->volname, strerror(-r))
                      : 0;
 }
 
@@ -80,8 +82,10 @@ static int refuse_used_base(FileStore *fs, STORAGED_VOL, struct storaged_error *
         if (r < 0)
                 return r;
         return clone[0] ? error_set(err, -EBUSY,
-                                    "volume \"%s\" is the template of the linked clone \"%s\"; remove or copy the "
-                                    "clone first",
+                                    PUBLIC_MSG(VOLUME_HAS_CLONE,
+                                               "volume \"%s\" is the template of the linked clone \"%s\"; remove or "
+                                               "copy the clone first",
+                                               volume, clone),
                                     vol->volname, clone)
                         : 0;
 }
@@ -132,8 +136,9 @@ int filestore_free(void *self, STORAGED_VOL, struct storaged_error *err)
         if (attr.type != (strcmp(vol->format, "subvol") == 0 ? TREE_DIR : TREE_FILE) &&
             !(attr.type == TREE_LINK && layout_may_be_link(vol))) /* only the link is removed */
                 return error_set(err, -EINVAL,
-                                 "%s storage \"%s\": not removed: the type of %s/%s doesn't match its name (a link, a "
-                                 "directory or a file)",
+                                 "%s storage \"%s\": " MSG(NOT_REMOVED_TYPE_MATCH_NAME,
+                                                           "not removed: the type of %s/%s doesn't match its name (a "
+                                                           "link, a directory or a file)"),
                                  fs->kind->type, fs->storage, fs->path, rel);
         r = store_fault(fs, "free.before", err);
         if (r == 0)
@@ -143,7 +148,10 @@ int filestore_free(void *self, STORAGED_VOL, struct storaged_error *err)
         if (layout_is_image(vol))
                 return remove_image(fs, vol, rel, &attr, err);
         if (vol->content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0)
-                return error_set(err, -EPERM, "backup \"%s\" is protected; remove the protection first", vol->volname);
+                return error_set(
+                        err, -EPERM,
+                        PUBLIC_MSG(BACKUP_PROTECTED, "backup \"%s\" is protected; remove the protection first", volume),
+                        vol->volname);
         r = unlink_file(fs, rel);
         if (r < 0)
                 return store_fail(fs, err, r, "remove", rel);

@@ -27,17 +27,19 @@ static int refuse_referenced(FileStore *fs, STORAGED_VOL, const char *rel, struc
                 return r;
         if (clone[0])
                 return error_set(err, -EBUSY,
-                                 "volume \"%s\" is the template of the linked clone \"%s\" and can't be renamed",
+                                 MSG(TEMPLATE_LINKED_CLONE,
+                                     "volume \"%s\" is the template of the linked clone \"%s\" and can't be renamed"),
                                  vol->volname, clone);
         if (strcmp(vol->format, "qcow2") == 0) {
                 r = chain_read(fs, vol, &c, err);
                 if (r < 0)
                         return r;
                 if (c.n > 0 || c.is_broken)
-                        return error_set(
-                                err, -EBUSY,
-                                "volume \"%s\" has a chain of snapshot files; delete the snapshots before renaming",
-                                vol->volname);
+                        return error_set(err, -EBUSY,
+                                         MSG(VOLUME_CHAIN_SNAPSHOT_FILES,
+                                             "volume \"%s\" has a chain of snapshot files; delete "
+                                             "the snapshots before renaming"),
+                                         vol->volname);
         }
         return strcmp(vol->format, "subvol") == 0 ? 0 : holders_refuse_busy(fs, vol, rel, err);
 }
@@ -75,7 +77,9 @@ static int move(FileStore *fs, const char *rel, NewFile *f, STORAGED_VOL, struct
 
 static int refuse_file(STORAGED_VOL, struct storaged_error *err)
 {
-        return error_set(err, -EOPNOTSUPP, "volume \"%s\" is not a guest image and can't be renamed", vol->volname);
+        return error_set(err, -EOPNOTSUPP,
+                         MSG(NOT_GUEST_IMAGE_CANNOT_RENAMED, "volume \"%s\" is not a guest image and can't be renamed"),
+                         vol->volname);
 }
 
 /* The copy that a move has just made: it has neither notes nor a log yet. */
@@ -123,7 +127,8 @@ int filestore_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name,
                 return store_fail_volume(fs, err, r, "rename", vol, rel);
         if (name && vol->is_base != (strncmp(name, "base-", 5) == 0))
                 return error_set_param(err, -EINVAL, "filename",
-                                       "\"%.64s\": names of templates must begin with base-, all others must not",
+                                       MSG(NAMES_TEMPLATES_MUST_BEGIN_BASE,
+                                           "\"%.64s\": names of templates must begin with base-, all others must not"),
                                        name);
         r = refuse_referenced(fs, vol, rel, err);
         if (r == 0)

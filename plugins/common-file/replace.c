@@ -100,8 +100,9 @@ int store_inherit_access(FileStore *fs, const char *rel, const char *replacement
         if (keeps_writers(&old, &new))
                 return 0;
         return error_set(err, -EPERM,
-                         "%s/%s would lose its owner %u, so its guest could not start: export it with no_root_squash, "
-                         "or with that user as anonuid",
+                         MSG(LOSE_OWNER_GUEST_CANNOT_START,
+                             "%s/%s would lose its owner %u, so its guest could not start: "
+                             "export it with no_root_squash, or with that user as anonuid"),
                          fs->path, rel, old.st_uid);
 }
 

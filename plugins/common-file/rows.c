@@ -309,8 +309,10 @@ int filestore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userda
                 if (r == 0)
                         r = listing_image(fs, vol, give_image, &rows, err);
                 if (r == 0 && rows.n == 0)
-                        return error_set(err, -ENOENT, "%s storage \"%s\": %s is not a volume of that format",
-                                         fs->kind->type, fs->storage, vol->volname);
+                        return error_set(
+                                err, -ENOENT,
+                                "%s storage \"%s\": " MSG(NOT_VOLUME_FORMAT, "%s is not a volume of that format"),
+                                fs->kind->type, fs->storage, vol->volname);
                 return r;
         }
         r = fs->control->ops->stat(fs->control, rel, &attr);
@@ -320,7 +322,7 @@ int filestore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userda
         is_protected = vol->content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0;
         r = give_file(&rows, vol->name, &attr, vol->content == STORAGED_CONTENT_BACKUP && has_notes, is_protected);
         if (r == 0 && rows.n == 0)
-                return error_set(err, -ENOENT, "%s storage \"%s\": %s is not a regular file", fs->kind->type,
-                                 fs->storage, vol->volname);
+                return error_set(err, -ENOENT, "%s storage \"%s\": " MSG(NOT_REGULAR_FILE, "%s is not a regular file"),
+                                 fs->kind->type, fs->storage, vol->volname);
         return r;
 }

@@ -24,8 +24,9 @@ static int check_name(const char *snap, struct storaged_error *err)
 
         if (n == 0 || snap[n] || n > SNAP_NAME_MAX || snap[0] == '-' || snap[0] == '_')
                 return error_set_param(err, -EINVAL, "snapshot",
-                                       "\"%.64s\" is not a valid snapshot name: use letters, digits, - and _, at most "
-                                       "%d, with a letter or digit first",
+                                       MSG(NOT_VALID_SNAPSHOT_NAME,
+                                           "\"%.64s\" is not a valid snapshot name: use letters, digits, - "
+                                           "and _, at most %d, with a letter or digit first"),
                                        snap, SNAP_NAME_MAX);
         return 0;
 }
@@ -37,9 +38,11 @@ static int begin(FileStore *fs, STORAGED_VOL, const char *snap, unsigned planes,
         int r;
 
         if (!layout_is_image(vol) || strcmp(vol->format, "qcow2") != 0)
-                return error_set(err, -EOPNOTSUPP,
-                                 "volume \"%s\": %s volumes on a %s storage don't support snapshots, qcow2 images do",
-                                 vol->volname, vol->format, fs->kind->type);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        "volume \"%s\": " MSG(VOLUMES_STORAGE_NOT_SUPPORT,
+                                              "%s volumes on a %s storage don't support snapshots, qcow2 images do"),
+                        vol->volname, vol->format, fs->kind->type);
         r = snap ? check_name(snap, err) : 0;
         if (r == 0)
                 r = store_reach_volume(fs, vol, planes, rel, err);
@@ -94,7 +97,9 @@ static int each_internal(FileStore *fs, STORAGED_VOL, ImageSnapshotFn fn, void *
                 rd.tree->ops->close(rd.tree, rd.file);
         }
         if (r == -EBADMSG)
-                return error_set(err, -EIO, "volume \"%s\": its snapshot table is damaged; run `qemu-img check`",
+                return error_set(err, -EIO,
+                                 "volume \"%s\": " MSG(SNAPSHOT_TABLE_DAMAGED,
+                                                       "its snapshot table is damaged; run `qemu-img check`"),
                                  vol->volname);
         return r < 0 ? store_fail(fs, err, r, "read", rel) : r;
 }
@@ -120,15 +125,16 @@ static int run_internal(FileStore *fs, STORAGED_VOL, const char *flag, const cha
                                        "volume \"%s\" has %s snapshot \"%s\"", vol->volname,
                                        wanted ? "no" : "already a", snap);
         if (search.n_found > 1)
-                return error_set_param(
-                        err, -EINVAL, "snapshot",
-                        "volume \"%s\" has %u snapshots called \"%s\": stop its guest, then remove all but one with "
-                        "`qemu-img snapshot -d`, which deletes the oldest first",
-                        vol->volname, search.n_found, snap);
+                return error_set_param(err, -EINVAL, "snapshot",
+                                       MSG(VOLUME_HAS_SNAPSHOTS_CALLED,
+                                           "volume \"%s\" has %u snapshots called \"%s\": stop its guest, then remove "
+                                           "all but one with `qemu-img snapshot -d`, which deletes the oldest first"),
+                                       vol->volname, search.n_found, snap);
         if (strcmp(flag, "-a") == 0) {
                 if (!search.id[0])
-                        return error_set(err, -EIO, "volume \"%s\": snapshot \"%s\" has no valid id", vol->volname,
-                                         snap);
+                        return error_set(err, -EIO,
+                                         "volume \"%s\": " MSG(SNAPSHOT_NO_VALID_ID, "snapshot \"%s\" has no valid id"),
+                                         vol->volname, snap);
                 snap = search.id;
         }
         r = layout_path(fs, vol, rel, err);
@@ -164,12 +170,16 @@ int filestore_snapshot(void *self, STORAGED_VOL, const char *snap, struct storag
         if (r < 0)
                 return r;
         if (vol->is_base)
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template and can't have snapshots",
-                                 vol->volname);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(VOLUME_TEMPLATE_CANNOT_SNAPSHOTS, "volume \"%s\" is a template and can't have snapshots"),
+                        vol->volname);
         for (size_t i = 0; i < c.n; i++)
                 if (strcmp(c.links[i].snap, snap) == 0)
-                        return error_set_param(err, -EEXIST, "snapshot", "volume \"%s\" already has a snapshot \"%s\"",
-                                               vol->volname, snap);
+                        return error_set_param(
+                                err, -EEXIST, "snapshot",
+                                MSG(PLUGIN_VOLUME_ALREADY_HAS_SNAPSHOT, "volume \"%s\" already has a snapshot \"%s\""),
+                                vol->volname, snap);
         if (is_chain(fs, &c))
                 return chain_snapshot(fs, vol, &c, snap, err);
         r = run_internal(fs, vol, "-c", snap, false, err);

@@ -3,6 +3,8 @@
 
 #include <fcntl.h>
 
+#include "base/message.h"
+
 static int find_behind_automount(const FileStore *fs, bool may_trigger, MountInfo *m, STORAGED_ERR)
 {
         AUTO(closep) int fd = -EBADF;
@@ -14,7 +16,8 @@ static int find_behind_automount(const FileStore *fs, bool may_trigger, MountInf
         if (fd < 0)
                 return error_set_param(
                         err, -errno, "path",
-                        "storage '%s': the automount on '%s' (%s) mounts nothing: %s; check its unit or map",
+                        "storage '%s': " MSG(AUTOMOUNT_MOUNTS_NOTHING,
+                                             "the automount on '%s' (%s) mounts nothing: %s; check its unit or map"),
                         fs->storage, fs->path, m->source, strerror(errno));
         mount_info_deinit(m);
         r = mount_find(MOUNT_TABLE, fs->path, m, err);

@@ -43,13 +43,16 @@ int store_fail(FileStore *fs, struct storaged_error *err, int r, const char *act
 
         if (r == -ENOSPC && fs->control && fs->control->ops->space(fs->control, &space) == 0)
                 return error_set(err, r,
-                                 "%s storage \"%s\": cannot %s %s%s%s: no space left: %llu of %llu bytes are free "
-                                 "while the unfinished file exists",
+                                 "%s storage \"%s\": cannot %s %s%s%s: " MSG(
+                                         NO_SPACE_LEFT,
+                                         "no space left: %llu of %llu bytes are free while the unfinished file exists"),
                                  fs->kind->type, fs->storage, action, fs->path, *rel ? "/" : "", rel,
                                  (unsigned long long) space.avail_bytes, (unsigned long long) space.total_bytes);
         return error_set(err, r, "%s storage \"%s\": cannot %s %s%s%s: %s%s", fs->kind->type, fs->storage, action,
                          fs->path, *rel ? "/" : "", rel,
-                         r == -ELOOP ? "the path contains a symbolic link, which is not followed" : strerror(-r),
+                         r == -ELOOP ? MSG(PATH_CONTAINS_SYMBOLIC_LINK,
+                                           "the path contains a symbolic link, which is not followed")
+                                     : strerror(-r),
                          (r == -EACCES || r == -EPERM) && fs->kind->if_denied ? fs->kind->if_denied : "");
 }
 
@@ -64,7 +67,9 @@ int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const ch
         if (fs->kind->check_parts && fs->kind->check_parts(fs, &why) < 0)
                 return error_set(err, -ENOTCONN, "%s storage \"%s\": cannot %s %s/%s: %s", fs->kind->type, fs->storage,
                                  action, fs->path, rel, why.text);
-        return error_set(err, r, "%s storage \"%s\" has no volume \"%s\"", fs->kind->type, fs->storage, vol->volname);
+        return error_set(err, r,
+                         PUBLIC_MSG(VOLUME_NOT_FOUND, "%s storage \"%s\" has no volume \"%s\"", type, storage, value),
+                         fs->kind->type, fs->storage, vol->volname);
 }
 
 /*
@@ -104,7 +109,9 @@ int store_absolute(const FileStore *fs, const char *rel, char ret[static TREE_PA
 {
         int n = snprintf(ret, TREE_PATH_MAX, "%s/%s", fs->path[1] ? fs->path : "", rel);
 
-        return n < 0 || n >= TREE_PATH_MAX ? error_set(err, -ENAMETOOLONG, "path of %s is too long", rel) : 0;
+        return n < 0 || n >= TREE_PATH_MAX
+                       ? error_set(err, -ENAMETOOLONG, MSG(PATH_TOO_LONG, "path of %s is too long"), rel)
+                       : 0;
 } /* --- naming temporary files, and checking whether their creator still runs */
 
 /* Reads the start time of a process, in clock ticks since boot. Returns -ESRCH if there is no such process. */
@@ -163,7 +170,9 @@ int store_tmp_name(FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX
         int n = snprintf(ret, TREE_PATH_MAX, "%.*s%s%u-%.*s", n_dir, rel, fs->tmp_prefix, process.n_temporaries++,
                          TMP_NAME_PART, rel + n_dir);
 
-        return n < 0 || n >= TREE_PATH_MAX ? error_set(err, -ENAMETOOLONG, "path of %s is too long", rel) : 0;
+        return n < 0 || n >= TREE_PATH_MAX
+                       ? error_set(err, -ENAMETOOLONG, MSG(PATH_TOO_LONG, "path of %s is too long"), rel)
+                       : 0;
 }
 
 /* Returns true if the local process that created a temporary file is still running, or if that is unknown. */

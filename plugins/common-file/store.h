@@ -3,15 +3,17 @@
 /* What the parts of the file store share. Not for plugins. */
 #include <assert.h>
 
+#include "base/message.h"
 #include "common-file/filestore.h"
 
 #define STORE_FILE_MODE 0640u
 #define STORE_DIR_MODE 0755u
 
 /* Why a link in place of a directory is ignored (tree-local-links.c). */
-#define STORE_LINK_TEXT                                                                                        \
-        "symbolic link not followed: it must lead to a directory; the link and the directories above it must " \
-        "belong to root, be on a local file system, and be writable by root only"
+#define STORE_LINK_TEXT                                                                                            \
+        MSG(SYMBOLIC_LINK_NOT_FOLLOWED,                                                                            \
+            "symbolic link not followed: it must lead to a directory; the link and the directories above it must " \
+            "belong to root, be on a local file system, and be writable by root only")
 
 enum FileStorePreallocation {
         PREALLOCATION_OFF = 0,

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "common-file/filestore.h"
@@ -64,10 +65,13 @@ int filestore_open_trial_mount(FileStore *fs, int (*mount)(FileStore *fs, const 
         remove_leftovers(fs->host->run_dir);
         path = xasprintf("%s/" PREFIX "%d", fs->host->run_dir, (int) getpid());
         if (mkdir(path, 0700) < 0)
-                return error_set(err, -errno, "cannot create the directory %s: %s", path, strerror(errno));
+                return error_set(err, -errno,
+                                 PUBLIC_MSG(DIRECTORY_NOT_CREATED, "cannot create the directory %s: %s", path, reason),
+                                 path, strerror(errno));
         r = mount(fs, path, err);
         if (r >= 0 && (root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0)
-                r = error_set(err, -errno, "cannot open the root of the mount: %s", strerror(errno));
+                r = error_set(err, -errno, MSG(CANNOT_OPEN_ROOT_MOUNT, "cannot open the root of the mount: %s"),
+                              strerror(errno));
         if (r < 0) {
                 (void) remove_place(path, NULL);
                 return r;
@@ -86,5 +90,7 @@ int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const c
                 return root;
         (void) snprintf(path, sizeof(path), "/proc/self/fd/%d", root);
         r = tree_local_new(path, &fs->data);
-        return r < 0 ? error_set(err, r, "cannot open the root of the mount: %s", strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_OPEN_ROOT_MOUNT, "cannot open the root of the mount: %s"),
+                                 strerror(-r))
+                     : 0;
 }

@@ -135,12 +135,13 @@ int upload_name_volume(FileStore *fs, uint32_t content, const char *filename, st
                         word = layout_contents[i].name;
         if (!word)
                 return error_set_param(err, -EINVAL, "content",
-                                       "only iso, vztmpl, backup, snippets and import can be uploaded");
+                                       MSG(ONLY_ISO_VZTMPL_BACKUP_SNIPPETS,
+                                           "only iso, vztmpl, backup, snippets and import can be uploaded"));
         n = snprintf(volname, sizeof(volname), "%s/%s", word, filename);
         if (n < 0 || (size_t) n >= sizeof(volname) || strchr(filename, '/') || filename[0] == '.')
                 return error_set_param(err, -EINVAL, "filename",
-                                       "\"%.64s\" is not a valid file name: it must not contain a slash, begin with a "
-                                       "dot or be too long",
+                                       MSG(NOT_VALID_FILE_NAME, "\"%.64s\" is not a valid file name: it must not "
+                                                                "contain a slash, begin with a dot or be too long"),
                                        filename);
         ret->size = (uint32_t) sizeof(*ret);
         if (fs->host->parse_volname(fs->host->handle, volname, ret, &why) < 0)
@@ -180,7 +181,9 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
                     ? receive(fs, spec, fd)
                     : copy(fs, spec->fd, fd, spec->bytes);
         if (r == -ECONNABORTED)
-                return error_set(err, r, "the upload of \"%s\" was interrupted or refused: nothing was stored",
+                return error_set(err, r,
+                                 MSG(UPLOAD_INTERRUPTED_REFUSED,
+                                     "the upload of \"%s\" was interrupted or refused: nothing was stored"),
                                  vol.volname);
         if (r < 0)
                 return store_fail(fs, err, r, "write", rel);

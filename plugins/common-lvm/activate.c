@@ -70,8 +70,9 @@ static int refuse_open(Lvm *l, const char *name, const DmDevice *d, struct stora
         Openers o = { "", false };
 
         (void) dm_each_opener(d->minor, add_opener, &o);
-        return error_set(err, -EBUSY, "volume %s:%s is open on node %s by %s; stop that first", l->storage, name,
-                         l->host->node, o.text[0] ? o.text : "the kernel (mounted, or used as swap?)");
+        return error_set(err, -EBUSY, MSG(VOLUME_OPEN_NODE, "volume %s:%s is open on node %s by %s; stop that first"),
+                         l->storage, name, l->host->node,
+                         o.text[0] ? o.text : MSG(KERNEL_MOUNTED_USED_SWAP, "the kernel (mounted, or used as swap?)"));
 }
 
 int lvm_refuse_open(Lvm *l, const char *name, struct storaged_error *err)
@@ -108,8 +109,10 @@ int lvm_forget(Lvm *l, const char *name, struct storaged_error *err)
                 return r;
         if (!dm_is_of_vg(&d, l->state.uuid, &uuid))
                 return error_set(err, -EBUSY,
-                                 "storage \"%s\": on node %s a device-mapper device has the name of %s/%s, but doesn't "
-                                 "belong to that volume group (its UUID is \"%.80s\"); remove or rename it",
+                                 "storage \"%s\": " MSG(
+                                         NODE_DEVICE_MAPPER_NAME,
+                                         "on node %s a device-mapper device has the name of %s/%s, but doesn't belong "
+                                         "to that volume group (its UUID is \"%.80s\"); remove or rename it"),
                                  l->storage, l->host->node, l->vg, name, d.uuid);
         if (d.n_open > 0)
                 return refuse_open(l, name, &d, err);
@@ -137,8 +140,9 @@ static int say_locked(Lvm *l, const char *name, int r, struct storaged_error *er
         if (r != -EBUSY || !err || !strstr(err->text, "locked by other host"))
                 return r;
         return error_set(err, r,
-                         "volume %s:%s is active on another node: its %s lock is held there. Deactivate it there, or "
-                         "migrate it (pvesm migrate prepare); `pvesm holders %s:%s` shows the node",
+                         MSG(VOLUME_ACTIVE_ANOTHER_NODE,
+                             "volume %s:%s is active on another node: its %s lock is held there. Deactivate it there, "
+                             "or migrate it (pvesm migrate prepare); `pvesm holders %s:%s` shows the node"),
                          l->storage, name, l->state.lock_type, l->storage, name);
 }
 
@@ -156,10 +160,12 @@ static int refuse_open_copy(Lvm *l, const char *name, DmDevice *d, struct storag
 
         if (r < 0 || d->n_open == 0)
                 return r;
-        return error_set(err, -EBUSY,
-                         "volume %s:%s is open on node %s, but on a LUN that is not its group's, such as a snapshot; "
-                         "stop its guest, and save what it has written there before you activate the volume again",
-                         l->storage, name, l->host->node);
+        return error_set(
+                err, -EBUSY,
+                MSG(VOLUME_OPEN_NODE_LUN,
+                    "volume %s:%s is open on node %s, but on a LUN that is not its group's, such as a snapshot; stop "
+                    "its guest, and save what it has written there before you activate the volume again"),
+                l->storage, name, l->host->node);
 }
 
 /* A refresh suspends the device, so it is left out under a running guest, and for a table that we have just loaded. */
@@ -189,11 +195,11 @@ static int refuse_moving(Lvm *l, const VgLv *lv, struct storaged_error *err)
 {
         if (!lv || !lv->is_moving || !l->is_shared || runs_pvmove(l))
                 return 0;
-        return error_set(
-                err, -EBUSY,
-                "pvmove is moving volume %s:%s, so its guest can start only on the node that runs the move; if "
-                "that node has rebooted or is off, run `pvmove --abort` on one node",
-                l->storage, lv->name);
+        return error_set(err, -EBUSY,
+                         MSG(PVMOVE_MOVING_VOLUME,
+                             "pvmove is moving volume %s:%s, so its guest can start only on the node that runs the "
+                             "move; if that node has rebooted or is off, run `pvmove --abort` on one node"),
+                         l->storage, lv->name);
 }
 
 int lvm_refresh_unless_stray(Lvm *l, const char *name, const DmDevice *d, struct storaged_error *err)
@@ -215,8 +221,10 @@ int lvm_refresh(Lvm *l, const char *name, struct storaged_error *err)
         TRY(refuse_moving(l, lv, err));
         r = lv ? dm_drop_loaded_table(l->state.uuid, lv->uuid) : 0;
         if (r < 0)
-                return error_set(err, r, "%s: cannot %s: %s", l->storage, "refresh a volume's table", strerror(-r));
-        return lvm_cmd(&l->cmd, "refresh a volume's table", err, "lvchange --refresh %s/%s", l->vg, name);
+                return error_set(err, r, "%s: cannot %s: %s", l->storage,
+                                 ACTION_MSG(TO_REFRESH_VOLUME_TABLE, "refresh a volume's table"), strerror(-r));
+        return lvm_cmd(&l->cmd, ACTION_MSG(TO_REFRESH_VOLUME_TABLE, "refresh a volume's table"), err,
+                       "lvchange --refresh %s/%s", l->vg, name);
 }
 
 /* LVM reuses the device of a snapshot that has become the volume on another node, with its read-only flag. */
@@ -250,8 +258,8 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
         if (r < 0)
                 return r;
         if (!before.exists || vg_is_shared(&l->state)) {
-                r = lvm_cmd(&l->cmd, "activate a volume", err, "lvchange -y %s -K %s/%s", mode_option(l, mode), l->vg,
-                            name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_ACTIVATE_VOLUME, "activate a volume"), err,
+                            "lvchange -y %s -K %s/%s", mode_option(l, mode), l->vg, name);
                 if (r < 0)
                         return say_locked(l, name, r, err);
         }
@@ -266,7 +274,9 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
         if (r == 0 && !before.exists && after.is_read_only)
                 clear_read_only(l, name);
         if (r == 0 && !after.exists)
-                return error_set(err, -EIO, "volume %s:%s: LVM says it is active, but the kernel has no device for it",
+                return error_set(err, -EIO,
+                                 "volume %s:%s: " MSG(LVM_SAYS_ACTIVE,
+                                                      "LVM says it is active, but the kernel has no device for it"),
                                  l->storage, name);
         return r;
 }
@@ -297,7 +307,8 @@ int lvm_deactivate(Lvm *l, const char *name, struct storaged_error *err)
         /* The move's mirror would go with its last volume, and pvmove would end. The device is removed later. */
         if (vg_find(&l->state, name)->is_moving && !vg_is_shared(&l->state) && runs_pvmove(l))
                 return 0;
-        r = lvm_cmd(&l->cmd, "deactivate a volume", err, "lvchange -y -an %s/%s", l->vg, name);
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_VOLUME, "deactivate a volume"), err, "lvchange -y -an %s/%s",
+                    l->vg, name);
         /*
          * A volume that was cut off has no device any more; its locks are released, or will be when a new lvmlockd
          * adopts them.
@@ -373,7 +384,8 @@ int lvm_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *userdata,
         r = dm_each_opener(d.minor, give_holder, &h);
         if (r != 0 || (h.n > 0 && !d.is_error))
                 return r;
-        return give_holder(&h, d.is_error                      ? "active, cut off from its storage"
-                               : !is_current(l, vol->name, &d) ? "a stale device of a removed volume"
-                                                               : "active");
+        return give_holder(&h, d.is_error ? MSG(ACTIVE_CUT_OFF_STORAGE, "active, cut off from its storage")
+                               : !is_current(l, vol->name, &d)
+                                       ? MSG(STALE_DEVICE_REMOVED_VOLUME, "a stale device of a removed volume")
+                                       : "active");
 }

@@ -30,6 +30,7 @@
 #include <storaged/cleanup.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "common-lvm/child.h"
 #include "common-lvm/disk.h"
@@ -172,7 +173,7 @@ static const struct {
         { "insufficient free space", -ENOSPC },
         { "Insufficient free space", -ENOSPC },
         { "nsufficient suitable", -ENOSPC },
-        { "already exists", -EEXIST },
+        { MSG(ALREADY_EXISTS, "already exists"), -EEXIST },
         { "ailed to find logical volume", -ENOENT },
         { "Failed to find", -ENOENT },
         { "not found", -ENOENT },
@@ -291,8 +292,9 @@ static bool keeps_metadata(const char *line)
 static int refuse_partial(const LvmCmd *c, const char *action, struct storaged_error *err)
 {
         return error_set(err, -ENODEV, "%s: cannot %s: %s", c->what, action,
-                         "a device of the volume group is missing on this node; restore it first (see `pvesm lun "
-                         "list`), or if it is back, run `vgextend --restoremissing`");
+                         MSG(DEVICE_VG_MISSING_NODE,
+                             "a device of the volume group is missing on this node; restore it first (see `pvesm lun "
+                             "list`), or if it is back, run `vgextend --restoremissing`"));
 }
 
 int lvm_cmd_check_change(const LvmCmd *c, const char *action, struct storaged_error *err)
@@ -331,7 +333,7 @@ static int run_command(const LvmCmd *c, const char *action, const char *command,
         if (!a->report && !keeps_metadata(command))
                 kind = vg_writer_is_needed(c) ? LVM_WRITES_LOCKED : LVM_WRITES;
         if (make_line(c, command, kind, &line) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (kind == LVM_READS || !c->group) {
                 run_line(line, a);
                 return 0;
@@ -352,7 +354,7 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
         int r;
 
         if (vasprintf(&formatted, fmt, ap) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         command = formatted;
         r = run_command(c, action, command, a, err);
         if (r < 0)
@@ -362,12 +364,15 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
         if (!a->has_started)
                 return error_set(
                         err, -EIO,
-                        "cannot %s: LVM could not be started (%s); is lvm2 installed, and is /etc/lvm/lvm.conf valid?",
-                        action, a->first[0] ? a->said : "it gave no reason");
+                        "cannot %s: " MSG(
+                                LVM_CANNOT_STARTED,
+                                "LVM could not be started (%s); is lvm2 installed, and is /etc/lvm/lvm.conf valid?"),
+                        action, a->first[0] ? a->said : MSG(GAVE_NO_REASON, "it gave no reason"));
         if (a->status == LVM2_COMMAND_SUCCEEDED)
                 return 0;
         r = a->said[0] ? reason_of(a->said) : -EIO;
-        return error_set(err, r, "%s: cannot %s: %s", c->what, action, a->first[0] ? a->said : "LVM gave no reason");
+        return error_set(err, r, "%s: cannot %s: %s", c->what, action,
+                         a->first[0] ? a->said : MSG(LVM_GAVE_NO_REASON, "LVM gave no reason"));
 }
 
 /*
@@ -408,13 +413,14 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, unsigned wait_s, struct stora
                 lockspace_wait_for_udev(vg);
         if (c->uses_dlm && lockspace_lacks_quorum(vg))
                 return error_set(err, -EHOSTDOWN,
-                                 "%s: cannot start the locks of volume group '%s' without quorum; they start when this "
-                                 "node has joined the cluster",
+                                 "%s: " MSG(CANNOT_START_LOCKS_VG,
+                                            "cannot start the locks of volume group '%s' without quorum; "
+                                            "they start when this node has joined the cluster"),
                                  c->what, vg);
         c->vg = NULL; /* avoids recursion: lvm_cmd() would start the locks */
         for (int i = 0; i < START_TRIES; i++) {
-                r = lvm_cmd(c, "start the locks of its volume group", &why, "vgchange --lock-start %s%s",
-                            c->uses_sanlock ? options : "", vg);
+                r = lvm_cmd(c, ACTION_MSG(TO_START_LOCKS_VG, "start the locks of its volume group"), &why,
+                            "vgchange --lock-start %s%s", c->uses_sanlock ? options : "", vg);
                 if (r == 0 || !strstr(why.text, "invalid parameters for sanlock"))
                         break;
                 (void) poll(NULL, 0, START_PAUSE_MSEC);
@@ -428,7 +434,8 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, unsigned wait_s, struct stora
 int lvm_cmd_blame_array(LvmCmd *c, const char *action, struct storaged_error *err)
 {
         c->array_full_usec = now_usec();
-        return error_set(err, -EDQUOT, "%s: cannot %s: %s", c->what, action, "the array has no space");
+        return error_set(err, -EDQUOT, "%s: cannot %s: %s", c->what, action,
+                         MSG(ARRAY_HAS_NO_SPACE, "the array has no space"));
 }
 
 const char *lvm_cmd_find_protected(LvmCmd *c)
@@ -490,8 +497,10 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
                 c->array_full_usec = 0;
         /* LVM only says that it could not write. */
         lun = r == -EIO && strcasestr(a.said, "writ") ? lvm_cmd_find_protected(c) : NULL;
-        return lun ? error_set(err, -EIO, "%s: cannot %s: LUN %s is write-protected; lift that on the array", c->what,
-                               action, lun)
+        return lun ? error_set(err, -EIO,
+                               "%s: cannot %s: " MSG(LUN_WRITE_PROTECTED,
+                                                     "LUN %s is write-protected; lift that on the array"),
+                               c->what, action, lun)
                    : r;
 }
 
@@ -505,18 +514,20 @@ int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct stor
         int r;
 
         if (!a.report)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         va_start(ap, fmt);
         r = run(c, action, &a, err, fmt, ap);
         va_end(ap);
         if (fclose(a.report) != 0 || a.is_cut)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         o = r == 0 || c->takes_partial ? json_tokener_parse(text) : NULL;
         if (!o && r < 0)
                 return r;
         if (!o)
-                return error_set(err, -EPROTO, "%s: cannot %s: LVM's report of %zu bytes is not valid JSON", c->what,
-                                 action, size);
+                return error_set(err, -EPROTO,
+                                 "%s: cannot %s: " MSG(LVM_REPORT_BYTES_NOT_VALID_JSON,
+                                                       "LVM's report of %zu bytes is not valid JSON"),
+                                 c->what, action, size);
         if (r < 0 && err)
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;
         *ret = o;

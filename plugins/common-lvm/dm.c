@@ -21,6 +21,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "base/procfs.h"
 
 #define UUID_PREFIX "LVM-"
@@ -85,8 +86,9 @@ static int task_new(int type, const char *vg, const char *lv, struct dm_task **r
 static int no_task(struct storaged_error *err, int r)
 {
         return error_set(err, r, "%s",
-                         r == -ENODEV ? "the kernel's device-mapper can't be used; is the module dm_mod loaded?"
-                                      : "out of memory");
+                         r == -ENODEV ? MSG(KERNEL_DEVICE_MAPPER_CANNOT_USED,
+                                            "the kernel's device-mapper can't be used; is the module dm_mod loaded?")
+                                      : MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 /* Reads the size and the type of the table's targets. */
@@ -315,8 +317,11 @@ int dm_each(const char *vg, const char *vg_uuid, DmFn fn, void *userdata, struct
         dm_be_silent();
         t = dm_task_create(DM_DEVICE_LIST);
         if (!t || !dm_task_run(t) || !(names = dm_task_get_names(t)))
-                return error_set(err, -EIO, "cannot list the devices of device-mapper (volume group %s): %s", vg,
-                                 t && dm_task_get_errno(t) ? strerror(dm_task_get_errno(t)) : "no answer");
+                return error_set(
+                        err, -EIO,
+                        MSG(CANNOT_LIST_DEVICES_DEVICE_MAPPER,
+                            "cannot list the devices of device-mapper (volume group %s): %s"),
+                        vg, t && dm_task_get_errno(t) ? strerror(dm_task_get_errno(t)) : MSG(NO_ANSWER, "no answer"));
         if (!names->dev)
                 return 0;
         for (;;) {
@@ -428,7 +433,8 @@ static int report_opener(void *search, const OpenFile *file)
         f = fopen(path, "re");
         if (f && fgets(name, sizeof(name), f))
                 name[strcspn(name, "\n")] = '\0';
-        (void) snprintf(what, sizeof(what), "process %d (%s)", file->pid, name[0] ? name : "gone");
+        (void) snprintf(what, sizeof(what), MSG(PROCESS_WITH_NAME, "process %d (%s)"), file->pid,
+                        name[0] ? name : "gone");
         return s->fn(s->userdata, what);
 }
 

@@ -52,7 +52,7 @@ static int list_active(const char *vg, json_object *answer, struct storaged_erro
         json_object *rows = json_ensure(answer, "active", json_object_new_array);
 
         if (!rows)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return dm_is_present() ? dm_each(vg, "", add_active, rows, err) : 0;
 }
 
@@ -77,17 +77,19 @@ static int check_luns(const VgRecord *record, const struct storaged_config *args
 
         if (strlist_split(&wanted, storaged_config_get(args, "wwid") ?: "", ",") < 0 ||
             strlist_split(&used, storaged_config_get(args, "in-use") ?: "", ",") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (find_foreign_lun(record, &wanted))
-                return error_set_param(err, -ENOENT, "wwid",
-                                       "this node sees no volume group \"%s\" on %s; see `pvesm lun list`",
-                                       record->name, find_foreign_lun(record, &wanted));
+                return error_set_param(
+                        err, -ENOENT, "wwid",
+                        MSG(NODE_SEES_NO_VG_SEE, "this node sees no volume group \"%s\" on %s; see `pvesm lun list`"),
+                        record->name, find_foreign_lun(record, &wanted));
         if (find_foreign_lun(record, &used))
-                return error_set(err, -EBUSY,
-                                 "volume group \"%s\" has active volumes on %s, which it would leave: stop their "
-                                 "guests and deactivate them; if that LUN is gone, run `pvesm vg cut-off %s` on their "
-                                 "nodes",
-                                 record->name, find_foreign_lun(record, &used), record->name);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VG_HAS_ACTIVE_VOLUMES,
+                            "volume group \"%s\" has active volumes on %s, which it would leave: stop their guests and "
+                            "deactivate them; if that LUN is gone, run `pvesm vg cut-off %s` on their nodes"),
+                        record->name, find_foreign_lun(record, &used), record->name);
         return 0;
 }
 
@@ -101,11 +103,15 @@ static int accept_group(const struct storaged_host *host, const struct storaged_
         AUTO(vg_deinit) Vg v = { 0 };
 
         if (!id || !id[0] || strchr(id, '/'))
-                return error_set_param(err, -EINVAL, "id", "invalid storage id '%.100s'", id ?: "");
+                return error_set_param(err, -EINVAL, "id", MSG(INVALID_STORAGE_ID, "invalid storage id '%.100s'"),
+                                       id ?: "");
         /* Look the volume group up anew, ignoring the UUID and LUNs that were recorded before. */
         TRY(vg_refresh(&v, &cmd, vg, err));
         if (v.n_missing > 0)
-                return error_set(err, -ENODEV, "%llu of %zu devices of volume group %s are missing on this node",
+                return error_set(err, -ENODEV,
+                                 PUBLIC_MSG(VG_PARTIAL,
+                                            "%llu of %zu devices of volume group %s are missing on this node", count,
+                                            total, vg),
                                  (unsigned long long) v.n_missing, v.n_pvs, vg);
         TRY(check_luns(&cmd.pin.record, args, err));
         cmd.pin.host = host;

@@ -17,6 +17,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "base/str.h"
 
 #define END "\n##\n"
@@ -85,10 +86,14 @@ static int ask_for(const char *request, const char *vg, const char *what, long f
         int r = ask(request, vg, NULL, &result);
 
         if (r < 0)
-                return error_set(err, r, "volume group \"%s\": can't ask lvmlockd to %s: %s", vg, what, strerror(-r));
+                return error_set(err, r,
+                                 "volume group \"%s\": " MSG(CANNOT_ASK_LVMLOCKD, "can't ask lvmlockd to %s: %s"), vg,
+                                 what, strerror(-r));
         if (result >= 0 || result == fine)
                 return 0;
-        return error_set(err, -EIO, "volume group \"%s\": lvmlockd failed to %s: error %ld", vg, what, result);
+        return error_set(err, -EIO,
+                         "volume group \"%s\": " MSG(LVMLOCKD_FAILED_ERROR, "lvmlockd failed to %s: error %ld"), vg,
+                         what, result);
 }
 
 bool lockd_is_running(void)
@@ -122,7 +127,7 @@ enum lockd_answer lockd_try_lock(const char *vg)
 
 int lockd_enable_global(const char *vg, struct storaged_error *err)
 {
-        return ask_for("enable_gl", vg, "move the global lock to it", 0, err);
+        return ask_for("enable_gl", vg, MSG(MOVE_GLOBAL_LOCK, "move the global lock to it"), 0, err);
 }
 
 int lockd_check_alone(const char *vg, struct storaged_error *err)
@@ -130,8 +135,11 @@ int lockd_check_alone(const char *vg, struct storaged_error *err)
         long result = 0;
 
         if (ask("busy_vg", vg, NULL, &result) == 0 && result == -EBUSY)
-                return error_set(err, -EBUSY, "volume group \"%s\": its locks are not stopped on other hosts", vg);
-        return ask_for("busy_vg", vg, "look for other hosts", 0, err);
+                return error_set(err, -EBUSY,
+                                 "volume group \"%s\": " MSG(LOCKS_NOT_STOPPED_OTHER_HOSTS,
+                                                             "its locks are not stopped on other hosts"),
+                                 vg);
+        return ask_for("busy_vg", vg, MSG(LOOK_OTHER_HOSTS, "look for other hosts"), 0, err);
 }
 
 /* The lockspace lvm_global looks like that of a group. The thread that answers running_lm also frees lockspaces. */
@@ -170,5 +178,5 @@ const char *lockd_get_fixed_manager(void)
 
 int lockd_drop(const char *vg, struct storaged_error *err)
 {
-        return ask_for("drop_vg", vg, "release its locks", NO_LOCKSPACE, err);
+        return ask_for("drop_vg", vg, MSG(RELEASE_LOCKS, "release its locks"), NO_LOCKSPACE, err);
 }

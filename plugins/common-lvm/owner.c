@@ -84,10 +84,12 @@ int owner_need_certain(const Lvm *l, const char *volume, struct storaged_error *
                 char other[LVM_NAME_MAX];
 
                 if (find_owners(l, lv, volume, other) && other[0])
-                        return error_set(err, -EBUSY,
-                                         "volume %s:%s: can't tell whether %s is a snapshot of this volume or of %s; "
-                                         "tag it with its volume's name: `lvchange --addtag %sVOLUME %s/%s`",
-                                         l->storage, volume, lv->name, other, get_tag_prefix(l), l->vg, lv->name);
+                        return error_set(
+                                err, -EBUSY,
+                                "volume %s:%s: " MSG(CANNOT_TELL_WHETHER_SNAPSHOT,
+                                                     "can't tell whether %s is a snapshot of this volume or of %s; tag "
+                                                     "it with its volume's name: `lvchange --addtag %sVOLUME %s/%s`"),
+                                l->storage, volume, lv->name, other, get_tag_prefix(l), l->vg, lv->name);
         }
         return 0;
 }

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "common/text.h"
 
@@ -132,10 +133,11 @@ static int refuse_restored(const VgPin *p, const VgRecord *local, struct storage
 
         vg_record_list_luns(local, &b);
         return error_set(err, -ENOTUNIQ,
-                         "storage \"%s\": the cluster's record of its volume group is older than this node's, as after "
-                         "a restore of /etc/pve; this node last used %.400s. Choose with `pvesm vg accept %s --wwid "
-                         "WWID,...` on this node",
-                         p->storage, b.data ?: "other LUNs", local->name);
+                         "storage \"%s\": " MSG(CLUSTER_RECORD_VG_OLDER_THAN_NODE,
+                                                "the cluster's record of its volume group is older than this node's, "
+                                                "as after a restore of /etc/pve; this node last used %.400s. Choose "
+                                                "with `pvesm vg accept %s --wwid WWID,...` on this node"),
+                         p->storage, b.data ?: MSG(OTHER_LUNS, "other LUNs"), local->name);
 }
 
 int pin_load(VgPin *p, const char *vg, struct storaged_error *err)
@@ -152,12 +154,15 @@ int pin_load(VgPin *p, const char *vg, struct storaged_error *err)
                 return refuse_restored(p, &found, err);
         if (r == -EBADMSG)
                 return error_set(err, r,
-                                 "storage \"%s\": the record of its volume group is damaged; check the group's LUNs "
-                                 "with `pvesm lun list`, then run `pvesm vg accept %s`",
+                                 MSG(STORAGE_RECORD_VG_DAMAGED,
+                                     "storage \"%s\": the record of its volume group is damaged; check the group's "
+                                     "LUNs with `pvesm lun list`, then run `pvesm vg accept %s`"),
                                  p->storage, vg);
         if (r < 0)
-                return error_set(err, r, "storage \"%s\": cannot read the record of its volume group: %s", p->storage,
-                                 strerror(-r));
+                return error_set(
+                        err, r,
+                        "storage \"%s\": " MSG(CANNOT_READ_RECORD_VG, "cannot read the record of its volume group: %s"),
+                        p->storage, strerror(-r));
         if (!vg_record_exists(&found))
                 return 0;
         if (vg_record_equal(&found, &p->record)) {
@@ -199,8 +204,10 @@ static int save(VgPin *p, bool with_cluster, struct storaged_error *err)
                 r = r_local;
         p->is_saved = r >= 0;
         if (r < 0)
-                return error_set(err, r, "storage \"%s\": cannot write the record of its volume group: %s", p->storage,
-                                 strerror(-r));
+                return error_set(err, r,
+                                 "storage \"%s\": " MSG(CANNOT_WRITE_RECORD_VG,
+                                                        "cannot write the record of its volume group: %s"),
+                                 p->storage, strerror(-r));
         return 0;
 }
 

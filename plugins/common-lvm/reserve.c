@@ -67,9 +67,10 @@ int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, struct st
         if (needed > l->state.free || l->state.free - needed >= reserve)
                 return 0;
         return error_set(err, -ENOSPC,
-                         "storage \"%s\": volume %s needs %" PRIu64 " MiB, but of the %" PRIu64
-                         " MiB that are free in volume group \"%s\", %" PRIu64
-                         " MiB are reserved for running guests with thin disks; free volumes, or extend the group",
+                         MSG(STORAGE_VOLUME_NEEDS_MIB,
+                             "storage \"%s\": volume %s needs %" PRIu64 " MiB, but of the %" PRIu64
+                             " MiB that are free in volume group \"%s\", %" PRIu64
+                             " MiB are reserved for running guests with thin disks; free volumes, or extend the group"),
                          l->storage, name, needed >> 20, l->state.free >> 20, l->vg, MIN(reserve, l->state.free) >> 20);
 }
 
@@ -83,8 +84,10 @@ int thin_spare_metadata(const Lvm *l, const char *name, struct storaged_error *e
         reserve = MIN(reserve, l->state.mda_size / METADATA_FRACTION_MAX);
         if (reserve == 0 || l->state.mda_free >= reserve + METADATA_FOR_VOLUME)
                 return 0;
-        return error_set(err, -ENOSPC,
-                         "storage \"%s\": can't create volume %s: the rest of the metadata area of volume group \"%s\" "
-                         "is reserved for the growth of thin disks; remove volumes or snapshots, or use another group",
-                         l->storage, name, l->vg);
+        return error_set(
+                err, -ENOSPC,
+                MSG(STORAGE_CANNOT_CREATE_VOLUME,
+                    "storage \"%s\": can't create volume %s: the rest of the metadata area of volume group \"%s\" is "
+                    "reserved for the growth of thin disks; remove volumes or snapshots, or use another group"),
+                l->storage, name, l->vg);
 }

@@ -13,6 +13,7 @@
 #include <poll.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/lockd.h"
@@ -84,8 +85,9 @@ int sanlock_forget_dropped(const struct storaged_host *host, const char *vg, str
         TRY(dm_each(vg, "", count_live, &n_live, err));
         if (n_live > 0)
                 return error_set(err, -EBUSY,
-                                 "volume group %s has lost its locks on node %s, where %zu of its volumes are active: "
-                                 "stop their guests, and run `pvesm vg cut-off %s`",
+                                 MSG(VG_LOST_LOCKS_NODE_WHERE_VOLUMES,
+                                     "volume group %s has lost its locks on node %s, where %zu of its volumes are "
+                                     "active: stop their guests, and run `pvesm vg cut-off %s`"),
                                  vg, host->node, n_live, vg);
         host->log(host->handle, STORAGED_LOG_WARNING,
                   "sanlock has left the lockspace of volume group %s: joining it again", vg);
@@ -105,11 +107,14 @@ int sanlock_wait_ready(const struct storaged_host *host, const char *vg, unsigne
         if (answer == LOCKD_STARTING)
                 return error_set(
                         err, -ETIMEDOUT,
-                        "the locks of volume group %s are starting; after a crash, sanlock may need three minutes", vg);
+                        MSG(LOCKS_VG_STARTING,
+                            "the locks of volume group %s are starting; after a crash, sanlock may need three minutes"),
+                        vg);
         if (answer == LOCKD_STOPPED || (answer == LOCKD_FAILED && sanlock_has_dropped(host, vg)))
                 return error_set(err, -ENOLCK,
-                                 "the locks of volume group %s did not start: check that this node can write to its "
-                                 "LUNs and has a host id of its own; `sanlock client log_dump` has the reason",
+                                 MSG(LOCKS_VG_NOT_START,
+                                     "the locks of volume group %s did not start: check that this node can write to "
+                                     "its LUNs and has a host id of its own; `sanlock client log_dump` has the reason"),
                                  vg);
         return 0;
 }

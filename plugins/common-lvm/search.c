@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "common-lvm/disk.h"
 #include "wire/json-rows.h"
@@ -45,14 +46,15 @@ static int pv_scan_read(const LvmCmd *c, bool is_hosts, PvScan *s, struct storag
         LvmCmd all = { .what = c->what, .is_hosts = is_hosts, .is_unlocked = true, .takes_partial = true };
         json_object *rows;
 
-        TRY(lvm_cmd_report(&all, "list physical volumes", &s->report, err, LIST "%s",
+        TRY(lvm_cmd_report(&all, ACTION_MSG(TO_LIST_PHYSICAL_VOLUMES, "list physical volumes"), &s->report, err,
+                           LIST "%s",
                            is_hosts ? " --config 'devices { hints=\"none\" preferred_names=[\"^/dev/mapper/\"] } "
                                       "global { use_lvmlockd=0 }'"
                                     : ""));
         rows = json_get(json_get_row(json_get(s->report, "report"), 0), "pv");
         s->items = calloc(json_count_rows(rows) + 1, sizeof(*s->items));
         if (!s->items)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < json_count_rows(rows); i++) {
                 json_object *row = json_get_row(rows, i);
                 ScannedPv *one = &s->items[s->n];
@@ -176,9 +178,9 @@ static int check_former(const LvmCmd *c, const PvScan *s, const char *vg, struct
                     vg_record_match(&former, &one->pv) == VG_MATCH_COPY)
                         return error_set_param(
                                 err, -ENOTUNIQ, "vgname",
-                                "%s: %s has a copy of volume group \"%s\", which was on %s before. Only if the copy "
-                                "replaces it for good, run `pvesm vg accept %s`; add a new storage with --disable 1 "
-                                "for that",
+                                "%s: " MSG(HAS_COPY_VG, "%s has a copy of volume group \"%s\", which was on %s before. "
+                                                        "Only if the copy replaces it for good, run `pvesm vg accept "
+                                                        "%s`; add a new storage with --disable 1 for that"),
                                 c->what, place_of(one), vg, vg_record_find(&former, one->pv.pv_uuid)->lun, vg);
         }
         return 0;
@@ -194,8 +196,9 @@ static int choose_by_name(const LvmCmd *c, PvScan *s, const char *vg, struct sto
         if (one && !has_candidate(s))
                 return error_set_param(
                         err, -ENOENT, "vgname",
-                        "%s: this node sees only a copy of volume group \"%s\", on %s; another storage "
-                        "uses the original. Only if the copy replaces it for good, run `pvesm vg accept %s`",
+                        "%s: " MSG(NODE_SEES_ONLY_COPY_VG,
+                                   "this node sees only a copy of volume group \"%s\", on %s; another storage uses the "
+                                   "original. Only if the copy replaces it for good, run `pvesm vg accept %s`"),
                         c->what, vg, place_of(one), vg);
         prefer_wanted(s, c->pin.wanted);
         one = resolve_conflicts(s, &conflicting);
@@ -206,11 +209,13 @@ static int choose_by_name(const LvmCmd *c, PvScan *s, const char *vg, struct sto
         if (!one)
                 return c->pin.wanted ? 0 : check_former(c, s, vg, err);
         return error_set_param(err, -ENOTUNIQ, "vgname",
-                               "%s: %s and %s have %s \"%s\"; unmap the wrong one, or choose with `pvesm vg accept %s "
-                               "--wwid WWID`",
+                               "%s: " MSG(UNMAP_WRONG_ONE_CHOOSE_VG_ACCEPT,
+                                          "%s and %s have %s \"%s\"; unmap the wrong one, or choose "
+                                          "with `pvesm vg accept %s --wwid WWID`"),
                                c->what, place_of(one), place_of(conflicting),
-                               str_eq(one->pv.vg_uuid, conflicting->pv.vg_uuid) ? "copies of volume group"
-                                                                                : "different volume groups called",
+                               str_eq(one->pv.vg_uuid, conflicting->pv.vg_uuid)
+                                       ? MSG(COPIES_VG, "copies of volume group")
+                                       : MSG(DIFFERENT_VGS_CALLED, "different volume groups called"),
                                vg, vg);
 }
 
@@ -241,8 +246,9 @@ static int refuse_missing(const LvmCmd *c, const PvScan *s, const char *vg, stru
 
         if (!vg_record_exists(record))
                 return error_set_param(err, -ENOENT, "vgname",
-                                       "%s: this node sees no volume group \"%s\"; is its LUN mapped to "
-                                       "this node? `pvesm scan lvm` lists the groups, `pvesm vg add` creates one",
+                                       MSG(NODE_SEES_NO_VG_MAPPED,
+                                           "%s: this node sees no volume group \"%s\"; is its LUN mapped to this node? "
+                                           "`pvesm scan lvm` lists the groups, `pvesm vg add` creates one"),
                                        c->what, vg);
         vg_record_list_luns(record, &b);
         PV_SCAN_EACH (one, s) {
@@ -259,8 +265,9 @@ static int refuse_missing(const LvmCmd *c, const PvScan *s, const char *vg, stru
                 strbuf_addf(&b, ". Only if that replaces the group for good, run `pvesm vg accept %s`", vg);
                 break;
         }
-        return error_set_param(err, -ENOENT, "vgname", "%s: this node sees no volume group \"%s\" on %s", c->what, vg,
-                               b.data ?: "its LUNs");
+        return error_set_param(err, -ENOENT, "vgname",
+                               "%s: " MSG(NODE_SEES_NO_VG, "this node sees no volume group \"%s\" on %s"), c->what, vg,
+                               b.data ?: MSG(ITS_LUNS, "its LUNs"));
 }
 
 /* Whether `one` is the device to use for its physical volume. A multipath map is preferred to its paths. */
@@ -294,7 +301,7 @@ int search_devices(LvmCmd *c, const char *vg, struct storaged_error *err)
         if (devices.n == 0)
                 return refuse_missing(c, &s, vg, err);
         r = lvm_cmd_limit(c, (const char *const *) devices.items, devices.n);
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 bool search_recall(LvmCmd *c)

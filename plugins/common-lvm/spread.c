@@ -34,7 +34,7 @@ void spread_choose(Lvm *l, uint64_t bytes, char ret[static PATH_MAX])
 
         ret[0] = '\0';
         if (l->state.free <= largest ||
-            lvm_cmd_report(&l->cmd, "find its volumes on the LUNs", &report, &ignored,
+            lvm_cmd_report(&l->cmd, ACTION_MSG(TO_FIND_VOLUMES_LUNS, "find its volumes on the LUNs"), &report, &ignored,
                            "pvs --shared --nolocking --reportformat json --binary "
                            "-o pv_name,pv_allocatable,vg_uuid,segtype,pvseg_start,pvseg_size") < 0)
                 return;

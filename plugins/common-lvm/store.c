@@ -39,14 +39,15 @@ int lvm_start_common(const struct storaged_host *host, const struct storaged_con
         const char *vg = storaged_config_get(config, "vgname"), *pool = storaged_config_get(config, "thinpool");
 
         if (!vg || strlen(vg) >= LVM_NAME_MAX)
-                return error_set_param(err, -EINVAL, "vgname", "storage %s has no volume group", config->storage);
+                return error_set_param(err, -EINVAL, "vgname", MSG(STORAGE_HAS_NO_VG, "storage %s has no volume group"),
+                                       config->storage);
         l->host = host;
         l->storage = strdup(config->storage);
         l->vg = strdup(vg);
         (void) str_printf(&l->path, "/dev/%s", vg);
         l->pool = pool ? strdup(pool) : NULL;
         if (!l->storage || !l->vg || !l->path || (pool && !l->pool))
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         l->dir = (ImageDir) { host, pool ? "lvmthin" : "lvm", l->storage, l->path };
         l->cmd.what = l->storage;
         l->cmd.vg = l->cmd.group = l->vg;
@@ -65,16 +66,17 @@ int lvm_reach(Lvm *l, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (l->state.is_exported)
-                return error_set(
-                        err, -EPERM,
-                        "storage \"%s\": volume group \"%s\" was exported (vgexport); vgimport it on one node first",
-                        l->storage, l->vg);
+                return error_set(err, -EPERM,
+                                 MSG(STORAGE_VG_EXPORTED, "storage \"%s\": volume group \"%s\" was exported "
+                                                          "(vgexport); vgimport it on one node first"),
+                                 l->storage, l->vg);
         if (vg_is_shared(&l->state))
                 r = lvm_cmd_start_locks(&l->cmd, l->vg, LOCKS_WAIT_S, err);
         if (r < 0 && access("/run/lvm/lvmlockd.socket", F_OK) < 0)
                 return error_set(err, -EHOSTDOWN,
-                                 "storage \"%s\": volume group \"%s\" is shared by %s locks, and lvmlockd is not "
-                                 "running on node %s; start it (systemctl start lvmlockd)",
+                                 MSG(STORAGE_VG_SHARED_LOCKS,
+                                     "storage \"%s\": volume group \"%s\" is shared by %s locks, and lvmlockd is not "
+                                     "running on node %s; start it (systemctl start lvmlockd)"),
                                  l->storage, l->vg, l->state.lock_type, l->host->node);
         if (r == 0)
                 suspended_resume(l);
@@ -89,7 +91,7 @@ void lvm_unpin(Lvm *l)
 
 /* Only a write tells whether the array has space again, and the group may not be changed for days. */
 #define ARRAY_FULL_USEC (600 * USEC_PER_SEC)
-#define PROTECTED_TEXT "LUN %.120s is write-protected: the writes of guests fail"
+#define PROTECTED_TEXT MSG(LUN_WRITE_PROTECTED_WRITES, "LUN %.120s is write-protected: the writes of guests fail")
 
 void lvm_tell_unwritable(Lvm *l, char *reason, size_t size)
 {
@@ -98,7 +100,7 @@ void lvm_tell_unwritable(Lvm *l, char *reason, size_t size)
         if (lun)
                 (void) snprintf(reason, size, "LUN_WRITE_PROTECTED: " PROTECTED_TEXT, lun);
         else if (l->cmd.array_full_usec > 0 && now_usec() - l->cmd.array_full_usec < ARRAY_FULL_USEC)
-                (void) snprintf(reason, size, "ARRAY_FULL: %s", "the array has no space");
+                (void) snprintf(reason, size, "ARRAY_FULL: %s", MSG(ARRAY_HAS_NO_SPACE, "the array has no space"));
 }
 
 int lvm_find_protected(Lvm *l, storaged_finding_fn fn, void *userdata)
@@ -109,7 +111,7 @@ int lvm_find_protected(Lvm *l, storaged_finding_fn fn, void *userdata)
                                       .code = "LUN_WRITE_PROTECTED",
                                       .severity = "error",
                                       .summary = summary,
-                                      .action = "lift the protection on the array" };
+                                      .action = PUBLIC_MSG(DO_LIFT_PROTECTION, "lift the protection on the array") };
 
         if (!lun)
                 return 0;

@@ -148,9 +148,11 @@ int stray_record_dismiss(const Lvm *l, const char *name, struct storaged_error *
         if (r < 0 && r != -EBADMSG)
                 return fail(l, r, err);
         if (r >= 0 && !json_find_row(old, "lv", name))
-                return error_set_param(err, -ENOENT, "volume",
-                                       "node '%s' has written no data outside volume %s:%s; see `pvesm doctor --all`",
-                                       l->host->node, l->storage, name);
+                return error_set_param(
+                        err, -ENOENT, "volume",
+                        MSG(WRITTEN_NO_DATA_OUTSIDE_VOLUME,
+                            "node '%s' has written no data outside volume %s:%s; see `pvesm doctor --all`"),
+                        l->host->node, l->storage, name);
         JSON_EACH (row, old)
                 if (!str_eq(json_get_string(row, "lv"), name))
                         json_array_append(rows, json_object_get(row));

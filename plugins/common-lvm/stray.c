@@ -134,7 +134,8 @@ static int read_map(const Lvm *l, const VgPv *pv, const MdaState *state, ExtentM
         if (pv && mda_read_text(pv->device, state, &text) == 0)
                 *ret = extent_map_parse(text);
         if (!*ret)
-                return error_set(err, -EIO, "%s: cannot %s: %s", l->storage, "read its volume group", strerror(EIO));
+                return error_set(err, -EIO, "%s: cannot %s: %s", l->storage,
+                                 ACTION_MSG(TO_READ_VG, "read its volume group"), strerror(EIO));
         return 0;
 }
 
@@ -169,7 +170,8 @@ static int list_outdated(Lvm *l, json_object **ret, struct storaged_error *err)
         for (int i = 0; r == -EAGAIN && i < TRIES; i++)
                 r = survey_once(l, ret, err);
         if (r == -EAGAIN)
-                return error_set(err, r, "%s: cannot %s: %s", l->storage, "read its volume group", strerror(-r));
+                return error_set(err, r, "%s: cannot %s: %s", l->storage,
+                                 ACTION_MSG(TO_READ_VG, "read its volume group"), strerror(-r));
         return r;
 }
 
@@ -254,6 +256,7 @@ int stray_refuse_activation(Lvm *l, const char *name, struct storaged_error *err
         else if (!find_other_node(l, name, node))
                 return 0;
         return error_set(err, -EUCLEAN,
-                         "volume %s:%s lacks data that node '%s' has written outside it; run `pvesm doctor` there",
+                         MSG(LACKS_DATA_NODE_WRITTEN_OUTSIDE,
+                             "volume %s:%s lacks data that node '%s' has written outside it; run `pvesm doctor` there"),
                          l->storage, name, node);
 }

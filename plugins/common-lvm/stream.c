@@ -33,8 +33,8 @@ static int explain(void *self, int code, bool is_write, uint64_t offset, struct 
         if (is_write)
                 return error_set(err, code, "storage \"%s\": cannot write to %s/%s: %s", d->l->storage, d->l->vg,
                                  d->name, strerror(-code));
-        return error_set(err, code, "storage \"%s\": cannot read %s/%s at %" PRIu64 ": %s", d->l->storage, d->l->vg,
-                         d->name, offset, strerror(-code));
+        return error_set(err, code, "storage \"%s\": " MSG(CANNOT_READ_AT, "cannot read %s/%s at %" PRIu64 ": %s"),
+                         d->l->storage, d->l->vg, d->name, offset, strerror(-code));
 }
 
 /* *d can be closed in any case. */
@@ -53,7 +53,9 @@ static int lv_disk_open(LvDisk *d, const Lvm *l, const char *name, const char *f
                 return 0;
         }
         d->disk.fd = open(d->path, flags | O_CLOEXEC);
-        return d->disk.fd < 0 ? error_set(err, -errno, "storage \"%s\": cannot open %s: %m", l->storage, d->path) : 0;
+        return d->disk.fd < 0 ? error_set(err, -errno, "storage \"%s\": " MSG(CANT_OPEN, "cannot open %s: %m"),
+                                          l->storage, d->path)
+                              : 0;
 }
 
 /* --- export */
@@ -90,9 +92,11 @@ int lvm_export_data(Lvm *l, const char *name, const char *format, int fd, struct
                 return r;
         /* A guest has written meanwhile, so the stream is a mixture of states. */
         (void) str_printf(&volid, "%s:%s", l->storage, name);
-        return error_set(err, -ESTALE,
-                         "volume '%s' was activated or changed while this task used it: stop its guest, and try again",
-                         volid ?: name);
+        return error_set(
+                err, -ESTALE,
+                MSG(ACTIVATED_CHANGED_WHILE_TASK_USED,
+                    "volume '%s' was activated or changed while this task used it: stop its guest, and try again"),
+                volid ?: name);
 }
 
 /* --- import */
@@ -114,14 +118,18 @@ int lvm_import_begin(Lvm *l, const struct storaged_import_spec *spec, STORAGED_V
 
         if (strcmp(spec->stream_format, "raw+size") != 0)
                 return error_set_param(err, -EOPNOTSUPP, "format",
-                                       "a %.32s stream can't be imported as volume \"%s\" on %s; use raw+size",
+                                       MSG(STREAM_CANNOT_IMPORTED_VOLUME_USE,
+                                           "a %.32s stream can't be imported as volume \"%s\" on %s; use raw+size"),
                                        spec->stream_format, vol->volname, l->dir.type);
         r = lvm_import_name(l, spec, vol, format, ret_name, err);
         *s = (struct storaged_stream) STREAM_OF(l->storage, fd);
         if (r == 0)
                 r = l->host->stream_open(l->host->handle, s, err);
         if (r == 0 && s->bytes == 0)
-                return error_set(err, -EINVAL, "storage \"%s\": the stream announces a volume of 0 bytes", l->storage);
+                return error_set(err, -EINVAL,
+                                 "storage \"%s\": " MSG(STREAM_ANNOUNCES_VOLUME_BYTES,
+                                                        "the stream announces a volume of 0 bytes"),
+                                 l->storage);
         return r;
 }
 

@@ -49,7 +49,7 @@ static int list_suspended(const Lvm *l, StrList *names, struct storaged_error *e
         if (!dm_is_present())
                 return 0;
         r = dm_each(l->vg, l->state.uuid, add_if_suspended, &(Search) { l, names }, err);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        return r == -ENOMEM ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
 }
 
 /*
@@ -108,9 +108,12 @@ static int report(const Lvm *l, const char *name, storaged_finding_fn fn, void *
                 .size = sizeof(f), .code = "VOLUME_SUSPENDED", .severity = "error", .summary = summary, .action = action
         };
 
-        (void) snprintf(summary, sizeof(summary), "the device of %s/%s is suspended, so all its I/O waits", l->vg,
-                        name);
-        (void) snprintf(action, sizeof(action), "run `dmsetup clear /dev/%s/%s && lvchange --refresh %s/%s` on node %s",
+        (void) snprintf(summary, sizeof(summary),
+                        MSG(DEVICE_SUSPENDED_ALL_I_O_WAITS, "the device of %s/%s is suspended, so all its I/O waits"),
+                        l->vg, name);
+        (void) snprintf(action, sizeof(action),
+                        MSG(RUN_DMSETUP_CLEAR_DEV_LVCHANGE,
+                            "run `dmsetup clear /dev/%s/%s && lvchange --refresh %s/%s` on node %s"),
                         l->vg, name, l->vg, name, l->host->node);
         return fn(userdata, &f);
 }

@@ -76,7 +76,8 @@ int unfinished_end(Lvm *l, const char *name, struct storaged_error *err)
         char tag[UNFINISHED_TAG_MAX];
 
         unfinished_tag(l, tag);
-        return lvm_cmd(&l->cmd, "finish a volume", err, "lvchange -y --deltag %s %s/%s", tag, l->vg, name);
+        return lvm_cmd(&l->cmd, ACTION_MSG(TO_FINISH_VOLUME, "finish a volume"), err, "lvchange -y --deltag %s %s/%s",
+                       tag, l->vg, name);
 }
 
 int unfinished_begin(Lvm *l, const char *name, struct storaged_error *err)
@@ -85,7 +86,8 @@ int unfinished_begin(Lvm *l, const char *name, struct storaged_error *err)
         int r;
 
         unfinished_tag(l, tag);
-        r = lvm_cmd(&l->cmd, "begin to remove a volume", err, "lvchange -y --addtag %s %s/%s", tag, l->vg, name);
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_BEGIN_REMOVE_VOLUME, "begin to remove a volume"), err,
+                    "lvchange -y --addtag %s %s/%s", tag, l->vg, name);
         vg_forget(&l->state);
         return r;
 }

@@ -17,6 +17,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "common-lvm/disk.h"
 #include "common-lvm/search.h"
 
@@ -213,7 +214,7 @@ static bool read_areas(const Vg *old, Vg *v, const MdaState *before)
 static int ask(LvmCmd *c, const char *name, const char *options, json_object **ret, struct storaged_error *err)
 {
         return lvm_cmd_report(
-                c, "read its volume group", ret, err,
+                c, ACTION_MSG(TO_READ_VG, "read its volume group"), ret, err,
                 "fullreport %s %s --reportformat json --units b --nosuffix --configreport vg -o "
                 "vg_uuid,vg_seqno,vg_size,vg_free,vg_extent_size,vg_lock_type,vg_lock_args,vg_systemid,"
                 "vg_missing_pv_count,vg_exported,vg_autoactivation,vg_mda_size,vg_mda_free --configreport pv -o "
@@ -247,8 +248,9 @@ static int refuse_other(const LvmCmd *c, const VgRecord *found, struct storaged_
         vg_record_list_luns(&c->pin.record, &b);
         strbuf_adds(&b, "; an old copy of it is on ");
         vg_record_list_luns(found, &b);
-        return error_set_param(err, -ENOENT, "vgname", "%s: this node sees no volume group \"%s\" on %s", c->what,
-                               found->name, b.data ?: "its LUNs");
+        return error_set_param(err, -ENOENT, "vgname",
+                               "%s: " MSG(NODE_SEES_NO_VG, "this node sees no volume group \"%s\" on %s"), c->what,
+                               found->name, b.data ?: MSG(ITS_LUNS, "its LUNs"));
 }
 
 bool vg_is_beneath(const Vg *v, const DmDevice *d)
@@ -294,8 +296,9 @@ static int check_open_volumes(const Vg *v, LvmCmd *c, const char *name, struct s
         lvm_cmd_deinit(c); /* the next attempt must search again, as the other LUN may be back */
         return error_set_param(
                 err, -ENOTUNIQ, "vgname",
-                "%s: volume %s is open on a LUN that is not among those with volume group \"%s\" now, so "
-                "one of them has a copy; bring that LUN back, or stop the volume's guest",
+                "%s: " MSG(OPEN_LUN_NOT_AMONG_VG_NOW,
+                           "volume %s is open on a LUN that is not among those with volume group \"%s\" now, so one of "
+                           "them has a copy; bring that LUN back, or stop the volume's guest"),
                 c->what, w.lv, name);
 }
 
@@ -312,8 +315,10 @@ static int read_new(Vg *next, LvmCmd *c, const char *name, const char *options, 
         if (r == 0)
                 r = describe(next, name, &found);
         if (r < 0)
-                return error_set(err, r, "%s: cannot read LVM's report on volume group \"%s\": %s", c->what, name,
-                                 strerror(-r));
+                return error_set(
+                        err, r,
+                        "%s: " MSG(CANNOT_READ_LVM_REPORT_VG, "cannot read LVM's report on volume group \"%s\": %s"),
+                        c->what, name, strerror(-r));
         if (vg_record_exists(&c->pin.record) && !vg_record_admits(&c->pin.record, &found))
                 return refuse_other(c, &found, err);
         r = c->pin.storage && !vg_record_exists(&c->pin.record) ? check_open_volumes(next, c, name, err) : 0;
@@ -347,13 +352,13 @@ static int report(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err
         int r;
 
         if (!before)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < v->n_pvs; i++)
                 if (v->pvs[i].has_mda)
                         (void) mda_read(v->pvs[i].device, &before[i]); /* stays zero if it can't be read: uncertain */
         r = find_and_read(&next, c, name, err);
         if (r == 0 && limit(&next, c) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
+                r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r < 0) {
                 vg_deinit(&next);
                 vg_forget(v);

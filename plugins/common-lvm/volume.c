@@ -75,13 +75,15 @@ int lvm_find(Lvm *l, const char *name, const VgLv **ret, struct storaged_error *
         const VgLv *lv = vg_find(&l->state, name);
 
         if (lv && !unfinished_is(lv) && !lvm_is_ours(l, lv))
-                return error_set_param(err, -ENOENT, "volume", "volume %s:%s does not exist (%s/%s is %s%s)",
-                                       l->storage, name, l->vg, name,
-                                       lv->pool[0] ? "a thin volume of pool " : "not a thin volume", lv->pool);
+                return error_set_param(
+                        err, -ENOENT, "volume", MSG(VOLUME_NOT_EXIST_IS, "volume %s:%s does not exist (%s/%s is %s%s)"),
+                        l->storage, name, l->vg, name,
+                        lv->pool[0] ? "a thin volume of pool " : MSG(NOT_THIN_VOLUME, "not a thin volume"), lv->pool);
         if (!lv || unfinished_is(lv))
-                return error_set_param(err, -ENOENT, "volume",
-                                       "volume %s:%s does not exist (volume group \"%s\" has no such LV)", l->storage,
-                                       name, l->vg);
+                return error_set_param(
+                        err, -ENOENT, "volume",
+                        MSG(VOLUME_NOT_EXIST_VG, "volume %s:%s does not exist (volume group \"%s\" has no such LV)"),
+                        l->storage, name, l->vg);
         *ret = lv;
         return 0;
 }
@@ -90,8 +92,10 @@ int lvm_device_path(const Lvm *l, const char *lv, char *ret, size_t ret_size, st
 {
         int n = snprintf(ret, ret_size, "/dev/%s/%s", l->vg, lv);
 
-        return n < 0 || (size_t) n >= ret_size ? error_set(err, -ENAMETOOLONG, "the path of volume %s is too long", lv)
-                                               : 0;
+        return n < 0 || (size_t) n >= ret_size
+                       ? error_set(err, -ENAMETOOLONG, MSG(PATH_VOLUME_TOO_LONG, "the path of volume %s is too long"),
+                                   lv)
+                       : 0;
 }
 
 /* --- listing */
@@ -271,30 +275,43 @@ int lvm_new_name(Lvm *l, uint32_t vmid, uint32_t format, const char *wanted, cha
                 if (r < 0)
                         return r;
                 if (!l->pool && !str_skip(wanted, "vm-"))
-                        return error_set_param(err, -EINVAL, "name", "invalid name \"%s\": use vm-VMID-NAME", wanted);
-                if (vol.vmid != vmid)
-                        return error_set_param(err, -EINVAL, "name", "volume name \"%s\" doesn't belong to guest %u",
-                                               wanted, vmid);
-                if ((strcmp(vol.format, "qcow2") == 0) != (format == STORAGED_FORMAT_QCOW2))
                         return error_set_param(err, -EINVAL, "name",
-                                               "volume name \"%s\" doesn't match the format %s: on lvm, names of qcow2 "
-                                               "volumes must end in .qcow2, and those of raw volumes must not",
-                                               wanted, format == STORAGED_FORMAT_QCOW2 ? "qcow2" : "raw");
+                                               MSG(INVALID_NAME_USE_VM_VMID, "invalid name \"%s\": use vm-VMID-NAME"),
+                                               wanted);
+                if (vol.vmid != vmid)
+                        return error_set_param(
+                                err, -EINVAL, "name",
+                                MSG(VOLUME_NAME_NOT_BELONG_GUEST, "volume name \"%s\" doesn't belong to guest %u"),
+                                wanted, vmid);
+                if ((strcmp(vol.format, "qcow2") == 0) != (format == STORAGED_FORMAT_QCOW2))
+                        return error_set_param(
+                                err, -EINVAL, "name",
+                                MSG(VOLUME_NAME_NOT_MATCH_FORMAT,
+                                    "volume name \"%s\" doesn't match the format %s: on lvm, names of qcow2 volumes "
+                                    "must end in .qcow2, and those of raw volumes must not"),
+                                wanted, format == STORAGED_FORMAT_QCOW2 ? "qcow2" : "raw");
                 if (vg_find(&l->state, wanted))
-                        return error_set_param(err, -EEXIST, "name", "volume %s:%s already exists", l->storage, wanted);
+                        return error_set_param(err, -EEXIST, "name",
+                                               MSG(VOLID_ALREADY_EXISTS, "volume %s:%s already exists"), l->storage,
+                                               wanted);
                 if (is_between(l, wanted))
                         return error_set_param(
                                 err, -EEXIST, "name",
-                                "volume %s:%s is temporarily called " BETWEEN_PREFIX
-                                "%s: a snapshot or rollback of it is running or was interrupted; activate it to finish "
-                                "that, or rename the LV if storaged did not create it",
+                                MSG(VOLUME_TEMPORARILY_CALLED,
+                                    "volume %s:%s is temporarily "
+                                    "called " BETWEEN_PREFIX) "%s: " MSG(SNAPSHOT_ROLLBACK_RUNNING,
+                                                                         "a snapshot or rollback of it is running or "
+                                                                         "was interrupted; "
+                                                                         "activate it to finish that, or rename the LV "
+                                                                         "if storaged did "
+                                                                         "not create it"),
                                 l->storage, wanted, wanted);
                 (void) snprintf(ret, LVM_NAME_MAX, "%.127s", vol.name);
                 return 0;
         }
         used = calloc(l->state.n_lvs + 1, sizeof(*used));
         if (!used)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < l->state.n_lvs; i++) {
                 const char *lv = l->state.lvs[i].name;
                 const char *name = str_skip(lv, BETWEEN_PREFIX) ?: str_skip(lv, LVM_REPLACED_PREFIX) ?: lv;
@@ -348,13 +365,16 @@ static int activate_and_wipe(Lvm *l, const char *name, struct storaged_error *er
         int r = lvm_device_path(l, name, path, sizeof(path), err);
 
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "activate a new volume", err, "lvchange -y -ay -K %s/%s", l->vg, name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_ACTIVATE_NEW_VOLUME, "activate a new volume"), err,
+                            "lvchange -y -ay -K %s/%s", l->vg, name);
         if (r < 0)
                 return r;
         r = signatures_wipe(path);
         if (r == -ENOSPC)
-                return lvm_cmd_blame_array(&l->cmd, "wipe a new volume", err);
-        return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", l->storage, "wipe a new volume", strerror(-r)) : 0;
+                return lvm_cmd_blame_array(&l->cmd, ACTION_MSG(TO_WIPE_NEW_VOLUME, "wipe a new volume"), err);
+        return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", l->storage,
+                                 ACTION_MSG(TO_WIPE_NEW_VOLUME, "wipe a new volume"), strerror(-r))
+                     : 0;
 }
 
 /* Under a mark, lvcreate only commits. Its activation would wait for udev, and its zeroing for the array. */
@@ -364,7 +384,7 @@ static int create_at(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, co
         const bool is_marked = vg_writer_is_needed(&l->cmd);
         const bool is_skipped = strstr(options, THIN_TAG) || wants_skip_flag(l, name);
         const char *at_once = vg_is_shared(&l->state) ? "-aey -Wy -Zy" : "-ay -Wy -Zy";
-        int r = lvm_cmd(&l->cmd, "create a volume", err,
+        int r = lvm_cmd(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err,
                         "lvcreate -y %s %s -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s %s",
                         is_marked ? "-an -Wn -Zn" : at_once, is_skipped ? "--setactivationskip y -K" : "", name,
                         (unsigned long long) bytes, vmid, options, l->vg, where);
@@ -389,7 +409,7 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
         va_end(ap);
         r = lvm_forget(l, name, err); /* else LVM can't create the device: "Device or resource busy" */
         if (r == 0 && l->pool)
-                return lvm_cmd(&l->cmd, "create a volume", err,
+                return lvm_cmd(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err,
                                "lvcreate -y -an -ky -n %s -V %llub --addtag pve-vm-%u %s --thinpool "
                                "%s %s",
                                name, (unsigned long long) bytes, vmid, options, l->pool, l->vg);
@@ -405,15 +425,18 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
                 r = create_at(l, name, vmid, bytes, options, "", err);
         if (r == -ENOSPC && strstr(options, THIN_TAG) && bytes <= 2 * l->thin_step)
                 return error_set(err, r,
-                                 "storage \"%s\": volume group \"%s\" has %llu MiB free, but thin disk %s starts with "
-                                 "%llu MiB; extend the group, or lower thin-step",
+                                 MSG(STORAGE_VG_MIB_FREE_THIN,
+                                     "storage \"%s\": volume group \"%s\" has %llu MiB free, but thin disk %s starts "
+                                     "with %llu MiB; extend the group, or lower thin-step"),
                                  l->storage, l->vg, (unsigned long long) (l->state.free / MIB), name,
                                  (unsigned long long) ((bytes + MIB - 1) / MIB));
         if (r == -ENOSPC)
-                return error_set(err, r,
-                                 "storage \"%s\": volume group \"%s\" has %llu MiB free, but volume %s needs %llu MiB",
-                                 l->storage, l->vg, (unsigned long long) (l->state.free / MIB), name,
-                                 (unsigned long long) ((bytes + MIB - 1) / MIB));
+                return error_set(
+                        err, r,
+                        MSG(STORAGE_VG_MIB_FREE,
+                            "storage \"%s\": volume group \"%s\" has %llu MiB free, but volume %s needs %llu MiB"),
+                        l->storage, l->vg, (unsigned long long) (l->state.free / MIB), name,
+                        (unsigned long long) ((bytes + MIB - 1) / MIB));
         return r;
 }
 
@@ -432,7 +455,7 @@ static bool needs_own_udev_wait(const Lvm *l, const char *name, DmDevice *ret)
 
 int lvm_remove(Lvm *l, const char *name, struct storaged_error *err)
 {
-        const char *action = "remove a volume";
+        const char *action = ACTION_MSG(TO_REMOVE_VOLUME, "remove a volume");
         DmDevice d;
         int r = lvm_cmd_check_change(&l->cmd, action, err);
 
@@ -467,8 +490,10 @@ int lvm_rename_lv(Lvm *l, const char *action, const char *from, const char *to, 
                         return 0;
                 (void) poll(NULL, 0, UDEV_POLL_MSEC);
         }
-        return error_set(err, -ETIMEDOUT, "udev has not created /dev/%s/%s on node %s: check systemd-udevd", l->vg, to,
-                         l->host->node);
+        return error_set(
+                err, -ETIMEDOUT,
+                MSG(UDEV_NOT_CREATED_DEV_NODE, "udev has not created /dev/%s/%s on node %s: check systemd-udevd"),
+                l->vg, to, l->host->node);
 }
 
 int lvm_move(Lvm *l, STORAGED_VOL, uint32_t vmid, const char *to, struct storaged_error *err)
@@ -476,14 +501,15 @@ int lvm_move(Lvm *l, STORAGED_VOL, uint32_t vmid, const char *to, struct storage
         int r = lvm_before(l, "rename.before", err);
 
         if (r == 0 && vmid != vol->vmid)
-                r = lvm_cmd(&l->cmd, "tag a volume", err, "lvchange -y --addtag pve-vm-%u %s/%s", vmid, l->vg,
-                            vol->name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_TAG_VOLUME, "tag a volume"), err,
+                            "lvchange -y --addtag pve-vm-%u %s/%s", vmid, l->vg, vol->name);
         if (r == 0)
-                r = lvm_rename_lv(l, "rename a volume", vol->name, to, err);
+                r = lvm_rename_lv(l, ACTION_MSG(TO_RENAME_VOLUME, "rename a volume"), vol->name, to, err);
         vg_forget(&l->state);
         if (r == 0)
                 r = lvm_fault(l, "rename.renamed", err);
         if (r == 0 && vmid != vol->vmid)
-                r = lvm_cmd(&l->cmd, "tag a volume", err, "lvchange -y --deltag pve-vm-%u %s/%s", vol->vmid, l->vg, to);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_TAG_VOLUME, "tag a volume"), err,
+                            "lvchange -y --deltag pve-vm-%u %s/%s", vol->vmid, l->vg, to);
         return r;
 }

@@ -24,6 +24,8 @@
 #include <poll.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+
+#include "base/message.h"
 #ifdef __x86_64__
 #include <cpuid.h>
 #endif
@@ -230,20 +232,25 @@ int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct sto
                 return vg_writer_check(c, action, err);
         (void) snprintf(path, sizeof(path), VG_WRITERS_CLUSTER "/%s@%s", c->group, node);
         if (r == -EBUSY)
-                return error_set(err, r,
-                                 "%s: cannot %s: node '%s' has not finished a change of volume group %s. If that node "
-                                 "is lost, run `pvesm fence %s`; or power it off and remove %s",
-                                 c->what, action, node, c->group, node, path);
+                return error_set(
+                        err, r,
+                        "%s: cannot %s: " MSG(NOT_FINISHED_CHANGE_VG_IF_LOST,
+                                              "node '%s' has not finished a change of volume group %s. If that node is "
+                                              "lost, run `pvesm fence %s`; or power it off and remove %s"),
+                        c->what, action, node, c->group, node, path);
         if (r == -EWOULDBLOCK)
                 return error_set(err, -EBUSY,
-                                 "%s: cannot %s: an earlier change of volume group %s on this node has not ended; "
-                                 "check its LUNs with `pvesm lun list`",
+                                 "%s: cannot %s: " MSG(EARLIER_CHANGE_VG_NODE_NOT_ENDED,
+                                                       "an earlier change of volume group %s on this node has not "
+                                                       "ended; check its LUNs with `pvesm lun list`"),
                                  c->what, action, c->group);
         /*
          * Return -EROFS instead of the lock file's own error, because callers would take -ENOENT or -EEXIST to refer to
          * their volume.
          */
-        return error_set(err, -EROFS, "%s: cannot %s: can't announce the change in /etc/pve: %s; check the quorum",
+        return error_set(err, -EROFS,
+                         "%s: cannot %s: " MSG(CANNOT_ANNOUNCE_CHANGE_ETC_PVE,
+                                               "can't announce the change in /etc/pve: %s; check the quorum"),
                          c->what, action, strerror(-r));
 }
 

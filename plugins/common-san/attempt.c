@@ -84,12 +84,14 @@ int attempt_begin(const Target *t, const Portal *p, attempt_fn fn, STORAGED_ERR)
         pid_t pid;
 
         if (fd < 0)
-                return error_set(err, fd, "can't create a file in %s: %s", t->run_dir, strerror(-fd));
+                return error_set(err, fd, MSG(CANNOT_CREATE_FILE, "can't create a file in %s: %s"), t->run_dir,
+                                 strerror(-fd));
         if (lock(fd, F_OFD_SETLK) < 0)
                 return 0;
         pid = fork();
         if (pid < 0)
-                return error_set(err, -errno, "can't start a process for portal %s: %m", p->text);
+                return error_set(err, -errno,
+                                 MSG(CANNOT_START_PROCESS_PORTAL, "can't start a process for portal %s: %m"), p->text);
         if (pid == 0) {
                 if (setsid() >= 0 && fork() == 0)
                         run(*t, p, fn, fd);
@@ -134,6 +136,7 @@ int attempt_lock_portal(const Target *t, const Portal *p, STORAGED_ERR)
         if (fd >= 0)
                 r = lock(fd, F_OFD_SETLKW);
         if (r < 0)
-                return error_set(err, r, "can't lock a file beside %s: %s", t->run_dir, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_LOCK_FILE_BESIDE, "can't lock a file beside %s: %s"), t->run_dir,
+                                 strerror(-r));
         return TAKE_FD(fd);
 }

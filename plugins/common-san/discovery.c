@@ -84,15 +84,17 @@ int discovery_scan(const Target *t, storaged_scan_fn fn, void *userdata, STORAGE
 
         TRY(t->transport->get_initiator(t->host, initiator, err));
         if (portal_parse(target_get(t, "portal") ?: "", t->transport->port, &given) < 0)
-                return error_set_param(err, -EINVAL, "portal", "the scan needs one portal");
+                return error_set_param(err, -EINVAL, "portal", MSG(SCAN_NEEDS_ONE_PORTAL, "the scan needs one portal"));
         r = portal_resolve(&given, &address, &why) ?: t->transport->discover(t, &address, &offers, &why);
         if (r < 0)
-                return error_set_param(err, r, why.param[0] ? why.param : "portal", "portal %s: %s", given.text,
-                                       why.text);
+                return error_set_param(err, r, why.param[0] ? why.param : "portal", MSG(ON_PORTAL, "portal %s: %s"),
+                                       given.text, why.text);
         if (offers.n == 0)
-                return error_set_param(err, -ENODEV, "portal",
-                                       "portal %s shows no target to this node: allow the initiator %s on the array",
-                                       given.text, initiator);
+                return error_set_param(
+                        err, -ENODEV, "portal",
+                        MSG(PORTAL_SHOWS_NO_TARGET_NODE,
+                            "portal %s shows no target to this node: allow the initiator %s on the array"),
+                        given.text, initiator);
         return give_rows(t, &offers, fn, userdata);
 }
 
@@ -155,7 +157,8 @@ static int try_routes(const Target *t, Routes *routes)
 
                 route->state = works[i].result < 0 ? ROUTE_DOWN : ROUTE_UP;
                 route->last.code = works[i].result == -ETIMEDOUT ? -EHOSTUNREACH : works[i].result;
-                (void) snprintf(route->last.cause, sizeof(route->last.cause), "%s", works[i].out ?: "no answer");
+                (void) snprintf(route->last.cause, sizeof(route->last.cause), "%s",
+                                works[i].out ?: MSG(NO_ANSWER, "no answer"));
                 free(works[i].out);
         }
         return 0;

@@ -65,8 +65,9 @@ int luns_read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORA
                 int r = t->transport->list_disks(t, s, ret);
 
                 if (r < 0 && r != -ENOENT)
-                        return error_set(err, r, "storage '%s': can't read the disks of %s: %s", t->storage, s->name,
-                                         strerror(-r));
+                        return error_set(err, r,
+                                         "storage '%s': " MSG(CANNOT_READ_DISKS, "can't read the disks of %s: %s"),
+                                         t->storage, s->name, strerror(-r));
         }
         return 0;
 }
@@ -108,13 +109,16 @@ static void explain_missing(const Target *t, const char *name, const Disks *disk
         size_t n = strspn(name, "0123456789.");
 
         (void) error_set(err, -ENOENT,
-                         "storage '%s' has no LUN %s on node '%s': map it on the array, then run `pvesm lun scan`",
+                         MSG(STORAGE_NO_LUN_NODE,
+                             "storage '%s' has no LUN %s on node '%s': map it on the array, then run `pvesm lun scan`"),
                          t->storage, name, t->host->node);
         VEC_EACH (d, disks)
                 if (n > 0 && strncmp(d->volname, name, n) == 0)
-                        (void) error_set(err, -ENOENT,
-                                         "storage '%s' has no LUN %s, but %s; if that is the same disk, use its name",
-                                         t->storage, name, d->volname);
+                        (void) error_set(
+                                err, -ENOENT,
+                                MSG(STORAGE_HAS_NO_LUN,
+                                    "storage '%s' has no LUN %s, but %s; if that is the same disk, use its name"),
+                                t->storage, name, d->volname);
 }
 
 static int find_volume(const Target *t, STORAGED_VOL, Disk *ret, STORAGED_ERR)
@@ -218,8 +222,9 @@ static int check_link(const Target *t, const Disk *d, STORAGED_ERR)
         if (!is_foreign(&own, -1, name, 0) && (!is_default || sysfs_each(t->sys, path, is_foreign, &own) <= 0))
                 return 0;
         return error_set(err, -EBUSY,
-                         "storage '%s': a LUN of another target has the same WWID as %s, so %s may lead to the wrong "
-                         "data: give one of them another id on its server",
+                         "storage '%s': " MSG(LUN_ANOTHER_TARGET_SAME_WWID,
+                                              "a LUN of another target has the same WWID as %s, so %s may lead to the "
+                                              "wrong data: give one of them another id on its server"),
                          t->storage, d->volname, d->link);
 }
 
@@ -367,7 +372,9 @@ int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR)
         int r = find_used(t, sessions, true, &d, err);
 
         return r <= 0 ? r
-                      : error_set(err, -EBUSY, "storage '%s': this node stays logged in while LUN %s (%s) is in use",
+                      : error_set(err, -EBUSY,
+                                  "storage '%s': " MSG(NODE_STAYS_LOGGED_WHILE_LUN,
+                                                       "this node stays logged in while LUN %s (%s) is in use"),
                                   t->storage, d.volname, d.block);
 }
 
@@ -379,8 +386,9 @@ int luns_check_replaceable(const Target *t, const Session *s, STORAGED_ERR)
 
         return r <= 0 ? r
                       : error_set(err, -EBUSY,
-                                  "the session has the old secret, and %s is in use without multipath: go back to that "
-                                  "secret, or stop its users",
+                                  MSG(SESSION_HAS_OLD_SECRET,
+                                      "the session has the old secret, and %s is in use without "
+                                      "multipath: go back to that secret, or stop its users"),
                                   d.block);
 }
 
@@ -433,10 +441,12 @@ int luns_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_
         const Target *t = self;
 
         if (snap)
-                return error_set(err, -EOPNOTSUPP, "storage '%s' has no snapshots; create them on the array",
-                                 t->storage);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(STORAGE_HAS_NO_SNAPSHOTS, "storage '%s' has no snapshots; create them on the array"),
+                        t->storage);
         if ((size_t) snprintf(ret, ret_size, "%s/%s", t->link_dir, vol->volname) >= ret_size)
-                return error_set(err, -ENAMETOOLONG, "the path of %s is too long", vol->volname);
+                return error_set(err, -ENAMETOOLONG, MSG(PATH_OF_TOO_LONG, "the path of %s is too long"), vol->volname);
         return 0;
 }
 
@@ -453,9 +463,12 @@ int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STO
         TRY(find_volume(self, vol, &d, err));
         TRY(check_link(self, &d, err));
         if (access(d.link, F_OK) < 0)
-                return error_set(err, -ENOENT, "udev has not created %s; run `udevadm settle` and try again", d.link);
+                return error_set(
+                        err, -ENOENT,
+                        MSG(UDEV_HAS_NOT_CREATED, "udev has not created %s; run `udevadm settle` and try again"),
+                        d.link);
         r = luns_make_link(self, &d);
-        return r < 0 ? error_set(err, r, "can't create %s: %s", path, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_CREATE, "can't create %s: %s"), path, strerror(-r)) : 0;
 }
 
 int luns_deactivate(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
@@ -474,11 +487,14 @@ int luns_export(void *self, STORAGED_VOL, const char *stream_format, const char 
         Disk d;
 
         if (snap || with_snapshots || !str_eq(stream_format, "raw+size"))
-                return error_set(err, -EINVAL, "storage '%s' exports only raw+size, without snapshots", t->storage);
+                return error_set(err, -EINVAL,
+                                 MSG(EXPORTS_ONLY_RAW_SIZE, "storage '%s' exports only raw+size, without snapshots"),
+                                 t->storage);
         TRY(find_volume(t, vol, &d, err));
         TRY(check_link(t, &d, err));
         disk.fd = device = open(d.link, O_RDONLY | O_CLOEXEC);
         if (device < 0)
-                return error_set(err, -errno, "storage '%s': can't open %s: %m", t->storage, d.link);
+                return error_set(err, -errno, "storage '%s': " MSG(CANNOT_OPEN, "can't open %s: %m"), t->storage,
+                                 d.link);
         return t->host->stream_send(t->host->handle, &stream, &disk, err);
 }

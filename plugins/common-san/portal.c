@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <netdb.h>
 
+#include "base/message.h"
 #include "base/str.h"
 
 static bool parse_port(const char *text, unsigned *ret)
@@ -63,9 +64,10 @@ int portal_resolve(const Portal *p, Portal *ret, struct storaged_error *err)
         int r = getaddrinfo(p->host, NULL, &(struct addrinfo) { .ai_socktype = SOCK_STREAM }, &a);
 
         if (r != 0)
-                return error_set(err, -EHOSTUNREACH, "can't resolve the name (%s)", gai_strerror(r));
+                return error_set(err, -EHOSTUNREACH, MSG(CANNOT_RESOLVE_NAME, "can't resolve the name (%s)"),
+                                 gai_strerror(r));
         if (getnameinfo(a->ai_addr, a->ai_addrlen, host, sizeof(host), NULL, 0, NI_NUMERICHOST) != 0 ||
             portal_parse(host, p->port, ret) < 0)
-                return error_set(err, -EHOSTUNREACH, "the name has no usable address");
+                return error_set(err, -EHOSTUNREACH, MSG(NAME_NO_USABLE_ADDRESS, "the name has no usable address"));
         return 0;
 }

@@ -37,10 +37,11 @@ static int log_in(const Target *t, const Offer *here, STORAGED_ERR)
                 return r;
         if (!s && target_is_left_to_pve(t)) {
                 TRY(t->transport->try_login(t, here, err));
-                return error_set(err, -EINPROGRESS, "Proxmox VE has not connected it yet");
+                return error_set(err, -EINPROGRESS, MSG(PVE_NOT_CONNECTED_YET, "Proxmox VE has not connected it yet"));
         }
         if (t->host->root[0])
-                return error_set(err, -EOPNOTSUPP, "a storaged with --root makes no sessions");
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(STORAGED_ROOT_MAKES_NO_SESSIONS, "a storaged with --root makes no sessions"));
         if (s) {
                 r = TRY(t->transport->try_login(t, here, err));
                 if (!s->is_ours || !t->transport->is_outdated || !t->transport->is_outdated(t, s))
@@ -74,7 +75,8 @@ static int fail(const Target *t, const Routes *routes, STORAGED_ERR)
         char text[STORAGED_ERROR_TEXT];
         int code = routes_explain(routes, text, sizeof(text));
 
-        return error_set(err, code ?: -EHOSTUNREACH, "storage '%s': %s", t->storage, text);
+        return error_set(err, code ?: -EHOSTUNREACH, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason),
+                         t->storage, text);
 }
 
 /*
@@ -180,8 +182,9 @@ int reconcile_deactivate(void *self, STORAGED_ERR)
         TRY(luns_check_unused(t, &sessions, err));
         VEC_EACH (s, &sessions)
                 if (t->transport->logout(t, s, &why) < 0)
-                        r = error_set(err, -EBUSY, "storage '%s': can't log out of portal %s: %s", t->storage,
-                                      s->portal.text, why.text);
+                        r = error_set(err, -EBUSY,
+                                      "storage '%s': " MSG(CANNOT_LOG_OUT_OF_PORTAL, "can't log out of portal %s: %s"),
+                                      t->storage, s->portal.text, why.text);
         if (r < 0)
                 return r;
         if (t->transport->forget)

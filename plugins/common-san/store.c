@@ -43,7 +43,7 @@ int san_store_act(const struct storaged_host *host, void *self, const char *acti
 
         (void) self, (void) args;
         if (!str_eq(action, "initiator"))
-                return error_set(err, -EOPNOTSUPP, "unknown action '%s'", action);
+                return error_set(err, -EOPNOTSUPP, MSG(UNKNOWN_ACTION, "unknown action '%s'"), action);
         TRY(san_transport.get_initiator(host, name, err));
         jsonw_object_begin(&b);
         jsonw_add_string(&b, "name", name);

@@ -72,7 +72,8 @@ static int add_portals(Target *t, const char *key, STORAGED_ERR)
         for (size_t i = 0; i < words.n; i++) {
                 if (portal_parse(words.items[i], t->transport->port, &p) < 0)
                         return error_set_param(err, -EINVAL, key,
-                                               "invalid portal '%.80s': use HOST, HOST:PORT or [IPv6]:PORT",
+                                               MSG(INVALID_PORTAL_USE_HOST_PORT_IPV6,
+                                                   "invalid portal '%.80s': use HOST, HOST:PORT or [IPv6]:PORT"),
                                                words.items[i]);
                 if (!strlist_has(&t->portals, p.text))
                         strlist_append(&t->portals, p.text);
@@ -109,8 +110,9 @@ int target_new(const struct storaged_host *host, const Transport *transport, con
         set_directories(t);
         if (t->name && !target_name_is_valid(t->name))
                 return error_set_param(err, -EINVAL, target_get_name_key(t),
-                                       "invalid target '%.230s': use a name that `pvesm scan %s` prints", t->name,
-                                       transport->type);
+                                       MSG(INVALID_TARGET_USE_NAME_SCAN,
+                                           "invalid target '%.230s': use a name that `pvesm scan %s` prints"),
+                                       t->name, transport->type);
         TRY(add_portals(t, "portal", err));
         TRY(add_portals(t, "portals", err));
         /* A failure is tolerated, because the directory given with --root may have no /sys. */
@@ -141,10 +143,11 @@ int target_read_secret(const Target *t, const char *key, char *ret, size_t size,
         size_t n = text ? strcspn(text, "\r\n") : 0;
 
         if (r < 0)
-                return error_set_param(err, r, key, "can't read the %s: %s", key, strerror(-r));
+                return error_set_param(err, r, key, MSG(CANNOT_READ_THING, "can't read the %s: %s"), key, strerror(-r));
         if (n >= size || (text && text[n + strspn(text + n, "\r\n")]))
-                return error_set_param(err, -EINVAL, key, "the %s must be one line of at most %zu bytes", key,
-                                       size - 1);
+                return error_set_param(err, -EINVAL, key,
+                                       MSG(MUST_ONE_LINE_MOST_BYTES, "the %s must be one line of at most %zu bytes"),
+                                       key, size - 1);
         (void) snprintf(ret, size, "%.*s", (int) n, text ?: "");
         return 0;
 }
@@ -154,7 +157,10 @@ int target_list_sessions(const Target *t, Sessions *ret, STORAGED_ERR)
         int r = t->sys < 0 ? 0 : t->transport->list_sessions(t, ret);
 
         /* -ENOENT only means that the transport's kernel module is not loaded yet. */
-        return r < 0 && r != -ENOENT ? error_set(err, r, "can't read the sessions in /sys: %s", strerror(-r)) : 0;
+        return r < 0 && r != -ENOENT
+                       ? error_set(err, r, MSG(CANNOT_READ_SESSIONS_SYS, "can't read the sessions in /sys: %s"),
+                                   strerror(-r))
+                       : 0;
 }
 
 /*

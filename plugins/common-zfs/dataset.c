@@ -35,7 +35,7 @@ int zfs_code_from_message(const char *message)
                 int code;
         } codes[] = {
                 { "dataset does not exist", -ENOENT },
-                { "already exists", -EEXIST },
+                { MSG(ALREADY_EXISTS, "already exists"), -EEXIST },
                 { "is busy", -EBUSY },
                 { "out of space", -ENOSPC },
                 { "than available space", -ENOSPC },
@@ -146,9 +146,11 @@ const Dataset *family_find_snapshot(const Datasets *family, const char *snap)
 int dataset_check_unneeded(const Dataset *snapshot, STORAGED_ERR)
 {
         if (snapshot->clones)
-                return error_set(err, -EBUSY, "%s has clones: %.400s", snapshot->full, snapshot->clones);
+                return error_set(err, -EBUSY, MSG(HAS_CLONES, "%s has clones: %.400s"), snapshot->full,
+                                 snapshot->clones);
         if (snapshot->is_held)
-                return error_set(err, -EBUSY, "%s has a hold; see `zfs holds`", snapshot->full);
+                return error_set(err, -EBUSY, MSG(HAS_HOLD_SEE_ZFS_HOLDS, "%s has a hold; see `zfs holds`"),
+                                 snapshot->full);
         return 0;
 }
 
@@ -156,7 +158,10 @@ int family_check_childless(const Datasets *family, STORAGED_ERR)
 {
         VEC_EACH (d, family)
                 if (strchr(d->name, '/'))
-                        return error_set(err, -EBUSY, "the volume contains another dataset, %s", d->full);
+                        return error_set(
+                                err, -EBUSY,
+                                MSG(VOLUME_CONTAINS_ANOTHER_DATASET, "the volume contains another dataset, %s"),
+                                d->full);
         return 0;
 }
 
@@ -172,7 +177,8 @@ int family_check_latest(const Datasets *family, const Dataset *snapshot, STORAGE
 {
         VEC_EACH (d, family)
                 if (d > snapshot && d->snapshot)
-                        return error_set(err, -EBUSY, "%s is not the latest snapshot: remove '%s' first",
+                        return error_set(err, -EBUSY,
+                                         MSG(NOT_LATEST_SNAPSHOT, "%s is not the latest snapshot: remove '%s' first"),
                                          snapshot->full, d->snapshot);
         return 0;
 }

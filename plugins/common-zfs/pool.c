@@ -14,10 +14,12 @@ static int check_state(Zfs *z, STORAGED_ERR)
         if (r < 0 || str_eq(state, "ONLINE\n"))
                 return r;
         if (!state)
-                return error_set_param(err, -ENODEV, "pool", "ZFS pool '%s' is not imported; see `zpool import`",
+                return error_set_param(err, -ENODEV, "pool",
+                                       MSG(ZFS_POOL_NOT_IMPORTED, "ZFS pool '%s' is not imported; see `zpool import`"),
                                        z->pool);
         state[strcspn(state, "\n")] = '\0';
-        r = error_set(err, -ENODEV, "ZFS pool '%s' is %.20s; see `zpool status`", z->pool, state);
+        r = error_set(err, -ENODEV, MSG(ZFS_POOL_SEE_ZPOOL_STATUS, "ZFS pool '%s' is %.20s; see `zpool status`"),
+                      z->pool, state);
         return str_eq(state, "DEGRADED") ? 1 : r;
 }
 
@@ -33,8 +35,9 @@ int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
         if (r < 0 && r != -ENOENT)
                 return r;
         if (r < 0 || sscanf(text, "filesystem %" SCNu64 " %" SCNu64, &ret->avail_bytes, &ret->used_bytes) != 2)
-                return error_set_param(err, -ENODEV, "pool", "ZFS has no dataset '%s': import its pool, or create it",
-                                       z->dataset);
+                return error_set_param(
+                        err, -ENODEV, "pool",
+                        MSG(ZFS_HAS_NO_DATASET, "ZFS has no dataset '%s': import its pool, or create it"), z->dataset);
         if (strstr(text, "unavailable"))
                 return error_set_param(err, -ENODEV, "pool", "ZFS dataset '%s' is locked: run `zfs load-key`",
                                        z->dataset);
@@ -67,8 +70,10 @@ void zfs_check_devices(Zfs *z, struct storaged_status *status)
         if (!status->is_active || status->reason[0])
                 return;
         if (read_health(z, &h, &ignored) >= 0 && h.is_degraded)
-                (void) snprintf(status->reason, sizeof(status->reason),
-                                "ZFS pool '%.190s' is DEGRADED: one of its devices is not online", z->pool);
+                (void) snprintf(
+                        status->reason, sizeof(status->reason),
+                        MSG(ZFS_POOL_DEGRADED, "ZFS pool '%.190s' is DEGRADED: one of its devices is not online"),
+                        z->pool);
 }
 
 int zfs_try(Zfs *z, struct storaged_trial *ret, STORAGED_ERR)
@@ -99,12 +104,15 @@ int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
         TRY(read_health(z, &h, err));
         if (h.device[0])
                 r = report(fn, userdata, "ZFS_DEVICE_FAULT", "warning",
-                           ZFS_WORD("device %s of ZFS pool '%s' is not online, or has had errors", h.device, z->pool),
-                           "see `zpool status`; replace the device, or run `zpool clear`");
+                           ZFS_WORD(MSG(DEVICE_ZFS_POOL_NOT_ONLINE_ERRORS,
+                                        "device %s of ZFS pool '%s' is not online, or has had errors"),
+                                    h.device, z->pool),
+                           MSG(SEE_ZPOOL_STATUS, "see `zpool status`; replace the device, or run `zpool clear`"));
         if (r == 0 && h.has_lost_data)
                 r = report(fn, userdata, "ZFS_DATA_LOST", "error",
-                           ZFS_WORD("ZFS pool '%s' has data that it can't repair", z->pool),
-                           "restore the volumes that `zpool status -v` names");
+                           ZFS_WORD(MSG(ZFS_POOL_DATA_CANNOT_REPAIR, "ZFS pool '%s' has data that it can't repair"),
+                                    z->pool),
+                           MSG(RESTORE_VOLUMES_ZPOOL_STATUS_V, "restore the volumes that `zpool status -v` names"));
         return r;
 }
 

@@ -18,8 +18,10 @@ static bool is_internal(const char *snap)
 
 static int refuse_internal(const char *snap, STORAGED_ERR)
 {
-        return is_internal(snap) ? error_set_param(err, -EINVAL, "snapshot", "the snapshot name '%s' is reserved", snap)
-                                 : 0;
+        return is_internal(snap)
+                       ? error_set_param(err, -EINVAL, "snapshot",
+                                         MSG(SNAPSHOT_NAME_RESERVED, "the snapshot name '%s' is reserved"), snap)
+                       : 0;
 }
 
 int zfs_take_snapshot(Zfs *z, const Dataset *d, const char *snap, STORAGED_ERR)
@@ -32,7 +34,7 @@ int zfs_take_snapshot(Zfs *z, const Dataset *d, const char *snap, STORAGED_ERR)
         /* Flush the device's page cache, which ZFS knows nothing about. */
         fd = open(ZFS_WORD("%s/%s", z->device_dir, d->name), O_RDONLY | O_CLOEXEC);
         if (fd >= 0 && fsync(fd) < 0)
-                return error_set(err, -errno, "can't flush %s: %m", d->full);
+                return error_set(err, -errno, MSG(CANNOT_FLUSH, "can't flush %s: %m"), d->full);
         return ZFS_RUN(z, err, "snapshot", full.text);
 }
 
@@ -109,8 +111,10 @@ static int refuse_replicated(const Zfs *z, const char *snap, STORAGED_ERR)
         job = zfs_word("%.*s", (int) strcspn(rest, "_"), rest);
         if (!strstr(jobs, ZFS_WORD(": %s\n", job.text)))
                 return 0;
-        return error_set(err, -EBUSY, "a replication job needs snapshot '%s': run `pvesr delete %s` instead", snap,
-                         job.text);
+        return error_set(err, -EBUSY,
+                         MSG(REPLICATION_JOB_NEEDS_SNAPSHOT,
+                             "a replication job needs snapshot '%s': run `pvesr delete %s` instead"),
+                         snap, job.text);
 }
 
 int zfs_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)

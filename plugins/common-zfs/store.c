@@ -31,9 +31,11 @@ ZfsWord zfs_word(const char *fmt, ...)
 
 static int refuse_name(const char *param, const char *name, STORAGED_ERR)
 {
-        return error_set_param(err, -EINVAL, param,
-                               "invalid ZFS name '%.300s': use letters, digits and _.:-, at most 255 with the pool",
-                               name);
+        return error_set_param(
+                err, -EINVAL, param,
+                MSG(INVALID_ZFS_NAME,
+                    "invalid ZFS name '%.300s': use letters, digits and _.:-, at most 255 with the pool"),
+                name);
 }
 
 int zfs_init(Zfs *z, const struct storaged_host *host, const ZfsAccess *access, const struct storaged_config *config,
@@ -47,8 +49,9 @@ int zfs_init(Zfs *z, const struct storaged_host *host, const ZfsAccess *access, 
         if (!zfs_name_is_valid(dataset, "/"))
                 return refuse_name("pool", dataset, err);
         if (block && !z->block_bytes)
-                return error_set_param(err, -EINVAL, "blocksize",
-                                       "invalid block size '%s': use a power of two from 512 to 16M", block);
+                return error_set_param(
+                        err, -EINVAL, "blocksize",
+                        MSG(INVALID_BLOCK_SIZE, "invalid block size '%s': use a power of two from 512 to 16M"), block);
         (void) snprintf(z->storage, sizeof(z->storage), "%s", config->storage);
         (void) snprintf(z->dataset, sizeof(z->dataset), "%s", dataset);
         (void) snprintf(z->pool, sizeof(z->pool), "%.*s", (int) strcspn(dataset, "/"), dataset);
@@ -63,7 +66,7 @@ int zfs_exec(const char *const *argv, char **ret, STORAGED_ERR)
         ZfsWord message = zfs_word("%s%s%s", p.previous_error, p.previous_error[0] ? " " : "", p.last_error);
 
         if (r == -ENOENT)
-                return error_set(err, -ENOPKG, "%s is not installed", argv[0]);
+                return error_set(err, -ENOPKG, MSG(NOT_INSTALLED, "%s is not installed"), argv[0]);
         if (r < 0)
                 return r;
         if (p.status != 0)
@@ -106,7 +109,7 @@ static int read_datasets(Zfs *z, const char *full, const char *types, Datasets *
         begins_with_volume = ret->n > 0 && str_eq(ret->items[0].full, full);
         if (r == 0 && is_family && !begins_with_volume)
                 r = -EBADMSG;
-        return r < 0 ? error_set(err, r, "can't read %s: %s", full, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), full, strerror(-r)) : 0;
 }
 
 int zfs_read_children(Zfs *z, Datasets *ret, STORAGED_ERR)
@@ -118,8 +121,9 @@ int zfs_read_children(Zfs *z, Datasets *ret, STORAGED_ERR)
          * gone.
          */
         if (r == -ENOENT)
-                return error_set_param(err, -ENODEV, "pool", "ZFS has no dataset '%s': import its pool, or create it",
-                                       z->dataset);
+                return error_set_param(
+                        err, -ENODEV, "pool",
+                        MSG(ZFS_HAS_NO_DATASET, "ZFS has no dataset '%s': import its pool, or create it"), z->dataset);
         return r;
 }
 
@@ -138,7 +142,9 @@ int zfs_find(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR
                 return error_set(err, -ENOENT, "volume '%s:%s' does not exist", z->storage, vol->volname);
         }
         if (r == 0 && snap && !family_find_snapshot(ret, snap))
-                return error_set(err, -ENOENT, "volume \"%s\" has no snapshot \"%s\"", vol->volname, snap);
+                return error_set(err, -ENOENT,
+                                 MSG(PLUGIN_VOLUME_HAS_NO_SNAPSHOT, "volume \"%s\" has no snapshot \"%s\""),
+                                 vol->volname, snap);
         return r;
 }
 
@@ -174,7 +180,8 @@ void zfs_discard(Zfs *z, const char *name)
         if (r >= 0)
                 r = zfs_destroy(z, family.items->full, &why);
         if (r < 0 && r != -ENOENT)
-                z->host->log(z->host->handle, STORAGED_LOG_WARNING, "can't remove %s: %s", name, why.text);
+                z->host->log(z->host->handle, STORAGED_LOG_WARNING, MSG(CANNOT_REMOVE, "can't remove %s: %s"), name,
+                             why.text);
 }
 
 static bool is_left_over(const Zfs *z, const char *name)

@@ -16,7 +16,8 @@ static int check_format(STORAGED_VOL, const char *format, bool has_snapshots, ST
 
         if (str_eq(format, plain) && !has_snapshots)
                 return 0;
-        return error_set_param(err, -EOPNOTSUPP, "format", "volume '%s' has no such stream: use %s, without snapshots",
+        return error_set_param(err, -EOPNOTSUPP, "format",
+                               MSG(VOLUME_NO_SUCH_STREAM, "volume '%s' has no such stream: use %s, without snapshots"),
                                vol->volname, plain);
 }
 
@@ -26,7 +27,7 @@ static int copy_device(const Zfs *z, const char *path, struct storaged_stream *s
         struct storaged_disk disk = { .size = sizeof(disk), .name = path, .fd = fd };
 
         if (fd < 0)
-                return error_set(err, -errno, "can't open %s: %m", path);
+                return error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), path);
         if (!is_import)
                 return z->host->stream_send(z->host->handle, s, &disk, err);
         disk.flags = STORAGED_DISK_ZEROED;

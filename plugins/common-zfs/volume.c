@@ -80,7 +80,8 @@ int zfs_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_s
         const Zfs *z = self;
 
         if (snap)
-                return error_set(err, -EOPNOTSUPP, "a ZFS snapshot has no path: read it with `pvesm export`");
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(ZFS_SNAPSHOT_NO_PATH, "a ZFS snapshot has no path: read it with `pvesm export`"));
         (void) snprintf(ret, ret_size, "%s/%s", z->device_dir, vol->name);
         return zfs_check_name(z, vol->name, err);
 }
@@ -128,7 +129,8 @@ int zfs_create(Zfs *z, const char *name, bool is_filesystem, uint64_t bytes, STO
         ZfsWord size = zfs_word("-%sV%" PRIu64, z->is_sparse ? "s" : "", zfs_round_size(bytes, z->block_bytes));
 
         if (is_filesystem && z->access->has_only_disks)
-                return error_set(err, -EOPNOTSUPP, "storage '%s' has no format '%s'", z->storage, "subvol");
+                return error_set(err, -EOPNOTSUPP, MSG(STORAGE_HAS_NO_FORMAT, "storage '%s' has no format '%s'"),
+                                 z->storage, "subvol");
         if (is_filesystem)
                 return ZFS_RUN(z, err, "create", CONTAINER_OPTIONS, "-o", zfs_quota(bytes).text, ZFS_FULL(z, name));
         if (z->block_bytes)
@@ -178,7 +180,8 @@ int zfs_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, ZFS_RET
         char name[STORAGED_VOLNAME_MAX];
 
         if (!vol->is_base || (snap && !str_eq(snap, ZFS_BASE_SNAPSHOT)))
-                return error_set(err, -EOPNOTSUPP, "on ZFS, only a template can have linked clones");
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(ZFS_ONLY_TEMPLATE_CAN_LINKED, "on ZFS, only a template can have linked clones"));
         TRY(zfs_find(self, vol, ZFS_BASE_SNAPSHOT, &family, err));
         TRY(zfs_pick_name(self, vmid, zfs_is_subvol(vol), NULL, name, err));
         TRY(zfs_commit(self, "clone.before", err));
@@ -232,8 +235,9 @@ int zfs_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
         if (!d->is_filesystem)
                 bytes = zfs_round_size(bytes, d->block_bytes);
         if (bytes < d->bytes)
-                return error_set_param(err, -EINVAL, "size", "%s has %" PRIu64 " bytes and can't shrink", d->full,
-                                       d->bytes);
+                return error_set_param(err, -EINVAL, "size",
+                                       MSG(HAS_BYTES_CANNOT_SHRINK, "%s has %" PRIu64 " bytes and can't shrink"),
+                                       d->full, d->bytes);
         return ZFS_RUN(z, err, "set", ZFS_WORD("%s=%" PRIu64, d->is_filesystem ? "refquota" : "volsize", bytes),
                        d->full);
 }

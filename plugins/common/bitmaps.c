@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "wire/json-build.h"
@@ -25,7 +26,7 @@ static int list(const ImageDir *dir, const char *image, const char *rel, json_ob
         TRY(qemu_img_ask(dir, argv, "list the bitmaps of", rel, &text, err));
         info = json_tokener_parse(text ?: "");
         if (!info)
-                return error_set(err, -EIO, "the answer is invalid");
+                return error_set(err, -EIO, MSG(ANSWER_INVALID, "the answer is invalid"));
         *ret = json_object_get(json_get(json_get(json_get(info, "format-specific"), "data"), "bitmaps"));
         return 0;
 }
@@ -128,7 +129,7 @@ static int read_replies(Batch *b, char *text, struct storaged_error *err)
                         return batch_fail(b, why, err);
                 n_missing -= id != NULL;
         }
-        return n_missing == 0 ? 0 : error_set(err, -EIO, "the answer is invalid");
+        return n_missing == 0 ? 0 : error_set(err, -EIO, MSG(ANSWER_INVALID, "the answer is invalid"));
 }
 
 /* Runs the batch. A change that QEMU refuses is no error, and is only recorded in b->failures. */
@@ -142,7 +143,7 @@ static int batch_try(Batch *b, struct storaged_error *err)
 
         b->failures = json_empty_object();
         if (b->is_incomplete || (b->changes && !write_batch(fd, b)))
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!b->changes)
                 return 0;
         r = b->dir->host->proc_run(b->dir->host->handle, &proc, &result, err);

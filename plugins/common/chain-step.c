@@ -10,6 +10,7 @@
  * Its QEMU takes no locks. The evidence that QEMU has done its part is in the headers, and in which images it has open.
  * If C is the volume's own image, `drop` also gives S the volume's name, so that the volume never vanishes.
  */
+#include "base/message.h"
 #include "base/try.h"
 #include "common/chain-step.h"
 
@@ -42,21 +43,28 @@ static bool is_written(const LiveImage *image)
 static int refuse_missing(const LiveChain *c, const char *name, struct storaged_error *err)
 {
         if (chain_is_top(name))
-                return error_set_param(err, -ENOENT, "volume", "volume \"%s\" does not exist", c->volume);
-        return error_set_param(err, -ENOENT, "snapname", "volume \"%s\" has no snapshot \"%s\"", c->volume, name);
+                return error_set_param(err, -ENOENT, "volume", MSG(VOLUME_NOT_EXIST, "volume \"%s\" does not exist"),
+                                       c->volume);
+        return error_set_param(err, -ENOENT, "snapname",
+                               MSG(PLUGIN_VOLUME_HAS_NO_SNAPSHOT, "volume \"%s\" has no snapshot \"%s\""), c->volume,
+                               name);
 }
 
 static int refuse_taken(const LiveChain *c, const char *param, const char *name, struct storaged_error *err)
 {
-        return error_set_param(err, -EEXIST, param, "volume \"%s\" already has an image \"%s\"", c->volume, name);
+        return error_set_param(err, -EEXIST, param,
+                               MSG(VOLUME_ALREADY_HAS_IMAGE, "volume \"%s\" already has an image \"%s\""), c->volume,
+                               name);
 }
 
 static int refuse_unseen(const LiveChain *c, const char *name, struct storaged_error *err)
 {
-        return error_set(err, -EBUSY,
-                         "volume \"%s\": no process on this node uses its image \"%s\", so nothing shows that QEMU "
-                         "has merged the data; if the guest is stopped, delete the snapshot instead",
-                         c->volume, name);
+        return error_set(
+                err, -EBUSY,
+                "volume \"%s\": " MSG(NO_PROCESS_NODE_USES_IMAGE,
+                                      "no process on this node uses its image \"%s\", so nothing shows that QEMU has "
+                                      "merged the data; if the guest is stopped, delete the snapshot instead"),
+                c->volume, name);
 }
 
 /*
@@ -76,10 +84,13 @@ static int need_whole(const LiveChain *c, struct storaged_error *err)
                         return 0;
                 image = chain_find_image(c, on);
                 if (!image)
-                        return error_set(err, -EIO, "volume \"%s\": its snapshot \"%s\" is missing; restore it first",
+                        return error_set(err, -EIO,
+                                         "volume \"%s\": " MSG(SNAPSHOT_MISSING_RESTORE_FIRST,
+                                                               "its snapshot \"%s\" is missing; restore it first"),
                                          c->volume, on);
         }
-        return error_set(err, -EIO, "volume \"%s\": its snapshots are based on each other", c->volume);
+        return error_set(err, -EIO, "volume \"%s\": " MSG(SNAPSHOTS_BASED, "its snapshots are based on each other"),
+                         c->volume);
 }
 
 static int judge_add(const LiveChain *c, const LiveImage *top, const char *name, struct storaged_error *err)
@@ -93,8 +104,9 @@ static int judge_add(const LiveChain *c, const LiveImage *top, const char *name,
         if (is_bypassed)
                 return error_set(
                         err, -EBUSY,
-                        "volume \"%s\": the guest writes to snapshot \"%s\", as an earlier change of the chain "
-                        "was interrupted; finish it with the step 'drop' for 'current'",
+                        "volume \"%s\": " MSG(WRITES_SNAPSHOT_EARLIER_CHANGE,
+                                              "the guest writes to snapshot \"%s\", as an earlier change of the chain "
+                                              "was interrupted; finish it with the step 'drop' for 'current'"),
                         c->volume, top->on);
         return 0;
 }
@@ -114,17 +126,21 @@ static int judge_drop(const LiveChain *c, const LiveImage *top, const char *name
         if (image == top && !is_written(top) && is_written(chain_find_image(c, top->on)))
                 return 0;
         if (is_open(image))
-                return error_set(err, -EBUSY,
-                                 "volume \"%s\": its image \"%s\" is still open; QEMU must merge and close it first",
-                                 c->volume, name);
+                return error_set(
+                        err, -EBUSY,
+                        "volume \"%s\": " MSG(IMAGE_STILL_OPEN,
+                                              "its image \"%s\" is still open; QEMU must merge and close it first"),
+                        c->volume, name);
         if (image == top)
                 return refuse_unseen(c, top->on[0] ? top->on : name, err);
         for (size_t i = 0; i < c->n; i++)
                 if (strcmp(c->images[i].on, name) == 0)
-                        return error_set(err, -EBUSY,
-                                         "volume \"%s\": its image \"%s\" is based on snapshot \"%s\"; QEMU must merge "
-                                         "them first",
-                                         c->volume, c->images[i].name, name);
+                        return error_set(
+                                err, -EBUSY,
+                                "volume \"%s\": " MSG(
+                                        IMAGE_BASED_SNAPSHOT,
+                                        "its image \"%s\" is based on snapshot \"%s\"; QEMU must merge them first"),
+                                c->volume, c->images[i].name, name);
         return is_open(top) ? 0 : refuse_unseen(c, STORAGED_CHAIN_TOP, err);
 }
 
@@ -140,7 +156,9 @@ static int judge_rename(const LiveChain *c, const char *from, const char *to, st
                 return is_open(source) ? need_whole(c, err) : refuse_unseen(c, from, err);
         for (size_t i = 0; i < c->n; i++)
                 if (strcmp(c->images[i].on, from) == 0)
-                        return error_set(err, -EBUSY, "volume \"%s\": snapshot \"%s\" is not its newest image",
+                        return error_set(err, -EBUSY,
+                                         "volume \"%s\": " MSG(SNAPSHOT_NOT_NEWEST_IMAGE,
+                                                               "snapshot \"%s\" is not its newest image"),
                                          c->volume, from);
         return is_written(source) ? 0 : refuse_unseen(c, from, err);
 }
@@ -157,12 +175,16 @@ static int judge_replace(const LiveChain *c, const char *name, const char *targe
                 return refuse_missing(c, replacement ? target : name, err);
         for (const LiveImage *image = c->images; image < c->images + c->n; image++)
                 if ((strcmp(image->on, name) == 0) != (image == child))
-                        return error_set(err, -EBUSY,
-                                         "volume \"%s\": \"%s\" is not the one image that is based on snapshot \"%s\"",
-                                         c->volume, target, name);
+                        return error_set(
+                                err, -EBUSY,
+                                "volume \"%s\": " MSG(NOT_ONE_IMAGE_BASED_SNAPSHOT,
+                                                      "\"%s\" is not the one image that is based on snapshot \"%s\""),
+                                c->volume, target, name);
         if (is_open(child))
-                return error_set(err, -EBUSY, "volume \"%s\": a process still has its image \"%s\" open", c->volume,
-                                 target);
+                return error_set(
+                        err, -EBUSY,
+                        "volume \"%s\": " MSG(PROCESS_STILL_IMAGE_OPEN, "a process still has its image \"%s\" open"),
+                        c->volume, target);
         if (chain_is_top(target) ? is_written(replacement) : is_open(replacement))
                 return 0;
         return refuse_unseen(c, name, err);
@@ -176,8 +198,9 @@ static int judge_resize(const LiveChain *c, const char *name, uint64_t bytes, st
                 return refuse_missing(c, name, err);
         if (bytes < image->bytes)
                 return error_set_param(err, -EINVAL, "bytes",
-                                       "volume \"%s\": its image \"%s\" has %llu bytes and can't be shrunk", c->volume,
-                                       name, (unsigned long long) image->bytes);
+                                       "volume \"%s\": " MSG(IMAGE_BYTES_CANNOT_SHRUNK,
+                                                             "its image \"%s\" has %llu bytes and can't be shrunk"),
+                                       c->volume, name, (unsigned long long) image->bytes);
         return 0;
 }
 

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
+#include "base/message.h"
 #include "wire/json.h"
 
 #define TEXT(name_, text_) \
@@ -44,15 +45,19 @@ int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, S
         struct in6_addr unused;
 
         if (strlist_split(ret, fencing_get(f, key), ",") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (ret->n == 0)
-                return error_set(err, -EINVAL, "%s",
-                                 str_eq(key, "addresses")
-                                         ? "the node has recorded no address of its own; does it run an older release?"
-                                         : "a node that stays has recorded no addresses; upgrade and start it first");
+                return error_set(
+                        err, -EINVAL, "%s",
+                        str_eq(key, "addresses")
+                                ? MSG(NODE_RECORDED_NO_ADDRESS_OWN,
+                                      "the node has recorded no address of its own; does it run an older release?")
+                                : MSG(NODE_STAYS_RECORDED_NO_ADDRESSES,
+                                      "a node that stays has recorded no addresses; upgrade and start it first"));
         for (size_t i = 0; i < ret->n; i++)
                 if (inet_pton(strchr(ret->items[i], ':') ? AF_INET6 : AF_INET, ret->items[i], &unused) != 1)
-                        return error_set_param(err, -EINVAL, key, "invalid IP address '%.64s'", ret->items[i]);
+                        return error_set_param(err, -EINVAL, key, MSG(INVALID_IP_ADDRESS, "invalid IP address '%.64s'"),
+                                               ret->items[i]);
         return 0;
 }
 

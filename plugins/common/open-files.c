@@ -15,6 +15,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/procfs.h"
 
 #define GROWTH 1024
@@ -67,7 +68,10 @@ int open_files_read(OpenFiles *ret, struct storaged_error *err)
         int r = procfs_each_file(add_file, &o);
 
         if (r < 0)
-                return error_set(err, r, "can't read the open files of processes in /proc: %s", strerror(-r));
+                return error_set(
+                        err, r,
+                        MSG(CANNOT_READ_OPEN_FILES_PROCESSES, "can't read the open files of processes in /proc: %s"),
+                        strerror(-r));
         *ret = o;
         o.files = NULL;
         return 0;
@@ -100,14 +104,16 @@ int open_files_query(const OpenFiles *o, const char *path, struct storaged_error
         OpenInode f;
 
         if (fd < 0)
-                return errno == ENOENT ? HOLDER_NONE
-                                       : error_set(err, -errno, "can't open %s: %s", path, strerror(errno));
+                return errno == ENOENT
+                               ? HOLDER_NONE
+                               : error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %s"), path, strerror(errno));
         if (!identify(fd, "", &f))
-                return error_set(err, -EINVAL, "%s is neither a file nor a block device", path);
+                return error_set(err, -EINVAL,
+                                 MSG(NEITHER_FILE_NOR_BLOCK_DEVICE, "%s is neither a file nor a block device"), path);
         for (size_t i = 0; i < o->n && state != HOLDER_WRITER; i++)
                 if (o->files[i].dev == f.dev && o->files[i].inode == f.inode)
                         state = o->files[i].is_written ? HOLDER_WRITER : HOLDER_READER;
         if (state != HOLDER_NONE && fdatasync(fd) < 0)
-                return error_set(err, -errno, "can't flush %s: %s", path, strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_FLUSH, "can't flush %s: %s"), path, strerror(errno));
         return state;
 }

@@ -9,17 +9,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
+
 static const struct {
         const char *text;
         int code;
 } reasons[] = {
-        { "No space left on device", -ENOSPC },
-        { "Disk quota exceeded", -EDQUOT },
+        { PUBLIC_MSG(ERRNO_NO_SPACE, "No space left on device"), -ENOSPC },
+        { MSG(DISK_QUOTA_EXCEEDED, "Disk quota exceeded"), -EDQUOT },
         { "Failed to get", -EBUSY }, /* … "write" lock */
         { "Is another process using the image", -EBUSY },
-        { "No such file or directory", -ENOENT },
-        { "Permission denied", -EACCES },
-        { "Read-only file system", -EROFS },
+        { PUBLIC_MSG(ERRNO_NOT_FOUND, "No such file or directory"), -ENOENT },
+        { PUBLIC_MSG(ERRNO_ACCESS, "Permission denied"), -EACCES },
+        { PUBLIC_MSG(ERRNO_READ_ONLY, "Read-only file system"), -EROFS },
         { "does not support", -EOPNOTSUPP },
 };
 
@@ -72,5 +74,5 @@ int qemu_img_ask(const ImageDir *dir, const char *const *argv, const char *actio
                          action, dir->path, rel, argv[1],
                          last[0]               ? last
                          : result.status > 128 ? "killed"
-                                               : "failed without a message");
+                                               : MSG(FAILED_WITHOUT_MESSAGE, "failed without a message"));
 }

@@ -6,6 +6,8 @@
 
 #include <storaged/plugin.h>
 
+#include "base/message.h"
+
 #define STREAM_OF(storage_id, stream_fd)          \
         { .size = sizeof(struct storaged_stream), \
           .fd = (stream_fd),                      \
@@ -18,7 +20,8 @@ static inline int stream_need_all(const struct storaged_stream *s, STORAGED_ERR)
         if (s->received >= s->bytes)
                 return 0;
         return error_set(err, -EIO,
-                         "storage \"%s\": the stream ended after %" PRIu64 " of %" PRIu64 " bytes; nothing was created",
+                         "storage \"%s\": " MSG(STREAM_ENDED_AFTER_BYTES, "the stream ended after %" PRIu64
+                                                                          " of %" PRIu64 " bytes; nothing was created"),
                          s->storage, s->received, s->bytes);
 }
 

@@ -21,6 +21,8 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
+
 #define OUT_MAX (1u << 20)
 
 typedef struct Abandoned {
@@ -213,8 +215,9 @@ int work_write(const char *path, const char *text, unsigned deadline_ms, struct 
                 r = work.result;
         free(work.out);
         if (r == -ETIMEDOUT)
-                return error_set(err, r, "writing '%s' to %s timed out after %u s", text, path, deadline_ms / 1000);
+                return error_set(err, r, MSG(WRITING_TIMED_OUT, "writing '%s' to %s timed out after %u s"), text, path,
+                                 deadline_ms / 1000);
         if (r < 0)
-                return error_set(err, r, "can't write '%s' to %s: %s", text, path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_WRITE_TO, "can't write '%s' to %s: %s"), text, path, strerror(-r));
         return 0;
 }

@@ -13,6 +13,7 @@
 
 #include <storaged/plugin.h>
 
+#include "base/message.h"
 #include "common-file/filestore.h"
 #include "common-file/layout.h"
 
@@ -73,8 +74,8 @@ static int fail_dead_mount(Dir *d, int code, struct storaged_error *err)
 {
         d->store.control = d->store.data = tree_free(d->store.control);
         return error_set(err, code,
-                         "dir storage \"%s\": the mount that has %s is stale (%s): stop the guests that use it, "
-                         "unmount it, and mount it again",
+                         MSG(DIR_STORAGE_MOUNT_STALE, "dir storage \"%s\": the mount that has %s is stale (%s): stop "
+                                                      "the guests that use it, unmount it, and mount it again"),
                          d->store.storage, d->store.path, strerror(-code));
 }
 
@@ -87,7 +88,8 @@ static int check_mounted(Dir *d, struct storaged_error *err)
         if (is_dead_mount(r))
                 return fail_dead_mount(d, r, err);
         return error_set(err, r < 0 ? r : -ENODEV,
-                         "dir storage \"%s\": %s is not a mount point%s%s; mount it, or set is_mountpoint to no",
+                         "dir storage \"%s\": " MSG(
+                                 NOT_MOUNT_POINT, "%s is not a mount point%s%s; mount it, or set is_mountpoint to no"),
                          d->store.storage, d->mount_point, r < 0 ? ": " : "", r < 0 ? strerror(-r) : "");
 }
 
@@ -96,8 +98,9 @@ static int follow_links(FileStore *fs, struct storaged_error *err)
 {
         int r = tree_local_follow(fs->control, (const char *const *) fs->dirs, LAYOUT_N_CONTENTS);
 
-        return r < 0 ? error_set(err, r, "dir storage \"%s\": cannot follow the links in %s: %s", fs->storage, fs->path,
-                                 strerror(-r))
+        return r < 0 ? error_set(err, r,
+                                 "dir storage \"%s\": " MSG(CANNOT_FOLLOW_LINKS, "cannot follow the links in %s: %s"),
+                                 fs->storage, fs->path, strerror(-r))
                      : 0;
 }
 
@@ -114,7 +117,9 @@ static int open_root(FileStore *fs, struct storaged_error *err)
         if (statx(AT_FDCWD, fs->path, 0, STATX_TYPE | STATX_INO, &x) < 0)
                 return is_dead_mount(-errno)
                                ? fail_dead_mount(d, -errno, err)
-                               : error_set(err, -errno, "dir storage \"%s\": cannot use the directory %s: %s",
+                               : error_set(err, -errno,
+                                           "dir storage \"%s\": " PUBLIC_MSG(
+                                                   DIRECTORY_UNUSABLE, "cannot use the directory %s: %s", path, reason),
                                            fs->storage, fs->path, strerror(errno));
         dev = makedev(x.stx_dev_major, x.stx_dev_minor);
         if (fs->control && d->root_dev == dev && d->root_ino == x.stx_ino)
@@ -122,8 +127,10 @@ static int open_root(FileStore *fs, struct storaged_error *err)
         fs->control = fs->data = tree_free(fs->control);
         r = tree_local_new(fs->path, &fs->control);
         if (r < 0)
-                return error_set(err, r, "dir storage \"%s\": cannot use %s as a directory: %s", fs->storage, fs->path,
-                                 strerror(-r));
+                return error_set(
+                        err, r,
+                        MSG(DIR_STORAGE_CANNOT_USE_DIRECTORY, "dir storage \"%s\": cannot use %s as a directory: %s"),
+                        fs->storage, fs->path, strerror(-r));
         fs->data = fs->control;
         d->root_dev = dev;
         d->root_ino = x.stx_ino;
@@ -152,14 +159,17 @@ static int dir_check_config(const struct storaged_host *host, const struct stora
         if (path && (path[0] != '/' ||
                      path[strspn(path, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.@/+,:~ ")] ||
                      strstr(path, "/../") || (strlen(path) >= 3 && strcmp(path + strlen(path) - 3, "/..") == 0)))
-                return error_set_param(
-                        err, -EINVAL, "path",
-                        "invalid path \"%.128s\": use an absolute path of letters, digits and -_.@/, without \"..\"",
-                        path);
+                return error_set_param(err, -EINVAL, "path",
+                                       MSG(INVALID_PATH_USE_ABSOLUTE_LETTERS,
+                                           "invalid path \"%.128s\": use an absolute path of "
+                                           "letters, digits and -_.@/, without \"..\""),
+                                       path);
         mount = wanted_mount(config, path);
         if (mount && mount[0] != '/')
                 return error_set_param(err, -EINVAL, "is_mountpoint",
-                                       "invalid is_mountpoint \"%.64s\": use yes, no or an absolute path", mount);
+                                       MSG(INVALID_IS_MOUNTPOINT_USE_YES,
+                                           "invalid is_mountpoint \"%.64s\": use yes, no or an absolute path"),
+                                       mount);
         return filestore_check_config(config, err);
 }
 
@@ -183,14 +193,14 @@ static int dir_start(const struct storaged_host *host, const struct storaged_con
         int r;
 
         if (!d)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = filestore_init(&d->store, &dir_kind, host, config, err);
         if (r < 0)
                 return r;
         mount = wanted_mount(config, d->store.path);
         d->mount_point = mount ? strdup(mount) : NULL;
         if (mount && !d->mount_point)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret_self = TAKE(d);
         return 0;
 }
@@ -207,7 +217,10 @@ static int make_base_path(const Dir *d, struct storaged_error *err)
                         continue;
                 *p = '\0';
                 if (mkdir(path, 0755) < 0 && errno != EEXIST)
-                        return error_set(err, -errno, "dir storage \"%s\": cannot create the directory %s: %s",
+                        return error_set(err, -errno,
+                                         "dir storage \"%s\": " PUBLIC_MSG(DIRECTORY_NOT_CREATED,
+                                                                           "cannot create the directory %s: %s", path,
+                                                                           reason),
                                          d->store.storage, path, strerror(errno));
                 if (c == '\0')
                         return 0;
@@ -227,14 +240,17 @@ static int dir_activate_storage(void *self, struct storaged_error *err)
                 if (is_dead_mount(-errno))
                         return fail_dead_mount(d, -errno, err);
                 if (errno != ENOENT || !d->store.is_creating_base)
-                        return error_set(err, -errno, "dir storage \"%s\": cannot use the directory %s: %s",
+                        return error_set(err, -errno,
+                                         "dir storage \"%s\": " PUBLIC_MSG(
+                                                 DIRECTORY_UNUSABLE, "cannot use the directory %s: %s", path, reason),
                                          d->store.storage, d->store.path, strerror(errno));
                 r = make_base_path(d, err);
                 if (r < 0)
                         return r;
         } else if (!S_ISDIR(st.st_mode)) {
-                return error_set(err, -ENOTDIR, "dir storage \"%s\": %s is not a directory", d->store.storage,
-                                 d->store.path);
+                return error_set(err, -ENOTDIR,
+                                 "dir storage \"%s\": " PUBLIC_MSG(NOT_A_DIRECTORY, "%s is not a directory", path),
+                                 d->store.storage, d->store.path);
         }
         r = dir_reach(&d->store, FILESTORE_CONTROL, err);
         return r < 0 ? r : filestore_activate(&d->store, err);
@@ -254,7 +270,7 @@ static int dir_status(void *self, struct storaged_status *ret, struct storaged_e
                 (void) snprintf(ret->reason, sizeof(ret->reason), FILESTORE_READ_ONLY);
         else if (v.f_files > 0 && v.f_ffree == 0) /* some file systems have no limit, and say 0 for both */
                 (void) snprintf(ret->reason, sizeof(ret->reason),
-                                "NO_INODES: its file system has no room for more files");
+                                "NO_INODES: " MSG(FS_NO_ROOM_MORE_FILES, "its file system has no room for more files"));
         return r;
 }
 
@@ -315,7 +331,9 @@ static int dir_try_storage(void *self, const struct storaged_identify_spec *spec
         }
         if (stat("/", &root) == 0 && root.st_dev == d->root_dev)
                 (void) snprintf(ret->warning, sizeof(ret->warning),
-                                "%.190s is on the root file system, which volumes can fill up", d->store.path);
+                                PUBLIC_MSG(ON_ROOT_FILE_SYSTEM,
+                                           "%.190s is on the root file system, which volumes can fill up", path),
+                                d->store.path);
         return filestore_try(&d->store, spec, ret, &ret_identity->mark, err);
 }
 

@@ -10,6 +10,7 @@
 #include <sys/xattr.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "common-file/fuse-client.h"
@@ -62,8 +63,8 @@ static int gluster_ping(NetStore *n, uint64_t deadline_ms, STORAGED_ERR)
         if (r >= 0)
                 return 0;
         if (ping_glusterd(&g->servers[other], deadline_ms, NULL) < 0)
-                return error_set_param(err, r, "server", "%s; '%s' can't be reached either", why.text,
-                                       g->servers[other].name);
+                return error_set_param(err, r, "server", MSG(CANNOT_REACHED_EITHER, "%s; '%s' can't be reached either"),
+                                       why.text, g->servers[other].name);
         g->answering = other;
         return 0;
 }
@@ -114,7 +115,7 @@ static int run_mount(const MountPlan *plan, const char *path, STORAGED_ERR)
         (void) mkdir(LOG_DIR, 0755); /* open() reports a failure */
         log = open(log_path, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
         if (log < 0 || lseek(log, 0, SEEK_END) < 0)
-                return error_set(err, -EIO, "can't open %s: %s", log_path, strerror(errno));
+                return error_set(err, -EIO, MSG(CANNOT_OPEN, "can't open %s: %s"), log_path, strerror(errno));
         r = start_client(g, path, log_path, &why);
         /* Test the mount, because the client reports success before it has reached a brick. */
         if (r >= 0 && statvfs(path, &unused) < 0)
@@ -124,7 +125,7 @@ static int run_mount(const MountPlan *plan, const char *path, STORAGED_ERR)
 
                 if (mount_find(MOUNT_TABLE, path, &m, NULL) == 1)
                         return 0;
-                (void) error_set(&why, -EIO, "the client has ended");
+                (void) error_set(&why, -EIO, MSG(CLIENT_HAS_ENDED, "the client has ended"));
         }
         (void) mount_detach(path, NULL); /* the mount has never worked, so nothing uses it */
         return explain_mount(log, log_path, why.text, err);
@@ -254,12 +255,15 @@ static int gluster_check_parts(FileStore *fs, STORAGED_ERR)
         int n_missing = count_missing_parts(g, &n_parts);
 
         if (n_missing < 0)
-                return error_set(err, n_missing, "can't read the state of the bricks in %s/.meta: %s", fs->path,
-                                 strerror(-n_missing));
+                return error_set(
+                        err, n_missing,
+                        MSG(CANNOT_READ_STATE_BRICKS_META, "can't read the state of the bricks in %s/.meta: %s"),
+                        fs->path, strerror(-n_missing));
         if (n_missing > 0)
                 return error_set(err, -ENOTCONN,
-                                 "%d of %ld parts of the GlusterFS volume can't be reached, so their files are not "
-                                 "listed: check `gluster volume status`",
+                                 MSG(PARTS_GLUSTERFS_VOLUME,
+                                     "%d of %ld parts of the GlusterFS volume can't be reached, so "
+                                     "their files are not listed: check `gluster volume status`"),
                                  n_missing, n_parts);
         return 0;
 }
@@ -301,7 +305,9 @@ static int gluster_check_config(const struct storaged_host *host, const struct s
         (void) host;
         if (!gluster_is_volume_name(volume))
                 return error_set_param(err, -EINVAL, "volume",
-                                       "invalid volume '%.200s': use a name that `pvesm scan glusterfs` lists", volume);
+                                       MSG(INVALID_VOLUME_USE_NAME_SCAN,
+                                           "invalid volume '%.200s': use a name that `pvesm scan glusterfs` lists"),
+                                       volume);
         if (storaged_config_get(config, "server2") && !storaged_config_get(config, "server"))
                 return error_set_param(err, -EINVAL, "server", "'server2' needs 'server'");
         return filestore_check_config(config, err);
@@ -347,8 +353,10 @@ static int gluster_scan(const struct storaged_host *host, const struct storaged_
         if (result.status == 0)
                 return gluster_parse_list(out, fn, userdata);
         return error_set(err, -EIO,
-                         "GlusterFS server '%s' does not list its volumes (%s): run `gluster volume list` there",
-                         server.name, result.last_error[0] ? result.last_error : "no reason given");
+                         MSG(GLUSTERFS_SERVER_NOT_LIST_VOLUMES,
+                             "GlusterFS server '%s' does not list its volumes (%s): run `gluster volume list` there"),
+                         server.name,
+                         result.last_error[0] ? result.last_error : MSG(NO_REASON_GIVEN, "no reason given"));
 }
 
 /* --- the properties and operations that the plugin declares */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "glusterfs/texts.h"
 
+#include "base/message.h"
 #include "base/str.h"
 
 bool gluster_is_volume_name(const char *name)
@@ -31,13 +32,16 @@ int gluster_explain_log(const char *log, STORAGED_ERR)
 {
         if (strstr(log, "AUTH_FAILED"))
                 return error_set(err, -EACCES,
-                                 "the server refuses access: check auth.allow and auth.reject of the volume");
+                                 MSG(SERVER_REFUSES_ACCESS,
+                                     "the server refuses access: check auth.allow and auth.reject of the volume"));
         if (strstr(log, "failed to get the 'volume file'"))
-                return error_set(err, -ENOENT, "the server has no such volume: `pvesm scan glusterfs` lists them");
+                return error_set(
+                        err, -ENOENT,
+                        MSG(SERVER_NO_SUCH_VOLUME, "the server has no such volume: `pvesm scan glusterfs` lists them"));
         if (strstr(log, "first lookup on root failed"))
                 return error_set(err, -ENOTCONN,
-                                 "its bricks can't be reached: check `gluster volume status`, and that this node can "
-                                 "resolve their names");
+                                 MSG(BRICKS_CANNOT_REACHED, "its bricks can't be reached: check `gluster volume "
+                                                            "status`, and that this node can resolve their names"));
         return 0;
 }
 

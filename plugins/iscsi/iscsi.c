@@ -12,7 +12,8 @@ static int check_secret(const Target *t, const Session *s, storaged_finding_fn f
         struct storaged_error why = STORAGED_ERROR_INIT;
         const struct storaged_finding f = {
                 sizeof(f), "ISCSI_OLD_SECRET", "warning", why.text,
-                "move its guests away and reboot this node, before the session has to reconnect"
+                MSG(MOVE_GUESTS_AWAY_REBOOT_NODE,
+                    "move its guests away and reboot this node, before the session has to reconnect")
         };
 
         return s->is_ours && session_is_outdated(t, s) && luns_check_replaceable(t, s, &why) == -EBUSY
@@ -25,8 +26,9 @@ static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_E
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         char summary[512];
         const struct storaged_finding f = { sizeof(f), "ISCSI_SLOW_FAILOVER", "warning", summary,
-                                            "give its LUNs multipath maps (`pvesm lun allow`), or lower "
-                                            "node.session.timeo.replacement_timeout and log in again" };
+                                            MSG(GIVE_LUNS_MULTIPATH_MAPS,
+                                                "give its LUNs multipath maps (`pvesm lun allow`), or lower "
+                                                "node.session.timeo.replacement_timeout and log in again") };
         int r = target_list_sessions(self, &sessions, err);
 
         for (size_t i = 0; r == 0 && i < sessions.n; i++)
@@ -35,7 +37,8 @@ static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_E
                 unsigned long seconds = session_get_timeout(self, &sessions.items[i]);
 
                 (void) snprintf(summary, sizeof(summary),
-                                "if portal %s fails, I/O waits for %lu s before it takes another path",
+                                MSG(IF_PORTAL_FAILS_I_O_WAITS,
+                                    "if portal %s fails, I/O waits for %lu s before it takes another path"),
                                 sessions.items[i].portal.text, seconds);
                 if (seconds > SLOW_FAILOVER_S)
                         r = fn(userdata, &f);

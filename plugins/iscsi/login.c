@@ -124,7 +124,8 @@ static int write_record(const char *database, const Offer *o, const char *iface,
 
         if (r < 0) {
                 (void) unlink(temporary);
-                return error_set(err, r, "can't write a record in %s/nodes: %s", database, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_WRITE_RECORD_NODES, "can't write a record in %s/nodes: %s"),
+                                 database, strerror(-r));
         }
         return 0;
 }
@@ -142,7 +143,8 @@ static int define_iface(const char *iface, STORAGED_ERR)
                 if (fd >= 0 && dprintf(fd, "iface.iscsi_ifacename = %s\n", iface) > 0)
                         return (int) i;
         }
-        return error_set(err, -ENOPKG, "can't write to its database in %s or %s", databases[0], databases[1]);
+        return error_set(err, -ENOPKG, MSG(CANNOT_WRITE_DATABASE, "can't write to its database in %s or %s"),
+                         databases[0], databases[1]);
 }
 
 static int log_in(const Offer *o, const char *iface, const char *record, STORAGED_ERR)
@@ -218,8 +220,8 @@ int login_begin(const Target *t, const Offer *o, STORAGED_ERR)
         remove_records(t, iface);
         TRY(probe_login(t, o, err));
         return error_set(err, -EKEYREJECTED,
-                         "the target accepts this node, but open-iscsi can't log in (%s); see the log of "
-                         "iscsid",
+                         MSG(TARGET_ACCEPTS_NODE_OPEN,
+                             "the target accepts this node, but open-iscsi can't log in (%s); see the log of iscsid"),
                          why.text);
 }
 

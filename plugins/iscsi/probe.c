@@ -87,13 +87,16 @@ static void probe_deinit(Probe *p)
 static int explain(const Probe *p, int r, STORAGED_ERR)
 {
         if (r == -ETIMEDOUT)
-                return error_set(err, -EHOSTUNREACH, "the target does not answer");
+                return error_set(err, -EHOSTUNREACH, MSG(TARGET_NOT_ANSWER, "the target does not answer"));
         for (size_t i = 0; r == -EPROTO && i < ELEMENTSOF(refusals); i++)
                 if (strstr(p->error, refusals[i].sign))
-                        return error_set_param(err, -EKEYREJECTED, refusals[i].param, "login refused: %s %s",
-                                               refusals[i].cause, p->initiator);
-        return error_set(err, -EPROTO, "login of the initiator %s failed: %s", p->initiator,
-                         r == -EPROTO && p->error[0] ? p->error : "the target closed the connection");
+                        return error_set_param(err, -EKEYREJECTED, refusals[i].param,
+                                               MSG(LOGIN_REFUSED, "login refused: %s %s"), refusals[i].cause,
+                                               p->initiator);
+        return error_set(
+                err, -EPROTO, MSG(LOGIN_INITIATOR_FAILED, "login of the initiator %s failed: %s"), p->initiator,
+                r == -EPROTO && p->error[0] ? p->error
+                                            : MSG(TARGET_CLOSED_CONNECTION, "the target closed the connection"));
 }
 
 /* Logs in to the target `name` at one portal. A NULL name opens a discovery session. */
@@ -183,7 +186,7 @@ static int discover_in_parts(const Target *t, const Portal *portal, const Chap *
         r = fcntl(fd, F_SETFL, 0) < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0
                     ? -errno
                     : send_targets_read(fd, portal, ret);
-        return r < 0 ? error_set(err, -EPROTO, "discovery failed: %s", strerror(-r)) : 0;
+        return r < 0 ? error_set(err, -EPROTO, MSG(DISCOVERY_FAILED, "discovery failed: %s"), strerror(-r)) : 0;
 }
 
 static int discover_with(const Target *t, const Portal *portal, const Chap *chap, Offers *ret, STORAGED_ERR)
@@ -196,7 +199,9 @@ static int discover_with(const Target *t, const Portal *portal, const Chap *chap
         r = finish(&p, iscsi_discovery_async(p.context, on_targets, &p));
         if (r == -EPROTO && strstr(p.error, "unsupported flags"))
                 return discover_in_parts(t, portal, chap, ret, err);
-        return r < 0 ? error_set(err, -EPROTO, "discovery failed: %s", r == -EPROTO ? p.error : strerror(-r)) : 0;
+        return r < 0 ? error_set(err, -EPROTO, MSG(DISCOVERY_FAILED, "discovery failed: %s"),
+                                 r == -EPROTO ? p.error : strerror(-r))
+                     : 0;
 }
 
 /*

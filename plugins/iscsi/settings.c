@@ -53,7 +53,7 @@ int settings_read(const struct storaged_host *host, const char *file, char **ret
 
         (void) snprintf(path, sizeof(path), "%s%s", host->root, file);
         r = text_read(path, FILE_MAX, ret);
-        return r < 0 ? error_set(err, r, "can't read %s: %s", path, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, strerror(-r)) : 0;
 }
 
 int settings_get_initiator(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR)
@@ -64,7 +64,8 @@ int settings_get_initiator(const struct storaged_host *host, char ret[static TAR
         if (r < 0 || settings_find(text, "InitiatorName", ret, TARGET_NAME_MAX))
                 return r;
         return error_set(err, -ENOPKG,
-                         "node '%s' has no initiator name in " INITIATOR_FILE ": install open-iscsi and start iscsid",
+                         MSG(NODE_NO_INITIATOR_NAME, "node '%s' has no initiator name in " INITIATOR_FILE
+                                                     ": install open-iscsi and start iscsid"),
                          host->node);
 }
 
@@ -95,8 +96,9 @@ static int check_complete(const Chap *chap, const char *const *properties, STORA
 
         for (size_t i = 0; i < ELEMENTSOF(needs); i++)
                 if (chap->parts[needs[i][0]][0] && !chap->parts[needs[i][1]][0])
-                        return error_set_param(err, -EINVAL, properties[needs[i][1]], "'%s' needs '%s'",
-                                               properties[needs[i][0]], properties[needs[i][1]]);
+                        return error_set_param(err, -EINVAL, properties[needs[i][1]],
+                                               MSG(ONE_NEEDS_OTHER, "'%s' needs '%s'"), properties[needs[i][0]],
+                                               properties[needs[i][1]]);
         return 0;
 }
 

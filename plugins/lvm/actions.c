@@ -75,12 +75,13 @@ static int device_arg(const Act *a, const char **ret)
 
         if (!d || strncmp(d, "/dev/", 5) != 0 || strstr(d, "/../") ||
             strspn(d, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_.:+-") != strlen(d))
-                return error_set_param(a->err, -EINVAL, "device", "'%s' is not a device below /dev", d ? d : "");
+                return error_set_param(a->err, -EINVAL, "device",
+                                       MSG(NOT_DEVICE_BELOW_DEV, "'%s' is not a device below /dev"), d ? d : "");
         if (stat(d, &st) < 0)
                 return error_set_param(a->err, -errno, "device", "node %s: %s: %s", a->host->node, d, strerror(errno));
         if (!S_ISBLK(st.st_mode))
-                return error_set_param(a->err, -ENOTBLK, "device", "node %s: %s is not a block device", a->host->node,
-                                       d);
+                return error_set_param(a->err, -ENOTBLK, "device",
+                                       "node %s: " MSG(NOT_BLOCK_DEVICE, "%s is not a block device"), a->host->node, d);
         *ret = d;
         return 0;
 }
@@ -99,17 +100,21 @@ static int make_empty(const Act *a, const char *device, const char *wipe)
 
         if (fd < 0)
                 return error_set_param(a->err, -errno, "device",
-                                       "node %s: %s is in use (%s); `pvesm lun show` lists by whom", a->host->node,
-                                       device, strerror(errno));
+                                       "node %s: " MSG(IN_USE_LUN_SHOW_LISTS_WHOM,
+                                                       "%s is in use (%s); `pvesm lun show` lists by whom"),
+                                       a->host->node, device, strerror(errno));
         p = signatures_new_probe(fd, 0, 0);
         if (!p)
-                return error_set(a->err, -EIO, "node %s: cannot check the content of %s", a->host->node, device);
+                return error_set(a->err, -EIO, "node %s: " MSG(CANNOT_CHECK_CONTENT, "cannot check the content of %s"),
+                                 a->host->node, device);
         for (unsigned i = 0; i < WIPES_MAX; i++) {
                 const char *type = NULL;
                 int r = blkid_do_probe(p);
 
                 if (r < 0)
-                        return error_set(a->err, -EIO, "node %s: cannot read the content of %s", a->host->node, device);
+                        return error_set(a->err, -EIO,
+                                         "node %s: " MSG(CANNOT_READ_CONTENT, "cannot read the content of %s"),
+                                         a->host->node, device);
                 if (r == 1)
                         return 0;
                 if (blkid_probe_lookup_value(p, "TYPE", &type, NULL) < 0 &&
@@ -117,16 +122,20 @@ static int make_empty(const Act *a, const char *device, const char *wipe)
                         type = "unknown";
                 if (!wipe || strcmp(wipe, type) != 0)
                         return error_set_param(a->err, -EEXIST, "wipe-signature",
-                                               "node %s: %s is not empty: it has a signature of type \"%s\"; to delete "
-                                               "its content, use --force --wipe-signature %s",
+                                               "node %s: " MSG(NOT_EMPTY_SIGNATURE_TYPE,
+                                                               "%s is not empty: it has a signature of type \"%s\"; to "
+                                                               "delete its content, use --force --wipe-signature %s"),
                                                a->host->node, device, type, type);
                 a->host->log(a->host->handle, STORAGED_LOG_WARNING, "wiping the %s signature from %s", type, device);
                 if (blkid_do_wipe(p, 0) < 0)
-                        return error_set(a->err, -EIO, "node %s: cannot wipe the %s signature from %s", a->host->node,
-                                         type, device);
+                        return error_set(a->err, -EIO,
+                                         "node %s: " MSG(CANNOT_WIPE_SIGNATURE, "cannot wipe the %s signature from %s"),
+                                         a->host->node, type, device);
         }
-        return error_set(a->err, -EIO, "node %s: %s still has a signature after wiping it repeatedly", a->host->node,
-                         device);
+        return error_set(a->err, -EIO,
+                         "node %s: " MSG(SIGNATURE_AFTER_WIPING_REPEATEDLY,
+                                         "%s still has a signature after wiping it repeatedly"),
+                         a->host->node, device);
 }
 
 /* --- the actions */
@@ -148,7 +157,7 @@ static int check_locking(Act *a)
         if (r == 0 && !a->answer)
                 a->answer = json_object_new_object();
         if (r == 0 && locks_add_rivals(a->host, locking(a), a->answer) < 0)
-                return error_set(a->err, -ENOMEM, "out of memory");
+                return error_set(a->err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r < 0 || !a->vg)
                 return r;
         a->cmd.pin.host = NULL; /* any group of that name counts */
@@ -186,7 +195,7 @@ static int vg_create(Act *a)
                 return r;
         if (str_eq(locking(a), "sanlock"))
                 (void) locks_leave_dlm(a->vg);
-        r = lvm_cmd(&a->cmd, "create the volume group", a->err,
+        r = lvm_cmd(&a->cmd, ACTION_MSG(TO_CREATE_VG, "create the volume group"), a->err,
                     "vgcreate -qq %s%s --metadatasize " METADATA_SIZE " --setautoactivation n %s %s",
                     has_locks ? "--locktype " : "", has_locks ? locking(a) : tag, a->vg, device);
         if (r == 0)
@@ -214,11 +223,11 @@ static int vg_extend(Act *a)
         if (r == 0)
                 r = limit_to_record(a, device);
         if (r == 0)
-                r = lvm_cmd_check_change(&a->cmd, "extend the volume group", a->err);
+                r = lvm_cmd_check_change(&a->cmd, ACTION_MSG(TO_EXTEND_VG, "extend the volume group"), a->err);
         if (r == 0)
                 r = make_empty(a, device, arg(a, "wipe-signature"));
         if (r == 0)
-                r = lvm_cmd(&a->cmd, "extend the volume group", a->err,
+                r = lvm_cmd(&a->cmd, ACTION_MSG(TO_EXTEND_VG, "extend the volume group"), a->err,
                             "vgextend -qq --metadatasize " METADATA_SIZE " %s %s", a->vg, device);
         if (r == 0)
                 guard_follow(a->host, device, true);
@@ -234,12 +243,12 @@ static void let_go(const Act *a, const char *device)
 
 static int explain_lun_in_use(const Act *a, const char *device)
 {
-        return error_set(
-                a->err, -EBUSY,
-                "%s still holds volumes of group %s. Move their disks to another storage with `pvesm move`. Or "
-                "migrate all running guests of the group to one node, and run `pvmove %s` there: guests on "
-                "other nodes would lose their writes",
-                device, a->vg, device);
+        return error_set(a->err, -EBUSY,
+                         MSG(HOLDS_VOLUMES_GROUP_MOVE_DISKS,
+                             "%s still holds volumes of group %s. Move their disks to another storage with `pvesm "
+                             "move`. Or migrate all running guests of the group to one node, and run `pvmove %s` "
+                             "there: guests on other nodes would lose their writes"),
+                         device, a->vg, device);
 }
 
 static int vg_reduce(Act *a)
@@ -250,12 +259,13 @@ static int vg_reduce(Act *a)
         if (r == 0)
                 r = limit_to_record(a, NULL);
         if (r == 0)
-                r = lvm_cmd(&a->cmd, "remove the device from the volume group", a->err, "vgreduce -qq %s %s", a->vg,
-                            device);
+                r = lvm_cmd(&a->cmd, ACTION_MSG(TO_REMOVE_DEVICE_VG, "remove the device from the volume group"), a->err,
+                            "vgreduce -qq %s %s", a->vg, device);
         if (r == -EBUSY && strstr(a->err->text, "still in use"))
                 return explain_lun_in_use(a, device);
         if (r == 0)
-                r = lvm_cmd(&a->cmd, "remove LVM's label from the device", a->err, "pvremove -qq %s", device);
+                r = lvm_cmd(&a->cmd, ACTION_MSG(TO_REMOVE_LVM_LABEL_FROM_DEVICE, "remove LVM's label from the device"),
+                            a->err, "pvremove -qq %s", device);
         if (r == 0)
                 let_go(a, device);
         return r;
@@ -268,7 +278,9 @@ static int pv_resize(Act *a)
 
         if (r == 0)
                 r = limit_to_record(a, NULL);
-        return r < 0 ? r : lvm_cmd(&a->cmd, "resize the physical volume", a->err, "pvresize -qq %s", device);
+        return r < 0 ? r
+                     : lvm_cmd(&a->cmd, ACTION_MSG(TO_RESIZE_PHYSICAL_VOLUME, "resize the physical volume"), a->err,
+                               "pvresize -qq %s", device);
 }
 
 static int refresh(Act *a, Vg *v)
@@ -283,12 +295,14 @@ static int vg_destroy(Act *a)
         int r = refresh(a, &v);
 
         if (r == 0 && v.n_lvs > 0)
-                r = error_set(a->err, -ENOTEMPTY, "volume group \"%s\" has %zu volumes, such as %s; remove them first",
+                r = error_set(a->err, -ENOTEMPTY,
+                              MSG(VG_HAS_VOLUMES, "volume group \"%s\" has %zu volumes, such as %s; remove them first"),
                               a->vg, v.n_lvs, v.lvs[0].name);
         if (r == 0)
                 r = locks_remove_vg(a->host, &a->cmd, a->vg, v.lock_type, a->err);
         for (size_t i = 0; r == 0 && i < v.n_pvs; i++) {
-                r = lvm_cmd(&a->cmd, "remove LVM's label from a device", a->err, "pvremove -qq %s", v.pvs[i].device);
+                r = lvm_cmd(&a->cmd, ACTION_MSG(TO_REMOVE_LVM_LABEL_DEVICE, "remove LVM's label from a device"), a->err,
+                            "pvremove -qq %s", v.pvs[i].device);
                 if (r == 0)
                         let_go(a, v.pvs[i].device);
         }
@@ -318,7 +332,8 @@ static int lock_stop(Act *a)
 {
         if (pin_load(&a->cmd.pin, a->vg, NULL) > 0)
                 (void) search_recall(&a->cmd); /* else by its name: stopping locks changes no disk */
-        return lvm_cmd(&a->cmd, "stop the locks of the volume group", a->err, "vgchange --lock-stop %s", a->vg);
+        return lvm_cmd(&a->cmd, ACTION_MSG(TO_STOP_LOCKS_VG, "stop the locks of the volume group"), a->err,
+                       "vgchange --lock-stop %s", a->vg);
 }
 
 static int vg_convert(Act *a)
@@ -332,7 +347,8 @@ static int vg_convert(Act *a)
                 r = locks_convert_vg(a->host, &a->cmd, a->vg, v.lock_type, locking(a), a->err);
         if (r < 0 || !storaged_config_get_bool(a->args, "shared"))
                 return r;
-        return lvm_cmd(&a->cmd, "convert the volume group", a->err, "vgchange -y --addtag " SHARED_TAG " %s", a->vg);
+        return lvm_cmd(&a->cmd, ACTION_MSG(TO_CONVERT_VG, "convert the volume group"), a->err,
+                       "vgchange -y --addtag " SHARED_TAG " %s", a->vg);
 }
 
 static int add_active(void *userdata, const char *lv, const DmDevice *d)
@@ -384,7 +400,7 @@ static bool has_shared_tag(Act *a)
 {
         AUTO_JSON *report = NULL;
 
-        (void) lvm_cmd_report(&a->cmd, "read its volume group", &report, NULL,
+        (void) lvm_cmd_report(&a->cmd, ACTION_MSG(TO_READ_VG, "read its volume group"), &report, NULL,
                               "vgs --reportformat json -o vg_name -S vg_tags={" SHARED_TAG "} %s", a->vg);
         return json_count_rows(json_get(json_get_row(json_get(report, "report"), 0), "vg")) > 0;
 }
@@ -410,7 +426,7 @@ static int sharing(Act *a)
                         json_object_object_add(a->answer, "host-problem",
                                                json_object_new_string("LVM's configuration lacks use_lvmlockd = 1"));
                 if (reach_describe(a->vg, &v, a->answer) < 0)
-                        r = error_set(a->err, -ENOMEM, "out of memory");
+                        r = error_set(a->err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         vg_deinit(&v);
         return r;
@@ -428,7 +444,7 @@ static int check_discard(Act *a)
         for (const VgPv *pv = v.pvs; r == 0 && pv < v.pvs + v.n_pvs; pv++)
                 if (!pv->is_missing && !discard_is_supported(pv->device))
                         r = json_add_string(a->answer, "unable", pv->device);
-        return r < 0 ? error_set(a->err, r, "out of memory") : 0;
+        return r < 0 ? error_set(a->err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static int host_setup(Act *a)
@@ -490,7 +506,7 @@ static int identify_volume(Act *a)
                 return r;
         a->answer = json_object_new_object();
         r = json_add_uint(a->answer, "inode", hash_uuid(lv ? lv->uuid : ""));
-        return r < 0 ? error_set(a->err, r, "out of memory") : 0;
+        return r < 0 ? error_set(a->err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static int follow_group(Act *a)
@@ -510,7 +526,7 @@ static int open_group(Act *a, Lvm *ret)
                        .cmd = { .what = a->vg, .group = a->vg, .pin.host = a->host } };
         a->answer = json_object_new_array();
         if (!ret->vg || !a->answer)
-                return error_set(a->err, -ENOMEM, "out of memory");
+                return error_set(a->err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return vg_refresh(&ret->state, &ret->cmd, a->vg, a->err);
 }
 
@@ -681,7 +697,7 @@ static void on_cut_off(void *userdata, const char *lv, const struct storaged_err
 static int dlm_awaited(Act *a)
 {
         a->answer = dlm_list_awaited(a->host);
-        return a->answer ? 0 : error_set(a->err, -ENOMEM, "out of memory");
+        return a->answer ? 0 : error_set(a->err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 static int dlm_unused(Act *a)

@@ -67,8 +67,9 @@ int lvm_check_base(Lvm *l, const char *base, struct storaged_error *err)
 
         if (!wanted)
                 return error_set_param(err, -EINVAL, "base",
-                                       "storage \"%s\": base '%.80s' is not a LUN: use STORAGE:WWID, with a storage of "
-                                       "type multipath or iscsi",
+                                       "storage \"%s\": " MSG(BASE_NOT_LUN,
+                                                              "base '%.80s' is not a LUN: use STORAGE:WWID, with a "
+                                                              "storage of type multipath or iscsi"),
                                        l->storage, base);
         for (size_t i = 0; i < l->state.n_pvs; i++) {
                 const char *wwid = l->state.pvs[i].lun;
@@ -80,7 +81,10 @@ int lvm_check_base(Lvm *l, const char *base, struct storaged_error *err)
                         n += (size_t) snprintf(found + n, sizeof(found) - n, "%s%s", i ? ", " : "",
                                                is_lun ? wwid : l->state.pvs[i].device);
         }
-        return error_set_param(err, -EINVAL, "base",
-                               "storage \"%s\": volume group \"%s\" is on %s, not on LUN %s, as the property base says",
-                               l->storage, l->vg, found[0] ? found : "a device that is missing on this node", wanted);
+        return error_set_param(
+                err, -EINVAL, "base",
+                "storage \"%s\": " MSG(VG_NOT_LUN_PROPERTY_BASE_SAYS,
+                                       "volume group \"%s\" is on %s, not on LUN %s, as the property base says"),
+                l->storage, l->vg, found[0] ? found : MSG(DEVICE_MISSING_NODE, "a device that is missing on this node"),
+                wanted);
 }

@@ -81,7 +81,8 @@ int lvm_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn
                  struct storaged_error *err)
 {
         if (!is_writable || !str_eq(vol->format, "qcow2"))
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" must be opened by its path", vol->name);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(VOLUME_MUST_OPENED_PATH, "volume \"%s\" must be opened by its path"), vol->name);
         return free_space_write(self, vol->name, fn, userdata, err);
 }
 

@@ -220,12 +220,14 @@ static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
          * If the LV is also active on another node, the daemon refreshes it there, because LVM's own remote refresh
          * does not work.
          */
-        r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y %s -L %" PRIu64 "b %s/%s",
-                    g->is_shared && vg_is_shared(&l->state) ? "--lockopt shupdate,norefresh" : "", bytes, l->vg,
-                    g->name);
+        r = lvm_cmd(
+                &l->cmd, ACTION_MSG(TO_EXTEND_VOLUME, "extend a volume"), err, "lvextend -y %s -L %" PRIu64 "b %s/%s",
+                g->is_shared && vg_is_shared(&l->state) ? "--lockopt shupdate,norefresh" : "", bytes, l->vg, g->name);
         vg_forget(&l->state);
         if (r < 0 && strstr(err->text, "incompatible mode"))
-                return error_set(err, -EUSERS, "volume %s:%s can't grow while its lock is shared", l->storage, g->name);
+                return error_set(err, -EUSERS,
+                                 MSG(CANNOT_GROW_WHILE_LOCK_SHARED, "volume %s:%s can't grow while its lock is shared"),
+                                 l->storage, g->name);
         if (r < 0)
                 return r;
         return lvm_fault(l, "thin.extended", err);
@@ -291,7 +293,7 @@ static int extend_early(const Growth *g, const VgLv *lv, uint64_t bytes, struct 
         const uint64_t usable = (l->state.free - MIN(l->state.free, thin_reserve(l))) / 2;
 
         if (usable < MIN(bytes - lv->bytes, l->thin_step))
-                return error_set(err, -ENOSPC, "volume group \"%s\" is full", l->vg);
+                return error_set(err, -ENOSPC, MSG(VG_FULL, "volume group \"%s\" is full"), l->vg);
         return extend(g, lvm_round_up(l, MIN(bytes, lv->bytes + usable)), err);
 }
 
@@ -305,12 +307,15 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
         if (r < 0 || (lv && !thin_is(lv)))
                 return r;
         if (!find_thin(l, g->name, &g->device))
-                return error_set(err, -ESTALE, "the device of volume %s:%s on node %s is cut off or outdated",
-                                 l->storage, g->name, l->host->node);
+                return error_set(
+                        err, -ESTALE,
+                        MSG(DEVICE_VOLUME_NODE_CUT_OFF, "the device of volume %s:%s on node %s is cut off or outdated"),
+                        l->storage, g->name, l->host->node);
         bytes = get_new_size(g, lv);
         if (is_behind(lv, &g->device)) {
                 if (g->is_unlocked)
-                        return error_set(err, -EUSERS, "volume %s:%s may be migrating", l->storage, g->name);
+                        return error_set(err, -EUSERS, MSG(VOLUME_MAY_MIGRATING, "volume %s:%s may be migrating"),
+                                         l->storage, g->name);
                 TRY(lvm_fault(l, "thin.refresh", err));
                 TRY(lvm_refresh_unless_stray(l, g->name, &g->device, err));
                 if (g->is_for_guest)
@@ -325,12 +330,12 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
         if (g->is_early)
                 return extend_early(g, lv, bytes, err);
         if (l->state.free == 0)
-                return error_set(err, -ENOSPC, "volume group \"%s\" is full", l->vg);
+                return error_set(err, -ENOSPC, MSG(VG_FULL, "volume group \"%s\" is full"), l->vg);
         usable = g->is_for_merge ? l->state.free : thin_free_for_guests(l);
         if (usable == 0)
                 return error_set(err, -ENOSPC,
-                                 "volume group \"%s\" is full: its last %" PRIu64
-                                 " MiB are kept for removing snapshots",
+                                 MSG(VG_FULL_LAST_MIB_KEPT_REMOVING, "volume group \"%s\" is full: its last %" PRIu64
+                                                                     " MiB are kept for removing snapshots"),
                                  l->vg, l->state.free >> 20);
         return extend(g, lv->bytes + lvm_round_up(l, share_for_guest(bytes - lv->bytes, usable, l->thin_step / 4)),
                       err);
@@ -416,8 +421,9 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
         TRY(dm_lookup(l->vg, g.name, &g.device, err));
         before = g.device.bytes;
         if (!g.device.exists || (uuid && !str_eq(uuid, g.device.uuid)))
-                return error_set(err, -ESTALE, "volume %s:%s is no longer active on node %s", l->storage, g.name,
-                                 l->host->node);
+                return error_set(err, -ESTALE,
+                                 MSG(VOLUME_NO_LONGER_ACTIVE_NODE, "volume %s:%s is no longer active on node %s"),
+                                 l->storage, g.name, l->host->node);
         TRY(extend_volume(&g, err));
         TRY(dm_lookup(l->vg, g.name, &g.device, err));
         if (g.device.bytes > before)

@@ -65,7 +65,7 @@ static int host_pvs_read(HostPvs *ret, struct storaged_error *err)
 {
         LvmCmd cmd = { .what = "the host's LVM", .is_hosts = true };
         json_object *rows;
-        int r = lvm_cmd_report(&cmd, "list physical volumes", &ret->report, err,
+        int r = lvm_cmd_report(&cmd, ACTION_MSG(TO_LIST_PHYSICAL_VOLUMES, "list physical volumes"), &ret->report, err,
                                "pvs -a --reportformat json -o pv_name,pv_uuid,vg_name,vg_lock_type,vg_uuid "
                                "--config 'devices { hints=\"none\" }'");
 
@@ -76,7 +76,7 @@ static int host_pvs_read(HostPvs *ret, struct storaged_error *err)
                                       "pv");
         ret->pvs = calloc((rows ? json_object_array_length(rows) : 0) + 1, sizeof(*ret->pvs));
         if (!ret->pvs)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; rows && i < json_object_array_length(rows); i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
 
@@ -186,8 +186,11 @@ static void add_text(json_object *o, const char *key, const char *value)
 static int list_device(const char *device, bool is_added, struct storaged_error *err)
 {
         LvmCmd cmd = { .what = "the host's LVM", .is_hosts = true };
-        int r = lvm_cmd(&cmd, is_added ? "add a device to the list" : "remove a device from the list", err,
-                        "lvmdevices -y --devicesfile system.devices %s %s", is_added ? "--adddev" : "--deldev", device);
+        int r = lvm_cmd(&cmd,
+                        is_added ? ACTION_MSG(TO_ADD_DEVICE_LIST, "add a device to the list")
+                                 : ACTION_MSG(TO_REMOVE_DEVICE_LIST, "remove a device from the list"),
+                        err, "lvmdevices -y --devicesfile system.devices %s %s", is_added ? "--adddev" : "--deldev",
+                        device);
 
         lvm_cmd_deinit(&cmd);
         return r;
@@ -331,9 +334,11 @@ static size_t check_seen(const HostPvs *all, json_object *rows)
                         continue;
                 n++;
                 row(rows, "error", "LVM_SEES_GUEST", pv->vg[0] ? pv->vg : pv->device,
-                    "set scan_lvs = 0 in /etc/lvm/lvm.conf, or a filter that keeps guests' disks out",
-                    "LVM on this node sees volume group \"%s\" on %s, which is a guest's disk: it may activate the "
-                    "group at boot, write to it, or confuse it with a group of its own",
+                    MSG(SET_SCAN_LVS_ETC_LVM_CONF_FILTER,
+                        "set scan_lvs = 0 in /etc/lvm/lvm.conf, or a filter that keeps guests' disks out"),
+                    MSG(LVM_NODE_SEES_VG,
+                        "LVM on this node sees volume group \"%s\" on %s, which is a guest's disk: it may activate the "
+                        "group at boot, write to it, or confuse it with a group of its own"),
                     pv->vg, pv->device);
         }
         return n;
@@ -342,7 +347,9 @@ static size_t check_seen(const HostPvs *all, json_object *rows)
 static void add_stopped(void *userdata, const char *lockspace, const char *why)
 {
         row(userdata, "error", "DLM_STOPPED", lockspace, DLM_ACTION,
-            "DLM lockspace %s %s: until then all LVM commands on its volume group hang", lockspace, why);
+            MSG(DLM_LOCKSPACE_UNTIL_ALL_LVM,
+                "DLM lockspace %s %s: until then all LVM commands on its volume group hang"),
+            lockspace, why);
 }
 
 static void check_lock_daemons(const struct storaged_host *host, json_object *rows)
@@ -353,15 +360,19 @@ static void check_lock_daemons(const struct storaged_host *host, json_object *ro
                 const char *id = json_object_get_string(json_object_array_get_idx(ids, i));
 
                 row(rows, "error", "DLM_FENCE_PENDING", id,
-                    "run `pvesm fence NODE`; if DLM still waits, power that node off, then run `dlm_tool fence_ack ID`",
-                    "DLM waits until the node with id %s is fenced: until then no lockspace can be joined or left", id);
+                    MSG(RUN_FENCE_NODE, "run `pvesm fence NODE`; if DLM still waits, power that node off, then run "
+                                        "`dlm_tool fence_ack ID`"),
+                    MSG(DLM_WAITS_UNTIL_NODE_ID_FENCED,
+                        "DLM waits until the node with id %s is fenced: until then no lockspace can be joined or left"),
+                    id);
         }
         json_object_put(ids);
         if (sanlock_lacks_watchdog(host))
                 row(rows, "warning", "SANLOCK_NO_WATCHDOG", NULL,
-                    "enable wdmd, remove -w 0 from sanlock's options, and reboot the node when it has no guests",
-                    "sanlock runs without a watchdog: if this node hangs, it may still write after another one has "
-                    "taken over its leases");
+                    MSG(ENABLE_WDMD_REMOVE_W_SANLOCK,
+                        "enable wdmd, remove -w 0 from sanlock's options, and reboot the node when it has no guests"),
+                    MSG(SANLOCK_RUNS_WITHOUT_WATCHDOG, "sanlock runs without a watchdog: if this node hangs, it may "
+                                                       "still write after another one has taken over its leases"));
 }
 
 static int act_doctor(const struct storaged_host *host, json_object *rows, struct storaged_error *err)
@@ -376,10 +387,12 @@ static int act_doctor(const struct storaged_host *host, json_object *rows, struc
                 return 0; /* LVM would hang, too */
         host_lvm_read(host, &h);
         if (h.error[0])
-                row(rows, "warning", "LVM_CONFIG", NULL, "fix the file", "%s", h.error);
+                row(rows, "warning", "LVM_CONFIG", NULL, MSG(FIX_FILE, "fix the file"), "%s", h.error);
         if (h.scans_lvs) {
-                row(rows, "warning", "LVM_SCANS_VOLUMES", NULL, "set scan_lvs = 0 in /etc/lvm/lvm.conf",
-                    "LVM on this node scans logical volumes, including guests' disks");
+                row(rows, "warning", "LVM_SCANS_VOLUMES", NULL,
+                    MSG(SET_SCAN_LVS_ETC_LVM_CONF, "set scan_lvs = 0 in /etc/lvm/lvm.conf"),
+                    MSG(LVM_NODE_SCANS_LOGICAL_VOLUMES,
+                        "LVM on this node scans logical volumes, including guests' disks"));
                 n_bad++;
         }
         if (!host->root[0]) /* with --root, ignore the machine's own LVM */
@@ -388,21 +401,24 @@ static int act_doctor(const struct storaged_host *host, json_object *rows, struc
                 return r;
         n_bad += check_seen(&all, rows);
         if (all.n > 0 && !has_rules(host))
-                row(rows, "warning", "LVM_UDEV_RULES", NULL, "reinstall the package storaged, which has the udev rules",
-                    "udev scans guests' disks, because 57-storaged-dm.rules is missing");
+                row(rows, "warning", "LVM_UDEV_RULES", NULL,
+                    MSG(REINSTALL_PACKAGE_STORAGED, "reinstall the package storaged, which has the udev rules"),
+                    MSG(UDEV_SCANS_GUESTS_DISKS, "udev scans guests' disks, because 57-storaged-dm.rules is missing"));
         if (n_bad > 0)
                 return 0;
         if (h.has_filter || h.has_devices_file)
                 row(rows, "ok", "LVM_GUARD", NULL, NULL, "LVM on this node only uses %s%s",
                     h.has_devices_file ? "the devices in its devices file" : "the devices that its filter accepts",
-                    h.is_ours            ? " (set up by storaged)"
-                    : h.has_devices_file ? " (set up by an administrator)"
+                    h.is_ours            ? MSG(SET_UP_STORAGED, " (set up by storaged)")
+                    : h.has_devices_file ? MSG(SET_UP_ADMINISTRATOR, " (set up by an administrator)")
                                          : "");
         else
                 row(rows, "info", "LVM_GUARD", NULL,
-                    "run `pvesm vg guard` to limit it to the disks of its own volume groups",
-                    "LVM on this node scans every disk: if a guest uses a whole LUN as a physical volume, this node "
-                    "would activate the guest's volume group at boot");
+                    MSG(RUN_VG_GUARD_LIMIT_DISKS_OWN,
+                        "run `pvesm vg guard` to limit it to the disks of its own volume groups"),
+                    MSG(LVM_NODE_SCANS_EVERY_DISK,
+                        "LVM on this node scans every disk: if a guest uses a whole LUN as a physical volume, this "
+                        "node would activate the guest's volume group at boot"));
         return 0;
 }
 

@@ -19,6 +19,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "common-lvm/dm.h"
 #include "base/str.h"
 #include "common/text.h"
@@ -108,7 +109,8 @@ static void read_conf(const struct storaged_host *host, const char *name, HostLv
         int r = read_text(host, name, &text);
 
         if (r < 0)
-                (void) snprintf(h->error, sizeof(h->error), "%s can't be read: %s", name, strerror(-r));
+                (void) snprintf(h->error, sizeof(h->error), MSG(CANNOT_BE_READ, "%s can't be read: %s"), name,
+                                strerror(-r));
         if (!text)
                 return;
         begin = find_block(text, &end);
@@ -121,7 +123,8 @@ static void read_conf(const struct storaged_host *host, const char *name, HostLv
         r = str_printf(&whole, "%s\nstoraged_was_here = 1\n", text);
         tree = r == 0 ? dm_config_from_string(whole) : NULL;
         if (!tree) {
-                (void) snprintf(h->error, sizeof(h->error), "%s doesn't have the format of lvm.conf(5)", name);
+                (void) snprintf(h->error, sizeof(h->error),
+                                MSG(NOT_FORMAT_LVM_CONF, "%s doesn't have the format of lvm.conf(5)"), name);
                 return;
         }
         if (dm_config_tree_find_node(tree, "devices/use_devicesfile")) {
@@ -180,7 +183,7 @@ void host_lvm_read(const struct storaged_host *host, HostLvm *ret)
 
 static int cannot_write(const struct storaged_host *host, const char *name, int r, struct storaged_error *err)
 {
-        return error_set(err, r, "node %s: cannot write %s: %s", host->node, name, strerror(-r));
+        return error_set(err, r, "node %s: " MSG(CANT_WRITE, "cannot write %s: %s"), host->node, name, strerror(-r));
 }
 
 int host_lvm_begin_list(const struct storaged_host *host, struct storaged_error *err)
@@ -208,13 +211,14 @@ static int append_local(const struct storaged_host *host, const char *lines, boo
         int r = read_text(host, LOCAL, &text);
 
         if (r < 0)
-                return error_set(err, r, "node %s: cannot read " LOCAL ": %s", host->node, strerror(-r));
+                return error_set(err, r, "node %s: " MSG(CANT_READ, "cannot read " LOCAL ": %s"), host->node,
+                                 strerror(-r));
         if (is_block && find_block(text, &end))
                 return 0;
         r = str_printf(&next, "%s%s%s", text ? text : "", text && *text && text[strlen(text) - 1] != '\n' ? "\n" : "",
                        lines);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         r = write_text(host, LOCAL, next);
         return r < 0 ? cannot_write(host, LOCAL, r, err) : 0;
 }
@@ -231,11 +235,13 @@ int host_lvm_use_lockd(const struct storaged_host *host, struct storaged_error *
 
         host_lvm_read(host, &h);
         if (h.error[0])
-                return error_set(err, -EPROTO, "node %s: %s", host->node, h.error);
+                return error_set(err, -EPROTO, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), host->node, h.error);
         if (h.uses_lockd)
                 return 0;
         if (h.pins_lockd)
-                return error_set(err, -EEXIST, "node %s: " LOCAL " sets use_lvmlockd = 0; remove that line",
+                return error_set(err, -EEXIST,
+                                 "node %s: " MSG(SETS_USE_LVMLOCKD_REMOVE_LINE,
+                                                 LOCAL " sets use_lvmlockd = 0; remove that line"),
                                  host->node);
         path_of(host, "/etc/lvm", path);
         (void) mkdir(path, 0755); /* usually exists; if this fails, the next step reports it */
@@ -250,7 +256,8 @@ int host_lvm_release(const struct storaged_host *host, struct storaged_error *er
         int r = read_text(host, LOCAL, &text);
 
         if (r < 0)
-                return error_set(err, r, "node %s: cannot read " LOCAL ": %s", host->node, strerror(-r));
+                return error_set(err, r, "node %s: " MSG(CANT_READ, "cannot read " LOCAL ": %s"), host->node,
+                                 strerror(-r));
         begin = find_block(text, &end);
         if (begin) {
                 memmove(begin, end, strlen(end) + 1);

@@ -67,8 +67,8 @@ int leftovers_adopt(Lvm *l, const char *node, struct storaged_error *err)
                 else
                         unfinished_tag_as_left(l, own);
                 TRY(lvm_before(l, "adopt.before", err));
-                TRY(lvm_cmd(&l->cmd, "tag a volume", err, "lvchange -y --deltag %s --addtag %s %s/%s", left.tag, own,
-                            l->vg, lv->name));
+                TRY(lvm_cmd(&l->cmd, ACTION_MSG(TO_TAG_VOLUME, "tag a volume"), err,
+                            "lvchange -y --deltag %s --addtag %s %s/%s", left.tag, own, l->vg, lv->name));
         }
         return 0;
 }
@@ -76,14 +76,13 @@ int leftovers_adopt(Lvm *l, const char *node, struct storaged_error *err)
 int leftovers_find(Lvm *l, storaged_finding_fn fn, void *userdata)
 {
         char summary[640];
-        const struct storaged_finding f = {
-                .size = sizeof(f),
-                .code = "VOLUME_UNFINISHED",
-                .severity = "info",
-                .summary = summary,
-                .action = "that node finishes it by itself; if it is lost for good, remove it from the cluster, and "
-                          "another node does"
-        };
+        const struct storaged_finding f = { .size = sizeof(f),
+                                            .code = "VOLUME_UNFINISHED",
+                                            .severity = "info",
+                                            .summary = summary,
+                                            .action = MSG(NODE_FINISHES_ITSELF,
+                                                          "that node finishes it by itself; if it is lost for good, "
+                                                          "remove it from the cluster, and another node does") };
         Leftover left;
         int r = 0;
 
@@ -91,8 +90,9 @@ int leftovers_find(Lvm *l, storaged_finding_fn fn, void *userdata)
                 if (!describe(l, lv, &left))
                         continue;
                 (void) snprintf(summary, sizeof(summary),
-                                "%s takes %llu MiB and is not listed, because node '%s' has not finished creating or "
-                                "removing it",
+                                MSG(TAKES_MIB_NOT_LISTED_BECAUSE_NODE,
+                                    "%s takes %llu MiB and is not listed, because node '%s' "
+                                    "has not finished creating or removing it"),
                                 lv->name, (unsigned long long) (lv->bytes >> 20), left.node);
                 r = fn(userdata, &f);
         }

@@ -61,14 +61,14 @@ int places_read(Lvm *l, bool only_first, Places *ret, struct storaged_error *err
         json_object *rows, *row;
         Places p = { 0 };
 
-        TRY(lvm_cmd_report(&l->cmd, "find its volumes on the LUNs", &report, err,
+        TRY(lvm_cmd_report(&l->cmd, ACTION_MSG(TO_FIND_VOLUMES_LUNS, "find its volumes on the LUNs"), &report, err,
                            "lvs --lockopt skipvg --reportformat json --units b --nosuffix "
                            "-o lv_name,segtype,seg_start,seg_size,seg_pe_ranges %s %s",
                            only_first ? "-S seg_start=0" : "", l->vg));
         rows = json_get(json_get_row(json_get(report, "report"), 0), "lv");
         p.items = calloc(json_count_rows(rows) + 1, sizeof(*p.items));
         if (!p.items)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; (row = json_get_row(rows, i)); i++)
                 p.n += read_place(&l->state, row, &p.items[p.n]);
         qsort(p.items, p.n, sizeof(*p.items), compare_places);

@@ -76,12 +76,16 @@ static int lvm_check_config(const struct storaged_host *host, const struct stora
 
         (void) host;
         if (on_remove && on_remove_parse(on_remove, &options) < 0)
-                return error_set_param(err, -EINVAL, ON_REMOVE_PROPERTY,
-                                       "invalid on-volume-remove '%s': use discard=1 or discard=0", on_remove);
+                return error_set_param(
+                        err, -EINVAL, ON_REMOVE_PROPERTY,
+                        MSG(INVALID_VOLUME_REMOVE, "invalid on-volume-remove '%s': use discard=1 or discard=0"),
+                        on_remove);
         if (rate && parse_rate(rate, &bps) < 0)
-                return error_set_param(err, -EINVAL, "saferemove_throughput",
-                                       "invalid saferemove_throughput '%s': use bytes per second, such as 10M or 1.5G",
-                                       rate);
+                return error_set_param(
+                        err, -EINVAL, "saferemove_throughput",
+                        MSG(INVALID_SAFEREMOVE_THROUGHPUT_USE,
+                            "invalid saferemove_throughput '%s': use bytes per second, such as 10M or 1.5G"),
+                        rate);
         return 0;
 }
 
@@ -98,7 +102,7 @@ static int lvm_start(const struct storaged_host *host, const struct storaged_con
         int r;
 
         if (!l)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         l->is_tagged_only = storaged_config_get_bool(config, "tagged_only");
         l->has_chain = storaged_config_get_bool(config, "snapshot-as-volume-chain");
         l->is_thin = storaged_config_get_bool(config, "thin");
@@ -111,7 +115,8 @@ static int lvm_start(const struct storaged_host *host, const struct storaged_con
                 (void) parse_rate(rate, &l->saferemove_bps); /* an invalid one sets no limit */
         l->saferemove_step = (step ? strtoull(step, NULL, 10) : STEP_DEFAULT_MIB) * MIB;
         l->base = base ? strdup(base) : NULL;
-        r = base && !l->base ? error_set(err, -ENOMEM, "out of memory") : lvm_start_common(host, config, l, err);
+        r = base && !l->base ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
+                             : lvm_start_common(host, config, l, err);
         if (r < 0) {
                 lvm_stop_common(l);
                 free(l);
@@ -206,7 +211,9 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
                 ret->space = space_of_group(l);
         if (l->state.n_missing > 0)
                 (void) snprintf(ret->reason, sizeof(ret->reason),
-                                "%llu of %zu devices of volume group %s are missing on this node",
+                                PUBLIC_MSG(VG_PARTIAL,
+                                           "%llu of %zu devices of volume group %s are missing on this node", count,
+                                           total, vg),
                                 (unsigned long long) l->state.n_missing, l->state.n_pvs, l->vg);
         else
                 lost_tell(l, ret->reason, sizeof(ret->reason));
@@ -249,10 +256,10 @@ static int find_unshared(const Lvm *l, storaged_finding_fn fn, void *userdata)
         if (l->is_shared || !vg_is_shared(&l->state))
                 return 0;
         (void) snprintf(summary, sizeof(summary),
-                        "volume group %s has %s locks, but the storage is not shared: each node has its own leases, "
-                        "and a migration would copy a disk into the same group",
+                        MSG(VG_HAS_LOCKS, "volume group %s has %s locks, but the storage is not shared: each node has "
+                                          "its own leases, and a migration would copy a disk into the same group"),
                         l->vg, l->state.lock_type);
-        (void) snprintf(action, sizeof(action), "run `pvesm set %s --shared 1`", l->storage);
+        (void) snprintf(action, sizeof(action), MSG(RUN_SET_SHARED, "run `pvesm set %s --shared 1`"), l->storage);
         return fn(userdata, &f);
 }
 
@@ -309,14 +316,14 @@ static int find_pvmove(const Lvm *l, storaged_finding_fn fn, void *userdata)
         list = strlist_join(&names, ", ");
         if (!list)
                 return -ENOMEM;
-        summary = xasprintf(
-                "until pvmove ends, or you run `pvmove --abort`, the guests of these volumes can't fail over, "
-                "or start after a crash of its node: %s",
-                list);
-        return warn(
-                "VG_PVMOVE", summary,
-                "wait for the end of the move; if its node has rebooted or is off, run `pvmove --abort` on one node",
-                fn, userdata);
+        summary = xasprintf(MSG(UNTIL_PVMOVE_ENDS_RUN_ABORT_GUESTS,
+                                "until pvmove ends, or you run `pvmove --abort`, the guests of these volumes can't "
+                                "fail over, or start after a crash of its node: %s"),
+                            list);
+        return warn("VG_PVMOVE", summary,
+                    MSG(WAIT_END_MOVE, "wait for the end of the move; if its node has rebooted or is off, run `pvmove "
+                                       "--abort` on one node"),
+                    fn, userdata);
 }
 
 /* A shared storage needs no remark: leases guard its volumes, and the daemon checks that the guests take them. */
@@ -329,11 +336,15 @@ static int tell_of_leases(const Lvm *l, storaged_finding_fn fn, void *userdata)
 
         if (l->is_shared)
                 return 0;
-        (void) snprintf(summary, sizeof(summary),
-                        "volume group %s has no lock manager, so LVM lets every node that sees it activate its volumes",
-                        l->vg);
-        (void) snprintf(action, sizeof(action), "if several nodes see the LUN, run `pvesm set %s --shared 1`",
-                        l->storage);
+        (void) snprintf(
+                summary, sizeof(summary),
+                MSG(VG_NO_LOCK_MANAGER,
+                    "volume group %s has no lock manager, so LVM lets every node that sees it activate its volumes"),
+                l->vg);
+        (void) snprintf(
+                action, sizeof(action),
+                MSG(IF_SEVERAL_NODES_SEE_LUN_RUN, "if several nodes see the LUN, run `pvesm set %s --shared 1`"),
+                l->storage);
         return fn(userdata, &f);
 }
 
@@ -345,15 +356,18 @@ static int tell_of_locks(const Lvm *l, storaged_finding_fn fn, void *userdata)
                 .size = sizeof(f), .code = "VG_LOCK_MANAGER", .severity = "info", .summary = summary, .action = action
         };
 
-        (void) snprintf(summary, sizeof(summary),
-                        l->cmd.uses_sanlock ? "volume group %s uses sanlock: if the SAN is away for more than a "
-                                              "minute, its guests can lose their disks until they are restarted"
-                                            : "volume group %s uses DLM: after an outage of the cluster network, nodes "
-                                              "must reboot, and Corosync can't be upgraded while guests run",
-                        l->vg);
+        (void) snprintf(
+                summary, sizeof(summary),
+                l->cmd.uses_sanlock
+                        ? MSG(VG_USES_SANLOCK, "volume group %s uses sanlock: if the SAN is away for more than a "
+                                               "minute, its guests can lose their disks until they are restarted")
+                        : MSG(VG_USES_DLM, "volume group %s uses DLM: after an outage of the cluster network, nodes "
+                                           "must reboot, and Corosync can't be upgraded while guests run"),
+                l->vg);
         (void) snprintf(action, sizeof(action),
-                        "stop its guests and run `pvesm vg convert %s --locking none`, or move their disks to a new "
-                        "group with `pvesm move`",
+                        MSG(STOP_GUESTS_RUN_VG_CONVERT_LOCKING,
+                            "stop its guests and run `pvesm vg convert %s --locking none`, "
+                            "or move their disks to a new group with `pvesm move`"),
                         l->vg);
         return fn(userdata, &f);
 }
@@ -378,11 +392,12 @@ static int end_autoactivation(Lvm *l, struct storaged_error *err)
         int r = 0;
 
         if (!find_autoactivated(l, false))
-                return lvm_cmd(&l->cmd, "turn off autoactivation", err, "vgchange -y --setautoactivation n %s", l->vg);
+                return lvm_cmd(&l->cmd, ACTION_MSG(TO_TURN_OFF_AUTOACTIVATION, "turn off autoactivation"), err,
+                               "vgchange -y --setautoactivation n %s", l->vg);
         for (const VgLv *lv = l->state.lvs; r == 0 && lv < l->state.lvs + l->state.n_lvs; lv++)
                 if (lv->is_autoactivated && lvm_is_for_guests(l, lv))
-                        r = lvm_cmd(&l->cmd, "turn off autoactivation", err, "lvchange -y --setautoactivation n %s/%s",
-                                    l->vg, lv->name);
+                        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_TURN_OFF_AUTOACTIVATION, "turn off autoactivation"), err,
+                                    "lvchange -y --setautoactivation n %s/%s", l->vg, lv->name);
         return r;
 }
 
@@ -413,34 +428,40 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                 r = leftovers_find(l, fn, userdata);
         if (r == 0 && activates_too_much(l)) {
                 (void) snprintf(summary, sizeof(summary),
-                                "every node that sees volume group %s activates it and its volumes at boot, and then "
-                                "scans the guests' disks",
+                                MSG(EVERY_NODE_SEES_VG_ACTIVATES,
+                                    "every node that sees volume group %s activates it and its "
+                                    "volumes at boot, and then scans the guests' disks"),
                                 l->vg);
                 f.code = AUTOACTIVATION;
                 f.severity = "warning";
-                f.action = "`pvesm repair` turns this off; storaged activates volumes where their guests run";
+                f.action =
+                        PUBLIC_MSG(DO_END_AUTOACTIVATION,
+                                   "`pvesm repair` turns this off; storaged activates volumes where their guests run");
                 f.is_repairable = true;
                 r = fn(userdata, &f);
                 f.is_repairable = false;
         }
         if (r == 0 && l->state.mda_size > 0 && l->state.mda_free < l->state.mda_size / PERCENT_LEFT) {
                 (void) snprintf(summary, sizeof(summary),
-                                "the metadata area of volume group %s is nearly full: %llu of %llu KiB free", l->vg,
-                                (unsigned long long) (l->state.mda_free >> 10),
+                                MSG(METADATA_AREA_VG_NEARLY_FULL,
+                                    "the metadata area of volume group %s is nearly full: %llu of %llu KiB free"),
+                                l->vg, (unsigned long long) (l->state.mda_free >> 10),
                                 (unsigned long long) (l->state.mda_size >> 10));
                 f.code = "VG_METADATA_FULL";
                 f.severity = "warning";
-                f.action = "remove volumes; create new volume groups with `pvesm vg add`, which reserves more "
-                           "space for metadata";
+                f.action = PUBLIC_MSG(DO_FREE_METADATA, "remove volumes; create new volume groups with `pvesm vg add`, "
+                                                        "which reserves more space for metadata");
                 r = fn(userdata, &f);
         }
         if (r == 0 && l->state.n_missing > 0) {
                 (void) snprintf(summary, sizeof(summary),
-                                "%llu of %zu devices of volume group %s are missing on this node",
+                                PUBLIC_MSG(VG_PARTIAL,
+                                           "%llu of %zu devices of volume group %s are missing on this node", count,
+                                           total, vg),
                                 (unsigned long long) l->state.n_missing, l->state.n_pvs, l->vg);
                 f.code = "VG_PARTIAL";
                 f.severity = "error";
-                f.action = "check its LUNs with `pvesm lun list`";
+                f.action = PUBLIC_MSG(DO_SHOW_LUNS, "check its LUNs with `pvesm lun list`");
                 r = fn(userdata, &f);
         }
         return r;
@@ -458,7 +479,8 @@ static int lvm_repair(void *self, const char *code, bool dry_run, storaged_findi
         int r;
 
         if (code && strcmp(code, AUTOACTIVATION) != 0)
-                return error_set_param(err, -EOPNOTSUPP, "code", "type lvm has no repair for '%.64s'", code);
+                return error_set_param(err, -EOPNOTSUPP, "code",
+                                       MSG(TYPE_LVM_NO_REPAIR, "type lvm has no repair for '%.64s'"), code);
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r < 0 || !activates_too_much(l))
                 return r;
@@ -545,7 +567,7 @@ static const struct storaged_traits traits = {
                  STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ACTIVATION_LOCKS | STORAGED_TRAIT_LOOSE_FILES,
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
-        .revoke_remedy = "unmap the LUNs from that node on the array",
+        .revoke_remedy = MSG(UNMAP_LUNS_NODE_ARRAY, "unmap the LUNs from that node on the array"),
 };
 
 static struct storaged_plugin lvm_plugin = {

@@ -71,7 +71,8 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         fd = open(path, O_WRONLY | O_EXCL | O_CLOEXEC);
         if (fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0)
-                return error_set(err, -errno, "storage \"%s\": cannot open %s: %m", l->storage, path);
+                return error_set(err, -errno, "storage \"%s\": " MSG(CANT_OPEN, "cannot open %s: %m"), l->storage,
+                                 path);
         discard_init(&discard, fd, 0, bytes);
         (void) clock_gettime(CLOCK_MONOTONIC, &begin);
         while (at < bytes) {
@@ -79,8 +80,10 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
                 int r = zeroes ? zero_range(fd, at, n, &is_punched) : 0;
 
                 if (r < 0)
-                        return error_set(err, r, "storage \"%s\": cannot write zeroes to %s at %llu: %s", l->storage,
-                                         path, (unsigned long long) at, strerror(-r));
+                        return error_set(
+                                err, r,
+                                "storage \"%s\": " MSG(CANNOT_WRITE_ZEROES_AT, "cannot write zeroes to %s at %llu: %s"),
+                                l->storage, path, (unsigned long long) at, strerror(-r));
                 r = discards ? discard_up_to(&discard, at + n) : 0;
                 if (r < 0)
                         return error_set(err, r, "storage \"%s\": cannot discard %s: %s", l->storage, path,
@@ -88,18 +91,20 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
                 at += n;
                 *done += n;
                 if (l->host->progress(l->host->handle, *done, total) != 0)
-                        return error_set(
-                                err, -ECANCELED,
-                                "storage \"%s\": wiping %s was cancelled; the next removal on this node finishes it",
-                                l->storage, name);
+                        return error_set(err, -ECANCELED,
+                                         "storage \"%s\": " MSG(
+                                                 WIPING_CANCELLED_NEXT_REMOVAL_NODE,
+                                                 "wiping %s was cancelled; the next removal on this node finishes it"),
+                                         l->storage, name);
                 keep_pace(l, &begin, at);
         }
         if (!discard.is_supported)
                 l->host->log(l->host->handle, STORAGED_LOG_WARNING,
                              "storage \"%s\": %s was not discarded, because its LUN does not support that", l->storage,
                              path);
-        return fsync(fd) < 0 ? error_set(err, -errno, "storage \"%s\": cannot write zeroes to %s: %s", l->storage, path,
-                                         strerror(errno))
+        return fsync(fd) < 0 ? error_set(err, -errno,
+                                         "storage \"%s\": " MSG(CANNOT_WRITE_ZEROES, "cannot write zeroes to %s: %s"),
+                                         l->storage, path, strerror(errno))
                              : 0;
 }
 
@@ -127,8 +132,8 @@ int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_er
         }
         if (r == 0 && fsync(fd) < 0)
                 r = -errno;
-        return r < 0 ? error_set(err, r, "storage \"%s\": cannot clear the end of %s: %s", l->storage, path,
-                                 strerror(-r))
+        return r < 0 ? error_set(err, r, "storage \"%s\": " MSG(CANNOT_CLEAR_END, "cannot clear the end of %s: %s"),
+                                 l->storage, path, strerror(-r))
                      : 0;
 }
 
@@ -141,11 +146,15 @@ static int removed_name(Lvm *l, const char *name, char ret[static LVM_NAME_MAX],
 
                 if (n < 0 || n >= LVM_NAME_MAX)
                         return error_set(err, -ENAMETOOLONG,
-                                         "the name of volume %s:%s is too long to be removed safely", l->storage, name);
+                                         MSG(NAME_VOLUME_TOO_LONG_REMOVED,
+                                             "the name of volume %s:%s is too long to be removed safely"),
+                                         l->storage, name);
                 if (!vg_find(&l->state, ret))
                         return 0;
         }
-        return error_set(err, -EEXIST, "volume group \"%s\" has a thousand volumes %s whose removal is unfinished",
+        return error_set(err, -EEXIST,
+                         MSG(VG_THOUSAND_VOLUMES_REMOVAL,
+                             "volume group \"%s\" has a thousand volumes %s whose removal is unfinished"),
                          l->vg, name);
 }
 
@@ -181,12 +190,14 @@ static int free_safely(Lvm *l, const char *name, struct storaged_error *err)
         strbuf_addf(&options, "--addtag %s %s " DISCARD_ONLY_TAG, tag, l->is_saferemove ? "--deltag" : "--addtag");
         drop_other_tags(vg_find(&l->state, name), tag, &options);
         if (strbuf_error(&options) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         l->cmd.is_removing = true;
-        r = lvm_cmd(&l->cmd, "mark a volume as removed", err, "lvchange -y %s %s/%s", options.data, l->vg, name);
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_MARK_VOLUME_REMOVED, "mark a volume as removed"), err,
+                    "lvchange -y %s %s/%s", options.data, l->vg, name);
         l->cmd.is_removing = false;
         if (r == 0)
-                r = lvm_rename_lv(l, "rename a removed volume", name, removed, err);
+                r = lvm_rename_lv(l, ACTION_MSG(TO_RENAME_REMOVED_VOLUME, "rename a removed volume"), name, removed,
+                                  err);
         vg_forget(&l->state);
         return r == 0 ? lvm_fault(l, "free.renamed", err) : r;
 }
@@ -248,7 +259,7 @@ int lvm_wipe(Lvm *l, json_object **ret, struct storaged_error *err)
                 return r;
         names = calloc(l->state.n_lvs + 1, sizeof(*names));
         if (!names)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < l->state.n_lvs; i++)
                 if (is_removed(l, &l->state.lvs[i])) {
                         (void) snprintf(names[n++], LVM_NAME_MAX, "%s", l->state.lvs[i].name);
@@ -270,7 +281,8 @@ int lvm_reap(Lvm *l, const char *volumes, struct storaged_error *err)
 {
         AUTO(freep) char *copy = strdup(volumes);
         char *at = NULL;
-        int r = copy ? l->host->may_commit(l->host->handle, err) : error_set(err, -ENOMEM, "out of memory");
+        int r = copy ? l->host->may_commit(l->host->handle, err)
+                     : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         for (char *name = copy ? strtok_r(copy, ",", &at) : NULL; name && r == 0; name = strtok_r(NULL, ",", &at)) {
                 const VgLv *lv = NULL;
@@ -323,7 +335,8 @@ static bool is_being_freed(const VgLv *lv)
 static int finish_free(Lvm *l, STORAGED_VOL, struct storaged_error *err)
 {
         AUTO(freep) Snapshots *links = calloc(1, sizeof(*links));
-        int r = links ? vg_refresh(&l->state, &l->cmd, l->vg, err) : error_set(err, -ENOMEM, "out of memory");
+        int r = links ? vg_refresh(&l->state, &l->cmd, l->vg, err)
+                      : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         if (r == 0)
                 (void) lvm_each_snapshot(l, vol, add_link, links);
@@ -343,7 +356,7 @@ int lvm_finish_frees(Lvm *l, struct storaged_error *err)
 
         for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++)
                 if (is_being_freed(lv) && unfinished_is_left(l, lv) && strlist_adds(&names, lv->name) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < names.n; i++) {
                 struct storaged_volname vol = { .size = sizeof(vol) };
                 struct storaged_error why = STORAGED_ERROR_INIT;
@@ -376,7 +389,7 @@ static int begin_free(Lvm *l, STORAGED_VOL, struct storaged_error *err)
                 return r;
         unfinished_tag(l, tag);
         l->cmd.is_removing = true; /* a restore of any later version would continue the removal */
-        r = lvm_cmd(&l->cmd, "begin to remove a volume", err,
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_BEGIN_REMOVE_VOLUME, "begin to remove a volume"), err,
                     "lvchange -y --addtag %s --addtag " UNFINISHED_FREE_TAG " %s/%s", tag, l->vg, vol->name);
         l->cmd.is_removing = false;
         vg_forget(&l->state);

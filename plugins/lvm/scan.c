@@ -14,7 +14,7 @@ int lvm_scan(const struct storaged_host *host, const struct storaged_config *arg
 {
         LvmCmd cmd = { .what = "scan lvm" };
         json_object *report = NULL, *rows;
-        int r = lvm_cmd_report(&cmd, "list volume groups", &report, err,
+        int r = lvm_cmd_report(&cmd, ACTION_MSG(TO_LIST_VGS, "list volume groups"), &report, err,
                                "vgs --reportformat json --units b --nosuffix -o vg_name,vg_size,vg_free,lv_count");
 
         (void) host;

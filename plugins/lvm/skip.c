@@ -22,7 +22,9 @@ static bool is_full_size_disk(const Lvm *l, const VgLv *lv)
 
 static int add_name(json_object *names, const VgLv *lv, struct storaged_error *err)
 {
-        return json_push(names, json_object_new_string(lv->name)) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        return json_push(names, json_object_new_string(lv->name)) < 0
+                       ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
+                       : 0;
 }
 
 int skip_list_lacking(const Lvm *l, json_object *names, struct storaged_error *err)
@@ -118,7 +120,7 @@ int skip_list_host_volumes(Lvm *l, json_object *names, struct storaged_error *er
         int r = fstab_list_sources(l->host->root, &sources);
 
         if (r < 0)
-                return error_set(err, r, "can't read %s: %s", "/etc/fstab", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), "/etc/fstab", strerror(-r));
         r = places_read(l, true, &places, err);
         for (const VgLv *lv = l->state.lvs; r == 0 && lv < l->state.lvs + l->state.n_lvs; lv++) {
                 if (!is_full_size_disk(l, lv))
@@ -128,7 +130,8 @@ int skip_list_host_volumes(Lvm *l, json_object *names, struct storaged_error *er
                 else
                         r = is_content_listed(&places, lv, &sources);
                 if (r < 0)
-                        return error_set(err, r, "node %s: cannot read the content of %s", l->host->node, lv->name);
+                        return error_set(err, r, "node %s: " MSG(CANNOT_READ_CONTENT, "cannot read the content of %s"),
+                                         l->host->node, lv->name);
                 if (r > 0)
                         r = add_name(names, lv, err);
         }
@@ -143,8 +146,8 @@ int skip_change(Lvm *l, bool is_set, const char *except, json_object *names, str
 
                 if (!is_full_size_disk(l, lv) || lv->is_skipped == is_wanted)
                         continue;
-                TRY(lvm_cmd(&l->cmd, "change the activation-skip flag", err, "lvchange -y --setactivationskip %c %s/%s",
-                            is_wanted ? 'y' : 'n', l->vg, lv->name));
+                TRY(lvm_cmd(&l->cmd, ACTION_MSG(TO_CHANGE_ACTIVATION_SKIP_FLAG, "change the activation-skip flag"), err,
+                            "lvchange -y --setactivationskip %c %s/%s", is_wanted ? 'y' : 'n', l->vg, lv->name));
                 TRY(add_name(names, lv, err));
                 if (json_count_rows(names) >= CHANGES_MAX)
                         return 0;

@@ -216,9 +216,10 @@ int space_may_promise(const Lvm *l, const char *name, uint64_t bytes, struct sto
         if (limit == 0 || bytes == 0 || promised + bytes <= limit)
                 return 0;
         return error_set(err, -ENOSPC,
-                         "storage \"%s\": volume %s needs a promise of %" PRIu64 " MiB, but %" PRIu64
-                         " MiB are promised, and thin-overcommit allows %" PRIu64
-                         " MiB (%u%%); free volumes, extend the group, or raise the limit",
+                         MSG(STORAGE_VOLUME_NEEDS_PROMISE_MIB,
+                             "storage \"%s\": volume %s needs a promise of %" PRIu64 " MiB, but %" PRIu64
+                             " MiB are promised, and thin-overcommit allows %" PRIu64
+                             " MiB (%u%%); free volumes, extend the group, or raise the limit"),
                          l->storage, name, bytes >> 20, promised >> 20, limit >> 20, l->thin_overcommit);
 }
 

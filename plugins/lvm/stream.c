@@ -39,7 +39,7 @@ static int hold_link(void *userdata, const VgLv *lv, const char *snap)
 
         (void) snap;
         if (h->n == sizeof(h->holds) / sizeof(h->holds[0]))
-                return error_set(h->err, -E2BIG, "too many snapshots");
+                return error_set(h->err, -E2BIG, MSG(TOO_MANY_SNAPSHOTS, "too many snapshots"));
         (void) snprintf(h->names[h->n], LVM_NAME_MAX, "%s", lv->name);
         TRY(stray_refuse_activation(h->l, h->names[h->n], h->err));
         r = lvm_hold(h->l, h->names[h->n], STORAGED_ACTIVATION_SHARED, &h->holds[h->n], h->err);
@@ -88,10 +88,11 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
         int r;
 
         if (strcmp(stream_format, "raw+size") != 0 || with_snapshots)
-                return error_set_param(err, -EOPNOTSUPP, "format", "volume \"%s\" cannot be exported as %.32s%s",
+                return error_set_param(err, -EOPNOTSUPP, "format",
+                                       MSG(VOLUME_CANNOT_EXPORTED, "volume \"%s\" cannot be exported as %.32s%s"),
                                        vol->volname, stream_format, with_snapshots ? " with snapshots" : "");
         if (!h)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *h = (OpLocks) { .l = l, .err = err };
         (void) snprintf(name, sizeof(name), "%.127s", vol->name);
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
@@ -168,7 +169,8 @@ static int end_import(Lvm *l, const char *name, int r, struct storaged_error *er
         if (r == 0)
                 r = locked;
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "deactivate a new volume", err, "lvchange -y -an %s/%s", l->vg, name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_NEW_VOLUME, "deactivate a new volume"), err,
+                            "lvchange -y -an %s/%s", l->vg, name);
         if (r == 0)
                 r = unfinished_end(l, name, err);
         if (r < 0 && locked == 0) /* if this fails, its tag marks it as unfinished; report the first error */

@@ -43,7 +43,9 @@ int thin_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err
 
         TRY(lvm_device_path(l, name, path, sizeof(path), err));
         r = places_read_end(l, NULL, name, ret);
-        return r < 0 ? error_set(err, r, "cannot read the qcow2 image in %s: %s", path, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_QCOW2_IMAGE, "cannot read the qcow2 image in %s: %s"), path,
+                                 strerror(-r))
+                     : 0;
 }
 
 /* Finds an LV in the current metadata, even if its creation is unfinished. */
@@ -73,11 +75,12 @@ int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct
                 return r;
         least = lvm_round_up(l, MIN(least, thin_limit(l, lv)));
         if (least > lv->bytes + l->state.free)
-                return error_set(err, -ENOSPC,
-                                 "storage \"%s\": the merge into %s needs %" PRIu64
-                                 " MiB until it ends, but only %" PRIu64
-                                 " MiB are free; remove a smaller snapshot first, free volumes, or extend the group",
-                                 l->storage, name, (least - lv->bytes) >> 20, l->state.free >> 20);
+                return error_set(
+                        err, -ENOSPC,
+                        MSG(STORAGE_MERGE_NEEDS_MIB_UNTIL_ENDS,
+                            "storage \"%s\": the merge into %s needs %" PRIu64 " MiB until it ends, but only %" PRIu64
+                            " MiB are free; remove a smaller snapshot first, free volumes, or extend the group"),
+                        l->storage, name, (least - lv->bytes) >> 20, l->state.free >> 20);
         bytes = MAX(least, MIN(bytes, lv->bytes + l->state.free / 2));
         TRY(lvm_extend_freely(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err));
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
@@ -100,7 +103,9 @@ static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_er
                 report = json_tokener_parse(result.out);
         free(result.out);
         if (json_get_uint(report, "image-end-offset", 0) == 0)
-                return error_set(err, -EIO, "volume %s:%s keeps its size, because `qemu-img check` fails on it: %s",
+                return error_set(err, -EIO,
+                                 MSG(KEEPS_SIZE_BECAUSE_QEMU_IMG_CHECK,
+                                     "volume %s:%s keeps its size, because `qemu-img check` fails on it: %s"),
                                  l->storage, name, result.last_error);
         *ret = json_get_uint(report, "image-end-offset", 0);
         return 0;
@@ -108,7 +113,8 @@ static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_er
 
 int thin_reduce(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
 {
-        int r = lvm_cmd(&l->cmd, "reduce a volume", err, "lvreduce -y -f -L %" PRIu64 "b %s/%s", bytes, l->vg, name);
+        int r = lvm_cmd(&l->cmd, ACTION_MSG(TO_REDUCE_VOLUME, "reduce a volume"), err,
+                        "lvreduce -y -f -L %" PRIu64 "b %s/%s", bytes, l->vg, name);
 
         vg_forget(&l->state);
         return r;
@@ -151,7 +157,7 @@ int thin_lock_size(const Lvm *l, const char *volume, bool waits, struct storaged
         (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", d.major, d.minor);
         fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (fd < 0 || TEMP_FAILURE_RETRY(flock(fd, waits ? LOCK_EX : LOCK_EX | LOCK_NB)) < 0)
-                return error_set(err, -errno, "can't lock %s: %s", path, strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_LOCK, "can't lock %s: %s"), path, strerror(errno));
         return TAKE_FD(fd);
 }
 

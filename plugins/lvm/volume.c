@@ -56,11 +56,12 @@ int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_erro
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
         if (fd < 0)
-                return error_set(err, -errno, "cannot open %s: %s", path, strerror(errno));
+                return error_set(err, -errno, MSG(CANT_OPEN, "cannot open %s: %s"), path, strerror(errno));
         r = image_qcow2_read(read_header, &fd, &info);
         if (r < 0)
-                return error_set(err, -EIO, "volume %s:%s has no valid qcow2 image: %s", l->storage, name,
-                                 strerror(-r));
+                return error_set(err, -EIO,
+                                 MSG(VOLUME_NO_VALID_QCOW2_IMAGE, "volume %s:%s has no valid qcow2 image: %s"),
+                                 l->storage, name, strerror(-r));
         *ret = info.bytes;
         return 0;
 }
@@ -71,7 +72,7 @@ static int format_new_volume(Lvm *l, const char *name, uint64_t bytes, struct st
         int r = layer_format(l, name, "", bytes, err);
 
         if (r < 0 && strstr(err->text, strerror(ENOSPC)))
-                return lvm_cmd_blame_array(&l->cmd, "create a volume", err);
+                return lvm_cmd_blame_array(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err);
         return r;
 }
 
@@ -109,7 +110,8 @@ int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volna
         if (r == 0 && is_qcow2)
                 r = unfinished_end(l, name, err);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "deactivate a new volume", err, "lvchange -y -an %s/%s", l->vg, name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_NEW_VOLUME, "deactivate a new volume"), err,
+                            "lvchange -y -an %s/%s", l->vg, name);
         if (r < 0) {
                 (void) lvm_remove(l, name, &ignored); /* report the first error */
                 return r;
@@ -130,7 +132,7 @@ int lvm_note_size(Lvm *l, const char *name, uint64_t bytes, struct storaged_erro
 
         if (!tag || strtoull(tag + strlen(LVM_SIZE_TAG), NULL, 10) == bytes)
                 return 0;
-        r = lvm_cmd(&l->cmd, "record the size of a volume", is_thin ? err : NULL,
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_RECORD_SIZE_VOLUME, "record the size of a volume"), is_thin ? err : NULL,
                     "lvchange -y --deltag %.*s --addtag " LVM_SIZE_TAG "%llu %s/%s", (int) strcspn(tag, ","), tag,
                     (unsigned long long) bytes, l->vg, name);
         vg_forget(&l->state);
@@ -204,7 +206,8 @@ static int check_size(Lvm *l, const VgLv *lv, bool is_qcow2, uint64_t bytes, str
         if (bytes < now && (is_qcow2 || (bytes + l->state.extent - 1) / l->state.extent * l->state.extent < now))
                 return error_set_param(
                         err, -EINVAL, "size",
-                        "volume %s:%s has %llu bytes and can't be shrunk to %llu: the guest would lose data",
+                        MSG(VOLUME_BYTES_CANNOT_SHRUNK_GUEST,
+                            "volume %s:%s has %llu bytes and can't be shrunk to %llu: the guest would lose data"),
                         l->storage, lv->name, (unsigned long long) now, (unsigned long long) bytes);
         return space_may_promise(l, lv->name, bytes > now ? bytes - now : 0, err);
 }
@@ -216,8 +219,8 @@ int lvm_extend_freely(Lvm *l, const VgLv *lv, uint64_t bytes, struct storaged_er
         if (lv->bytes >= bytes)
                 return 0;
         TRY(stray_refuse_allocation(l, err));
-        r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y -L %llub %s/%s", (unsigned long long) bytes, l->vg,
-                    lv->name);
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_EXTEND_VOLUME, "extend a volume"), err, "lvextend -y -L %llub %s/%s",
+                    (unsigned long long) bytes, l->vg, lv->name);
         vg_forget(&l->state);
         return r;
 }
@@ -290,14 +293,15 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
                 return r;
         if (lvm_each_snapshot(l, vol, refuse_chain, &snap) > 0)
                 return error_set(err, -EBUSY,
-                                 "volume %s:%s has snapshots whose names contain its own; delete them first",
+                                 MSG(VOLUME_SNAPSHOTS_NAMES_CONTAIN_OWN,
+                                     "volume %s:%s has snapshots whose names contain its own; delete them first"),
                                  l->storage, vol->name);
         (void) template_of(l, vol->name, base);
         r = lvm_forget(l, to, err);
         if (r == 0)
                 r = lvm_move(l, vol, vmid, to, err);
         if (r == 0 && format == STORAGED_FORMAT_QCOW2)
-                r = lvm_cmd(&l->cmd, "tag a volume", err,
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_TAG_VOLUME, "tag a volume"), err,
                             "lvchange -y --deltag " LVM_CHAIN_TAG "%s --addtag " LVM_CHAIN_TAG "%s %s/%s", vol->name,
                             to, l->vg, to);
         if (r < 0)

@@ -37,10 +37,11 @@ static int thin_start(const struct storaged_host *host, const struct storaged_co
         int r;
 
         if (!pool || strlen(pool) >= LVM_NAME_MAX)
-                return error_set_param(err, -EINVAL, "thinpool", "storage %s has no thin pool", config->storage);
+                return error_set_param(err, -EINVAL, "thinpool",
+                                       MSG(STORAGE_NO_THIN_POOL, "storage %s has no thin pool"), config->storage);
         l = calloc(1, sizeof(*l));
         if (!l)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         l->used_by = pool_used_by;
         r = lvm_start_common(host, config, l, err);
         if (r < 0) {
@@ -61,8 +62,12 @@ static int find_pool(Lvm *l, struct storaged_error *err)
                 return 0;
         return error_set_param(
                 err, -ENOENT, "thinpool",
-                "storage \"%s\": volume group \"%s\" has %s \"%s\"; pvesm scan lvmthin %s lists its pools", l->storage,
-                l->vg, lv ? "no thin pool but another volume called" : "no thin pool", l->pool, l->vg);
+                "storage \"%s\": " MSG(VG_HAS_SCAN_LVMTHIN_LISTS_POOLS,
+                                       "volume group \"%s\" has %s \"%s\"; pvesm scan lvmthin %s lists its pools"),
+                l->storage, l->vg,
+                lv ? MSG(NO_THIN_POOL_BUT_ANOTHER_VOLUME, "no thin pool but another volume called")
+                   : MSG(NO_THIN_POOL, "no thin pool"),
+                l->pool, l->vg);
 }
 
 static int find_group(Lvm *l, struct storaged_error *err)
@@ -70,10 +75,12 @@ static int find_group(Lvm *l, struct storaged_error *err)
         int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0 && vg_is_shared(&l->state))
-                return error_set_param(err, -EOPNOTSUPP, "vgname",
-                                       "storage \"%s\": volume group \"%s\" is shared by %s locks, but a thin pool can "
-                                       "only be used by a single node; use type lvm for shared groups",
-                                       l->storage, l->vg, l->state.lock_type);
+                return error_set_param(
+                        err, -EOPNOTSUPP, "vgname",
+                        "storage \"%s\": " MSG(VG_SHARED_LOCKS,
+                                               "volume group \"%s\" is shared by %s locks, but a thin pool can only be "
+                                               "used by a single node; use type lvm for shared groups"),
+                        l->storage, l->vg, l->state.lock_type);
         return r;
 }
 
@@ -109,7 +116,8 @@ static int thin_activate_storage(void *self, struct storaged_error *err)
         if (r == 0)
                 r = pool_look(l->vg, l->pool, &p, err);
         if (r == 0 && !p.is_active)
-                r = lvm_cmd(&l->cmd, "activate its thin pool", err, "lvchange -y -ay %s/%s", l->vg, l->pool);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_ACTIVATE_THIN_POOL, "activate its thin pool"), err,
+                            "lvchange -y -ay %s/%s", l->vg, l->pool);
         return r == 0 && l->state.n_missing == 0 ? thin_repair(l, err) : r;
 }
 
@@ -126,7 +134,8 @@ static int thin_status(void *self, struct storaged_status *ret, struct storaged_
         if (r == 0)
                 r = pool_look(l->vg, l->pool, &p, &why);
         if (r == 0 && !p.is_active)
-                r = error_set(&why, -ENODEV, "thin pool %s/%s is not active", l->vg, l->pool);
+                r = error_set(&why, -ENODEV, MSG(THIN_POOL_NOT_ACTIVE, "thin pool %s/%s is not active"), l->vg,
+                              l->pool);
         if (r < 0) {
                 (void) snprintf(ret->reason, sizeof(ret->reason), "%.250s", why.text);
                 return 0;
@@ -137,10 +146,12 @@ static int thin_status(void *self, struct storaged_status *ret, struct storaged_
         ret->avail_bytes = p.bytes - p.used_bytes;
         if (p.is_failed)
                 (void) snprintf(ret->reason, sizeof(ret->reason),
-                                "thin pool %s/%s has failed; its metadata may need a repair (lvconvert --repair)",
+                                MSG(THIN_POOL_HAS_FAILED,
+                                    "thin pool %s/%s has failed; its metadata may need a repair (lvconvert --repair)"),
                                 l->vg, l->pool);
         else if (p.is_out_of_space)
-                (void) snprintf(ret->reason, sizeof(ret->reason), "thin pool %s/%s is full", l->vg, l->pool);
+                (void) snprintf(ret->reason, sizeof(ret->reason), MSG(THIN_POOL_FULL, "thin pool %s/%s is full"), l->vg,
+                                l->pool);
         else
                 lvm_tell_unwritable(l, ret->reason, sizeof(ret->reason));
         return 0;
@@ -170,12 +181,14 @@ static int tell_fill(const Lvm *l, Report *t, const char *what, const char *code
         if (percent < PERCENT_WARN)
                 return 0;
         (void) snprintf(t->summary, sizeof(t->summary),
-                        "the %s of thin pool %s/%s is %u %% full (%llu of %llu MiB); when it is full, guests' writes "
-                        "to new blocks hang and then fail",
+                        MSG(THIN_POOL_FULL_MIB, "the %s of thin pool %s/%s is %u %% full (%llu of %llu MiB); when it "
+                                                "is full, guests' writes to new blocks hang and then fail"),
                         what, l->vg, l->pool, percent, (unsigned long long) (used / MIB),
                         (unsigned long long) (all / MIB));
-        return tell(t, code, percent < PERCENT_ERROR ? "warning" : "error",
-                    "extend the pool (lvextend; --poolmetadatasize for its metadata) or remove volumes and snapshots");
+        return tell(
+                t, code, percent < PERCENT_ERROR ? "warning" : "error",
+                MSG(EXTEND_POOL_LVEXTEND,
+                    "extend the pool (lvextend; --poolmetadatasize for its metadata) or remove volumes and snapshots"));
 }
 
 static int tell_promises(const Lvm *l, Report *t, const PoolState *p)
@@ -187,10 +200,12 @@ static int tell_promises(const Lvm *l, Report *t, const PoolState *p)
                         promised += l->state.lvs[i].bytes;
         if (promised <= p->bytes)
                 return 0;
-        (void) snprintf(t->summary, sizeof(t->summary),
-                        "the volumes and snapshots of thin pool %s/%s can grow to %llu MiB, but it has only %llu MiB",
-                        l->vg, l->pool, (unsigned long long) (promised / MIB), (unsigned long long) (p->bytes / MIB));
-        return tell(t, "POOL_OVERCOMMITTED", "info", "monitor its usage");
+        (void) snprintf(
+                t->summary, sizeof(t->summary),
+                MSG(VOLUMES_SNAPSHOTS_THIN_POOL,
+                    "the volumes and snapshots of thin pool %s/%s can grow to %llu MiB, but it has only %llu MiB"),
+                l->vg, l->pool, (unsigned long long) (promised / MIB), (unsigned long long) (p->bytes / MIB));
+        return tell(t, "POOL_OVERCOMMITTED", "info", MSG(MONITOR_USAGE, "monitor its usage"));
 }
 
 static int thin_health(void *self, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
@@ -211,12 +226,15 @@ static int thin_health(void *self, storaged_finding_fn fn, void *userdata, struc
         if (r != 0 || !p.is_active)
                 return r;
         if (p.is_failed || p.is_out_of_space) {
-                (void) snprintf(t.summary, sizeof(t.summary), "thin pool %s/%s %s", l->vg, l->pool,
-                                p.is_failed ? "has failed: its metadata can no longer be changed"
-                                            : "is full: writes to new blocks hang and then fail");
+                (void) snprintf(t.summary, sizeof(t.summary), MSG(THIN_POOL, "thin pool %s/%s %s"), l->vg, l->pool,
+                                p.is_failed
+                                        ? MSG(HAS_FAILED_METADATA, "has failed: its metadata can no longer be changed")
+                                        : MSG(FULL_WRITES_NEW_BLOCKS_HANG_FAIL,
+                                              "is full: writes to new blocks hang and then fail"));
                 r = tell(&t, p.is_failed ? "POOL_FAILED" : "POOL_FULL", "error",
-                         p.is_failed ? "stop its guests, run `lvconvert --repair`, and check its disks"
-                                     : "extend it (lvextend)");
+                         p.is_failed ? MSG(STOP_GUESTS_RUN_LVCONVERT_REPAIR,
+                                           "stop its guests, run `lvconvert --repair`, and check its disks")
+                                     : MSG(EXTEND_LVEXTEND, "extend it (lvextend)"));
         }
         if (r == 0)
                 r = tell_fill(l, &t, "data area", "POOL_DATA_FULL", p.used_bytes, p.bytes);
@@ -224,10 +242,12 @@ static int thin_health(void *self, storaged_finding_fn fn, void *userdata, struc
                 r = tell_fill(l, &t, "metadata area", "POOL_METADATA_FULL", p.metadata_used_bytes, p.metadata_bytes);
         if (r == 0 && !p.is_zeroing) {
                 (void) snprintf(t.summary, sizeof(t.summary),
-                                "thin pool %s/%s doesn't zero new blocks: guests can read old data of others", l->vg,
-                                l->pool);
+                                MSG(THIN_POOL_NOT_ZERO_NEW_BLOCKS,
+                                    "thin pool %s/%s doesn't zero new blocks: guests can read old data of others"),
+                                l->vg, l->pool);
                 r = tell(&t, "POOL_NOT_ZEROING", "warning",
-                         "deactivate its volumes, then run `lvchange --zero y` on the pool");
+                         MSG(DEACTIVATE_VOLUMES_RUN_LVCHANGE,
+                             "deactivate its volumes, then run `lvchange --zero y` on the pool"));
         }
         return r == 0 ? tell_promises(l, &t, &p) : r;
 }
@@ -274,7 +294,7 @@ static const struct storaged_traits traits = {
         .flags = STORAGED_TRAIT_ZEROES_ALLOCATE | STORAGED_TRAIT_HOST_STREAMS,
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
-        .revoke_remedy = "unmap the LUNs from that node on the array",
+        .revoke_remedy = MSG(UNMAP_LUNS_NODE_ARRAY, "unmap the LUNs from that node on the array"),
 };
 
 static struct storaged_plugin lvmthin_plugin = {

@@ -91,8 +91,10 @@ int pool_look(const char *vg, const char *pool, PoolState *ret, struct storaged_
         if (r == 0 && !dm_get_status_thin_pool(mem, target.params, &s))
                 r = -EPROTO;
         if (r < 0)
-                return error_set(err, r, "cannot read the state of thin pool %s/%s from device-mapper: %s", vg, pool,
-                                 strerror(-r));
+                return error_set(err, r,
+                                 MSG(CANNOT_READ_STATE_THIN_POOL_DEVICE,
+                                     "cannot read the state of thin pool %s/%s from device-mapper: %s"),
+                                 vg, pool, strerror(-r));
         p.is_failed = s->fail || s->needs_check || s->error || s->read_only;
         p.is_out_of_space = s->out_of_data_space;
         p.bytes = target.length * SECTOR;

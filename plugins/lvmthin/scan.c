@@ -47,7 +47,7 @@ static int each_pool(const char *vg, PoolFn fn, void *userdata, struct storaged_
 {
         LvmCmd cmd = { .what = "scan lvmthin" };
         json_object *report = NULL, *rows;
-        int r = lvm_cmd_report(&cmd, "list thin pools", &report, err,
+        int r = lvm_cmd_report(&cmd, ACTION_MSG(TO_LIST_THIN_POOLS, "list thin pools"), &report, err,
                                "lvs --reportformat json --units b --nosuffix -O vg_name,lv_name -o "
                                "vg_name,lv_name,lv_size,lv_layout %s",
                                vg ? vg : "");
@@ -55,7 +55,9 @@ static int each_pool(const char *vg, PoolFn fn, void *userdata, struct storaged_
         lvm_cmd_deinit(&cmd);
         if (r == -ENOENT)
                 return error_set_param(err, r, "vg",
-                                       "this node sees no volume group \"%s\"; `pvesm scan lvm` lists the groups", vg);
+                                       MSG(NODE_SEES_NO_VG_SCAN,
+                                           "this node sees no volume group \"%s\"; `pvesm scan lvm` lists the groups"),
+                                       vg);
         if (r < 0)
                 return r;
         rows = json_object_object_get(json_object_array_get_idx(json_object_object_get(report, "report"), 0), "lv");

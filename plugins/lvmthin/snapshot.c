@@ -29,7 +29,9 @@ int thin_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_
 
         if (k < 0 || k >= LVM_NAME_MAX)
                 return error_set_param(err, -ENAMETOOLONG, "snapshot",
-                                       "the names of volume %s and snapshot %s together are too long", vol->name, snap);
+                                       MSG(NAMES_VOLUME_SNAPSHOT_TOGETHER_TOO,
+                                           "the names of volume %s and snapshot %s together are too long"),
+                                       vol->name, snap);
         return 0;
 }
 
@@ -65,8 +67,9 @@ int thin_find(Lvm *l, STORAGED_VOL, const char *snap, const VgLv **ret, struct s
                 r = thin_snapshot_name(vol, snap, name, err);
                 lv = r == 0 ? vg_find(&l->state, name) : NULL;
                 if (r == 0 && (!lv || !is_snapshot_of(l, lv, vol->name, &found)))
-                        r = error_set_param(err, -ENOENT, "snapshot", "volume %s:%s has no snapshot \"%s\"", l->storage,
-                                            vol->name, snap);
+                        r = error_set_param(err, -ENOENT, "snapshot",
+                                            MSG(VOLID_HAS_NO_SNAPSHOT, "volume %s:%s has no snapshot \"%s\""),
+                                            l->storage, vol->name, snap);
         }
         if (r == 0)
                 *ret = lv;
@@ -99,13 +102,14 @@ int thin_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_er
         if (r < 0)
                 return r;
         if (vg_find(&l->state, name))
-                return error_set_param(err, -EEXIST, "snapshot", "volume %s:%s already has a snapshot \"%s\"",
+                return error_set_param(err, -EEXIST, "snapshot",
+                                       MSG(VOLID_ALREADY_HAS_SNAPSHOT, "volume %s:%s already has a snapshot \"%s\""),
                                        l->storage, vol->name, snap);
         r = lvm_before(l, "snapshot.before", err);
         if (r < 0)
                 return r;
         (void) clock_gettime(CLOCK_REALTIME, &now);
-        r = lvm_cmd(&l->cmd, "create a snapshot", err,
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_CREATE_SNAPSHOT, "create a snapshot"), err,
                     "lvcreate -y -an -pr -s -n %s --addtag " OWNER_THIN_TAG "%s --addtag " TIME_TAG "%lld -ky %s/%s",
                     name, vol->name, (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000, l->vg, vol->name);
         vg_forget(&l->state);
@@ -120,12 +124,13 @@ static int finish_rollback(Lvm *l, const char *name, const char *tag, struct sto
         int r = 0;
 
         if (tag[0])
-                r = lvm_cmd(&l->cmd, "finish a rollback", err, "lvchange -y --deltag %s %s/%s", tag, l->vg, name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_FINISH_ROLLBACK, "finish a rollback"), err,
+                            "lvchange -y --deltag %s %s/%s", tag, l->vg, name);
         if (r == 0)
                 r = lvm_fault(l, "rollback.untagged", err);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "finish a rollback", err, "lvrename %s %s %s", l->vg, name,
-                            name + strlen(NEW_PREFIX));
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_FINISH_ROLLBACK, "finish a rollback"), err, "lvrename %s %s %s",
+                            l->vg, name, name + strlen(NEW_PREFIX));
         vg_forget(&l->state);
         return r;
 }
@@ -133,7 +138,7 @@ static int finish_rollback(Lvm *l, const char *name, const char *tag, struct sto
 static int make_from(Lvm *l, STORAGED_VOL, const char *origin, const char *name, const char *tag,
                      struct storaged_error *err)
 {
-        int r = lvm_cmd(&l->cmd, "roll a volume back", err,
+        int r = lvm_cmd(&l->cmd, ACTION_MSG(TO_ROLL_VOLUME_BACK, "roll a volume back"), err,
                         "lvcreate -y -an -ky -prw -s -n %s --addtag pve-vm-%u --addtag %s %s/%s", name, vol->vmid, tag,
                         l->vg, origin);
 
@@ -148,13 +153,16 @@ static int begin_rollback(Lvm *l, STORAGED_VOL, const char *snap, char name[stat
         int r = begin(l, vol, snap, ret_origin, err);
 
         if (r == 0 && snprintf(name, LVM_NAME_MAX, NEW_PREFIX "%s", vol->name) >= LVM_NAME_MAX)
-                r = error_set(err, -ENAMETOOLONG, "the name of volume %s is too long for a rollback", vol->name);
+                r = error_set(err, -ENAMETOOLONG,
+                              MSG(NAME_VOLUME_TOO_LONG_ROLLBACK, "the name of volume %s is too long for a rollback"),
+                              vol->name);
         if (r == 0 && vg_find(&l->state, name))
                 r = error_set(err, -EEXIST,
-                              "volume %s:%s: a rollback temporarily needs the name %s/%s, but a volume of that name "
-                              "exists; rename it",
+                              "volume %s:%s: " MSG(ROLLBACK_TEMPORARILY_NEEDS_NAME,
+                                                   "a rollback temporarily needs the name %s/%s, but a volume of that "
+                                                   "name exists; rename it"),
                               l->storage, vol->name, l->vg, name);
-        r = r ?: lvm_cmd_check_change(&l->cmd, "roll a volume back", err);
+        r = r ?: lvm_cmd_check_change(&l->cmd, ACTION_MSG(TO_ROLL_VOLUME_BACK, "roll a volume back"), err);
         return r ?: lvm_refuse_open(l, vol->name, err);
 }
 
@@ -258,7 +266,7 @@ int thin_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void 
                 return r;
         all = calloc(l->state.n_lvs + 1, sizeof(*all));
         if (!all)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < l->state.n_lvs; i++) {
                 const char *tag;
 

@@ -16,7 +16,8 @@ int thin_export_stream(void *self, STORAGED_VOL, const char *stream_format, cons
         int r;
 
         if (strcmp(stream_format, "raw+size") != 0 || with_snapshots)
-                return error_set_param(err, -EOPNOTSUPP, "format", "volume \"%s\" cannot be exported as %.32s%s",
+                return error_set_param(err, -EOPNOTSUPP, "format",
+                                       MSG(VOLUME_CANNOT_EXPORTED, "volume \"%s\" cannot be exported as %.32s%s"),
                                        vol->volname, stream_format, with_snapshots ? " with snapshots" : "");
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r == 0)
@@ -36,13 +37,15 @@ static int write_volume(Lvm *l, const char *name, struct storaged_stream *s, str
         int r = lvm_fault(l, "import.created", err);
 
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "activate a new volume", err, "lvchange -y -ay -K %s/%s", l->vg, name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_ACTIVATE_NEW_VOLUME, "activate a new volume"), err,
+                            "lvchange -y -ay -K %s/%s", l->vg, name);
         if (r == 0)
                 r = lvm_import_data(l, name, s, err);
         if (r == 0)
                 r = lvm_fault(l, "import.written", err);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "deactivate a new volume", err, "lvchange -y -an %s/%s", l->vg, name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_NEW_VOLUME, "deactivate a new volume"), err,
+                            "lvchange -y -an %s/%s", l->vg, name);
         return r == 0 ? unfinished_end(l, name, err) : r;
 }
 

@@ -66,12 +66,13 @@ int thin_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error 
         if ((bytes + l->state.extent - 1) / l->state.extent * l->state.extent < lv->bytes)
                 return error_set_param(
                         err, -EINVAL, "size",
-                        "volume %s:%s has %llu bytes and can't be shrunk to %llu: the guest would lose data",
+                        MSG(VOLUME_BYTES_CANNOT_SHRUNK_GUEST,
+                            "volume %s:%s has %llu bytes and can't be shrunk to %llu: the guest would lose data"),
                         l->storage, lv->name, (unsigned long long) lv->bytes, (unsigned long long) bytes);
         r = lvm_before(l, "resize.before", err);
         if (r == 0 && lv->bytes < bytes) {
-                r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y -L %llub %s/%s", (unsigned long long) bytes,
-                            l->vg, vol->name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_EXTEND_VOLUME, "extend a volume"), err, "lvextend -y -L %llub %s/%s",
+                            (unsigned long long) bytes, l->vg, vol->name);
                 vg_forget(&l->state);
         }
         return r == 0 ? lvm_fault(l, "resize.extended", err) : r;
@@ -92,9 +93,11 @@ int thin_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name,
         if (r < 0)
                 return r;
         if (thin_first_snapshot(l, vol->name, snap))
-                return error_set(err, -EBUSY,
-                                 "volume %s:%s has the snapshot \"%s\", whose name contains its own; delete it first",
-                                 l->storage, vol->name, snap);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VOLUME_SNAPSHOT_NAME_CONTAINS_OWN,
+                            "volume %s:%s has the snapshot \"%s\", whose name contains its own; delete it first"),
+                        l->storage, vol->name, snap);
         r = lvm_move(l, vol, vmid, to, err);
         if (r < 0)
                 return r;

@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "common/text.h"
 #include "multipath/apply.h"
@@ -110,7 +111,8 @@ static void read_hand_file(Apply *p, const char *path)
         else if (conf)
                 r = strlist_adds(&p->hand.texts, conf) ?: conf_read(conf, strlen(conf), take_hand, &p->hand, &why);
         if (r < 0) {
-                (void) snprintf(text, sizeof(text), "%.200s can't be read completely: %.250s",
+                (void) snprintf(text, sizeof(text),
+                                MSG(CANNOT_READ_COMPLETELY, "%.200s can't be read completely: %.250s"),
                                 path + strlen(p->act->host->root), why.text);
                 json_push(p->differences, json_object_new_string(text));
         }
@@ -207,12 +209,16 @@ static void compare_default(void *userdata, const char *key, const char *value)
         if (is_default_of_overrides(&p->hand, key))
                 return;
         if (own && p->retry && strcmp(key, "no_path_retry") == 0 && strcmp(own, p->retry) != 0)
-                (void) snprintf(text, sizeof(text), "/etc/multipath.conf sets %s %s: allowed LUNs get %s instead", key,
-                                own, p->retry);
+                (void) snprintf(
+                        text, sizeof(text),
+                        MSG(ETC_MULTIPATH_CONF_SETS, "/etc/multipath.conf sets %s %s: allowed LUNs get %s instead"),
+                        key, own, p->retry);
         else if (own && strcmp(own, value) != 0)
-                (void) snprintf(text, sizeof(text),
-                                "/etc/multipath.conf sets %s %s, the cluster sets %s: the node's own setting is used",
-                                key, own, value);
+                (void) snprintf(
+                        text, sizeof(text),
+                        MSG(ETC_MULTIPATH_CONF_SETS_CLUSTER,
+                            "/etc/multipath.conf sets %s %s, the cluster sets %s: the node's own setting is used"),
+                        key, own, value);
         else if (!own && p->hand.has_own_wwids && str_eq(key, "recheck_wwid"))
                 (void) snprintf(text, sizeof(text), "/etc/multipath.conf sets its own uid_attribute: %s stays off",
                                 key);
@@ -236,8 +242,8 @@ static int check_override(void *userdata, const char *section, const char *key, 
                 if (strcmp(allowed[i], section) == 0)
                         return 0;
         return error_set(userdata, -EINVAL,
-                         "section '%.60s' is not allowed here; use 'defaults', 'devices', 'overrides', 'blacklist' or "
-                         "'blacklist_exceptions'",
+                         MSG(SECTION_NOT_ALLOWED, "section '%.60s' is not allowed here; use 'defaults', 'devices', "
+                                                  "'overrides', 'blacklist' or 'blacklist_exceptions'"),
                          section);
 }
 
@@ -409,7 +415,8 @@ static int ask_verdict(Apply *p)
         int r = run_multipath(p, "-t", NULL, &result);
 
         if (r >= 0 && (result.status != 0 || strstr(result.last_error, "storaged")))
-                r = error_set(p->act->err, -EINVAL, "multipath rejects the new configuration: %.300s",
+                r = error_set(p->act->err, -EINVAL,
+                              MSG(MULTIPATH_REJECTS_NEW_CONFIG, "multipath rejects the new configuration: %.300s"),
                               result.last_error);
         free(result.out);
         return r;
@@ -472,7 +479,8 @@ int apply_replace_files(Apply *p, bool *ret_changed)
         if (r >= 0)
                 r = text_write(d->path, d->text);
         if (r < 0)
-                (void) error_set(p->act->err, r, "can't write the drop-ins in %s: %s", dir, strerror(-r));
+                (void) error_set(p->act->err, r, MSG(CANNOT_WRITE_DROP_INS, "can't write the drop-ins in %s: %s"), dir,
+                                 strerror(-r));
         else if (p->is_real)
                 r = ask_verdict(p);
         if (r >= 0)
@@ -535,10 +543,10 @@ static int apply_wwids(Apply *p)
         file_path(p->act, "/var/lib/storaged/multipath-wwids", own_path);
         r = read_lines(list_path, &listed);
         if (r < 0)
-                return error_set(p->act->err, r, "can't read %s: %s", list_path, strerror(-r));
+                return error_set(p->act->err, r, MSG(CANNOT_READ, "can't read %s: %s"), list_path, strerror(-r));
         r = read_lines(own_path, &own);
         if (r < 0)
-                return error_set(p->act->err, r, "can't read %s: %s", own_path, strerror(-r));
+                return error_set(p->act->err, r, MSG(CANNOT_READ, "can't read %s: %s"), own_path, strerror(-r));
         f = open_memstream(&next, &len);
         if (!f)
                 return -ENOMEM;
@@ -649,7 +657,7 @@ static int replace_drop_in(Act *a, const char *drop_in, const char *text)
         file_path(a, drop_in, path);
         r = text_write(path, text);
         if (r < 0)
-                return error_set(a->err, r, "can't write %s: %s", path, strerror(-r));
+                return error_set(a->err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), path, strerror(-r));
         if (a->host->root[0])
                 return 0;
         r = daemon_tell("reconfigure", RECONFIGURE_MS, a->err);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
 #include "multipath/scsi.h"
@@ -115,7 +116,8 @@ static int rescan_paths(Act *a, json_object *lun)
         r = work_run(works, n, ACT_AT_ONCE, RESCAN_DEADLINE_MS + 1000);
         for (size_t i = 0; i < n; i++) {
                 if (r >= 0 && works[i].result < 0)
-                        r = error_set(a->err, works[i].result, "node %s: can't rescan path %s of LUN %s: %s",
+                        r = error_set(a->err, works[i].result,
+                                      "node %s: " MSG(CANNOT_RESCAN_PATH_LUN, "can't rescan path %s of LUN %s: %s"),
                                       a->host->node, act_text(json_object_array_get_idx(paths, i), "dev"),
                                       act_text(lun, "wwid"), strerror(-works[i].result));
                 free(works[i].out);
@@ -134,23 +136,27 @@ static int compare_paths(Act *a, json_object *lun, uint64_t *ret)
         if (r < 0)
                 return r;
         if (n == 0)
-                return error_set(a->err, -ENOLINK, "node %s: LUN %s has no path", node, wwid);
+                return error_set(a->err, -ENOLINK, "node %s: " MSG(LUN_HAS_NO_PATH, "LUN %s has no path"), node, wwid);
         for (size_t i = 0; i < n; i++) {
                 const LiveDisk *d = &disks[i];
 
                 if (d->result < 0)
-                        return error_set(a->err, -ENOLINK,
-                                         "node %s: path %s of LUN %s: %s; try again when multipathd has noticed that",
-                                         node, d->dev, wwid, scsi_result_text(d->result));
+                        return error_set(
+                                a->err, -ENOLINK,
+                                MSG(NODE_PATH_LUN,
+                                    "node %s: path %s of LUN %s: %s; try again when multipathd has noticed that"),
+                                node, d->dev, wwid, scsi_result_text(d->result));
                 if (scsi_is_other(d, wwid))
                         return error_set(a->err, -ESTALE,
-                                         "node %s: path %s leads to LUN %s, not to %s; run pvesm lun scan", node,
-                                         d->dev, d->wwid, wwid);
+                                         "node %s: " MSG(PATH_LEADS_LUN,
+                                                         "path %s leads to LUN %s, not to %s; run pvesm lun scan"),
+                                         node, d->dev, d->wwid, wwid);
                 if (d->bytes != disks[0].bytes)
                         return error_set(a->err, -EAGAIN,
-                                         "node %s: LUN %s has %" PRIu64 " bytes over path %s, but %" PRIu64
-                                         " over %s; the map was not resized: try again when the array reports the same "
-                                         "size on all paths",
+                                         "node %s: " MSG(LUN_BYTES_OVER_PATH,
+                                                         "LUN %s has %" PRIu64 " bytes over path %s, but %" PRIu64
+                                                         " over %s; the map was not resized: try again when the array "
+                                                         "reports the same size on all paths"),
                                          node, wwid, d->bytes, d->dev, disks[0].bytes, disks[0].dev);
         }
         *ret = disks[0].bytes;
@@ -210,10 +216,11 @@ static int wait_for_size(Act *a, const char *block, uint64_t wanted)
                         return error_set(a->err, -ECANCELED, "stopped");
                 else
                         (void) usleep(WAIT_MS * 1000);
-        return have == wanted
-                       ? 0
-                       : error_set(a->err, -EAGAIN, "node %s: %s has %" PRIu64 " bytes, but its paths have %" PRIu64,
-                                   a->host->node, block, have, wanted);
+        return have == wanted ? 0
+                              : error_set(a->err, -EAGAIN,
+                                          "node %s: " MSG(HAS_BYTES_BUT_PATHS,
+                                                          "%s has %" PRIu64 " bytes, but its paths have %" PRIu64),
+                                          a->host->node, block, have, wanted);
 }
 
 /* Parks the paths of the map that have missed the rescan. The map keeps at least one path that works. */

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "multipath/actions.h"
 #include "wire/json-literal.h"
@@ -84,8 +85,9 @@ int act_disks(Act *a)
         if (r < 0)
                 return r;
         if (result.status != 0 || (result.out_len > 0 && json_parse(out, result.out_len, &report) < 0))
-                return error_set(a->err, -EIO, "can't list the disks: %s",
-                                 result.status ? result.last_error : "lsblk printed invalid JSON");
+                return error_set(a->err, -EIO, MSG(CANNOT_LIST_DISKS, "can't list the disks: %s"),
+                                 result.status ? result.last_error
+                                               : MSG(LSBLK_PRINTED_INVALID_JSON, "lsblk printed invalid JSON"));
         r = add_devices(rows, json_get(report, "blockdevices"), NULL, access("/run/udev/data", F_OK) == 0);
         if (r < 0)
                 return r;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "base/shell.h"
 #include "base/str.h"
 #include "base/try.h"
@@ -62,9 +63,9 @@ static size_t check_lun(Act *a, json_object *lun)
 
         if (str_eq(state, "ok") && json_get_uint(lun, "n_paths", 0) == 1) {
                 row(a, "info", "LUN_SINGLE_PATH", wwid,
-                    "connect a second path; with iSCSI, name the array's other portals with `pvesm set STORAGE "
-                    "--portals`",
-                    "it has only one path, so there is no redundancy");
+                    MSG(CONNECT_SECOND_PATH, "connect a second path; with iSCSI, name the array's other portals with "
+                                             "`pvesm set STORAGE --portals`"),
+                    MSG(HAS_ONLY_ONE_PATH, "it has only one path, so there is no redundancy"));
                 n++;
         }
         if (strcmp(state, "ok") != 0) {
@@ -73,12 +74,17 @@ static size_t check_lun(Act *a, json_object *lun)
                 char action[320];
 
                 if (str_eq(state, "nomap"))
-                        (void) snprintf(action, sizeof(action), "run `pvesm lun allow %s` if you want to use it",
-                                        word ?: "WWID");
+                        (void) snprintf(
+                                action, sizeof(action),
+                                PUBLIC_MSG(DO_ALLOW_LUN, "run `pvesm lun allow %s` if you want to use it", wwid),
+                                word ?: "WWID");
                 else
-                        (void) snprintf(action, sizeof(action), "run `pvesm lun show %s` for details", word ?: "WWID");
+                        (void) snprintf(action, sizeof(action),
+                                        PUBLIC_MSG(DO_SHOW_LUN, "run `pvesm lun show %s` for details", wwid),
+                                        word ?: "WWID");
                 if (is_spare(lun)) {
-                        row(a, "info", "LUN_UNUSED", wwid, action, "it is empty, and not in use");
+                        row(a, "info", "LUN_UNUSED", wwid, action,
+                            MSG(EMPTY_NOT_IN_USE, "it is empty, and not in use"));
                         return 0;
                 }
                 row(a, is_error ? "error" : "warning", is_error ? "LUN_BROKEN" : "LUN_DEGRADED", wwid, action,
@@ -165,10 +171,11 @@ int act_doctor(Act *a)
         }
         error = act_text(json_get(all, "multipathd"), "error");
         if (*error && n_san > 0) {
-                row(a, "error", "MULTIPATHD_DOWN", NULL, "install multipath-tools and start multipathd", error);
+                row(a, "error", "MULTIPATHD_DOWN", NULL,
+                    PUBLIC_MSG(DO_START_MULTIPATHD, "install multipath-tools and start multipathd"), error);
                 n_found++;
         }
-        (void) snprintf(text, sizeof(text), "%zu SAN LUNs, all paths are up", n_san);
+        (void) snprintf(text, sizeof(text), MSG(SAN_LUNS_ALL_PATHS_UP, "%zu SAN LUNs, all paths are up"), n_san);
         if (n_found == 0)
                 row(a, "ok", "LUNS", NULL, NULL, text);
         if (n_san > 0 && !*error)

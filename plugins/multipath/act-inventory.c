@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
 
@@ -77,15 +78,21 @@ static int read_maps(const struct storaged_host *host, MapList *ret, struct stor
         int r = 0;
 
         if (!text && act_is_recorded(host)) /* don't ask the multipathd of this machine */
-                return error_set(err, -ECONNREFUSED, "multipathd is not running; start multipathd.service");
+                return error_set(err, -ECONNREFUSED,
+                                 PUBLIC_MSG(NO_MULTIPATHD, "multipathd is not running; start multipathd.service"));
         if (!text)
                 r = daemon_ask("show maps json", MAPS_TIMEOUT_MS, &text, err);
         if (r < 0)
                 return r;
         r = map_list_parse(text, strlen(text), ret);
         if (r < 0 && strncmp(text, "timeout", 7) == 0)
-                return error_set(err, -EAGAIN, "multipathd is busy and did not list its maps; try again later");
-        return r < 0 ? error_set(err, r, "multipathd's answer to 'show maps json' can't be read") : 0;
+                return error_set(err, -EAGAIN,
+                                 MSG(MULTIPATHD_BUSY_NOT_LIST_MAPS,
+                                     "multipathd is busy and did not list its maps; try again later"));
+        return r < 0 ? error_set(err, r,
+                                 MSG(MULTIPATHD_ANSWER_SHOW_MAPS_JSON,
+                                     "multipathd's answer to 'show maps json' can't be read"))
+                     : 0;
 }
 
 int act_collect(Act *a, const char *changed, bool with_content, json_object **ret)
@@ -108,7 +115,9 @@ int act_collect(Act *a, const char *changed, bool with_content, json_object **re
         round.maps_error = r < 0 ? why.text : NULL;
         round.has_no_daemon = r == -ENOPKG || r == -ECONNREFUSED;
         r = inventory_collect(&inventory, &round, ret);
-        return r < 0 ? error_set(a->err, r, "can't read the disks of node %s: %s", a->host->node, strerror(-r)) : 0;
+        return r < 0 ? error_set(a->err, r, MSG(CANNOT_READ_DISKS_NODE, "can't read the disks of node %s: %s"),
+                                 a->host->node, strerror(-r))
+                     : 0;
 }
 
 int act_wwid(Act *a, const char **ret)
@@ -116,7 +125,8 @@ int act_wwid(Act *a, const char **ret)
         const char *wwid = storaged_config_get(a->args, "wwid");
 
         if (!wwid || !vpd_wwid_is_valid(wwid))
-                return error_set_param(a->err, -EINVAL, "wwid", "invalid WWID '%.100s'", wwid ? wwid : "");
+                return error_set_param(a->err, -EINVAL, "wwid", MSG(INVALID_WWID, "invalid WWID '%.100s'"),
+                                       wwid ? wwid : "");
         *ret = wwid;
         return 0;
 }
@@ -166,7 +176,8 @@ int act_find_lun(Act *a, json_object **ret_inventory, json_object **ret_lun)
         luns = json_get(all, "luns");
         lun = find_in(luns, wwid);
         if (!lun)
-                return error_set_param(a->err, -ENOENT, "wwid", "node %s sees no LUN %s", a->host->node, wwid);
+                return error_set_param(a->err, -ENOENT, "wwid", MSG(NODE_SEES_NO_LUN, "node %s sees no LUN %s"),
+                                       a->host->node, wwid);
         *ret_inventory = TAKE(all);
         *ret_lun = lun;
         return 0;
@@ -180,8 +191,10 @@ int act_need_daemon(Act *a, json_object *all, json_object *lun)
                 return 0;
         if (!*act_text(lun, "dm") && json_get_int(daemon, "absent", 0))
                 return 0;
-        return error_set(a->err, -EAGAIN, "node %s: %s; LUN %s was not changed: try again when multipathd answers",
-                         a->host->node, act_text(daemon, "error"), act_text(lun, "wwid"));
+        return error_set(
+                a->err, -EAGAIN,
+                "node %s: " MSG(LUN_NOT_CHANGED, "%s; LUN %s was not changed: try again when multipathd answers"),
+                a->host->node, act_text(daemon, "error"), act_text(lun, "wwid"));
 }
 
 int act_inventory(Act *a)

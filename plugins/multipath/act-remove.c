@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
@@ -76,7 +77,8 @@ int act_block(Act *a)
         hold_path(a, wwid, path);
         fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
         if (fd < 0)
-                return error_set(a->err, -errno, "node %s: can't create %s: %m", a->host->node, path);
+                return error_set(a->err, -errno, "node %s: " MSG(CANNOT_CREATE, "can't create %s: %m"), a->host->node,
+                                 path);
         r = run_multipath(a, "-w", wwid, &result);
         free(result.out);
         if (r == -ENOENT)
@@ -202,8 +204,9 @@ static int refuse_claimed(Act *a, json_object *lun)
                 if (r >= 0 && works[i].result < 0)
                         r = error_set(a->err, works[i].result,
                                       works[i].result == -EBUSY
-                                              ? "node %s: LUN %s is in use: %s can't be opened exclusively; stop the "
-                                                "processes that use it first"
+                                              ? "node %s: " MSG(LUN_IN_USE_CANNOT_OPENED,
+                                                                "LUN %s is in use: %s can't be opened exclusively; "
+                                                                "stop the processes that use it first")
                                               : "node %s: can't find out whether LUN %s is in use: %s: %s",
                                       a->host->node, act_text(lun, "wwid"), disks[i].dev, strerror(-works[i].result));
                 free(works[i].out);
@@ -223,9 +226,11 @@ static int refuse_writers(Act *a, json_object *lun)
                         return error_set(a->err, pid, "node %s: can't find out whether LUN %s is in use: /proc: %s",
                                          a->host->node, act_text(lun, "wwid"), strerror(-pid));
                 if (pid > 0)
-                        return error_set(a->err, -EBUSY,
-                                         "node %s: LUN %s is in use: process %d has %s open for writing; stop it first",
-                                         a->host->node, act_text(lun, "wwid"), pid, dev);
+                        return error_set(
+                                a->err, -EBUSY,
+                                "node %s: " MSG(LUN_IN_USE_PROCESS_OPEN_WRITING,
+                                                "LUN %s is in use: process %d has %s open for writing; stop it first"),
+                                a->host->node, act_text(lun, "wwid"), pid, dev);
         }
         return 0;
 }
@@ -241,7 +246,8 @@ static int refuse_used(Act *a, json_object *lun)
 
                 if (list && json_object_array_length(list) > 0)
                         return error_set(a->err, -EBUSY,
-                                         "node %s: LUN %s is in use (%s); stop the processes that use it first",
+                                         "node %s: " MSG(LUN_IN_USE_STOP_PROCESSES_USE,
+                                                         "LUN %s is in use (%s); stop the processes that use it first"),
                                          a->host->node, act_text(lun, "wwid"),
                                          json_object_get_string(json_object_array_get_idx(list, 0)));
         }
@@ -267,7 +273,7 @@ static int flush_once(Act *a, const char *name)
 
         if (r >= 0 && result.status != 0)
                 r = error_set(a->err, -EBUSY, "node %s: multipath -f %s: %s", a->host->node, name,
-                              result.last_error[0] ? result.last_error : "map in use");
+                              result.last_error[0] ? result.last_error : MSG(MAP_IN_USE, "map in use"));
         free(result.out);
         return r;
 }
@@ -301,8 +307,10 @@ int act_flush(Act *a)
         if (r >= 0)
                 r = act_find_lun(a, &again, &lun);
         if (r >= 0 && has_map(lun))
-                return error_set(a->err, -EBUSY, "node %s: the map %s still exists after flushing it", a->host->node,
-                                 act_text(lun, "name"));
+                return error_set(
+                        a->err, -EBUSY,
+                        "node %s: " MSG(MAP_STILL_EXISTS_AFTER_FLUSHING, "the map %s still exists after flushing it"),
+                        a->host->node, act_text(lun, "name"));
         if (r < 0 && r != -ENOENT)
                 return r;
         a->err->text[0] = '\0';
@@ -365,7 +373,9 @@ static int wait_until_gone(Act *a, const Deletion *d)
                         return error_set(a->err, -ECANCELED, "stopped");
                 else
                         (void) usleep(POLL_USEC);
-        return is_there(d) ? error_set(a->err, -EBUSY, "node %s: path %s (%s) still exists %u s after it was deleted",
+        return is_there(d) ? error_set(a->err, -EBUSY,
+                                       "node %s: " MSG(PATH_STILL_EXISTS_AFTER_DELETED,
+                                                       "path %s (%s) still exists %u s after it was deleted"),
                                        a->host->node, d->dev, d->hctl, GONE_WAIT_MS / 1000)
                            : 0;
 }
@@ -430,8 +440,9 @@ static int delete_all(Act *a, Deletion *list, size_t n)
         r = work_run(works, n, ACT_AT_ONCE, DELETE_DEADLINE_MS);
         for (size_t i = 0; i < n; i++) {
                 if (r >= 0 && works[i].result < 0)
-                        r = error_set(a->err, works[i].result, "node %s: can't delete path %s (%s): %s", a->host->node,
-                                      list[i].dev, list[i].hctl, strerror(-works[i].result));
+                        r = error_set(a->err, works[i].result,
+                                      "node %s: " MSG(CANNOT_DELETE_PATH, "can't delete path %s (%s): %s"),
+                                      a->host->node, list[i].dev, list[i].hctl, strerror(-works[i].result));
                 free(works[i].out);
         }
         for (size_t i = 0; r >= 0 && i < n; i++)
@@ -461,8 +472,10 @@ int act_delete(Act *a)
                 return r;
         wwid = act_text(lun, "wwid");
         if (has_map(lun))
-                return error_set(a->err, -EBUSY, "node %s: LUN %s still has the map %s, which must be flushed first",
-                                 a->host->node, wwid, act_text(lun, "name"));
+                return error_set(
+                        a->err, -EBUSY,
+                        "node %s: " MSG(LUN_STILL_HAS_MAP, "LUN %s still has the map %s, which must be flushed first"),
+                        a->host->node, wwid, act_text(lun, "name"));
         r = refuse_used(a, lun);
         if (r < 0)
                 return r;
@@ -532,8 +545,9 @@ int act_prove(Act *a)
         r = scan_places(a);
         failed = json_get(a->reply, "failed");
         if (r >= 0 && json_object_array_length(failed) > 0)
-                r = error_set(a->err, -EAGAIN, "node %s can't check whether LUN %s is gone: %s", a->host->node, wwid,
-                              json_object_get_string(json_object_array_get_idx(failed, 0)));
+                r = error_set(a->err, -EAGAIN,
+                              MSG(NODE_CANNOT_CHECK_WHETHER_LUN_GONE, "node %s can't check whether LUN %s is gone: %s"),
+                              a->host->node, wwid, json_object_get_string(json_object_array_get_idx(failed, 0)));
         if (r >= 0)
                 r = act_settle(a);
         if (r >= 0)

@@ -16,6 +16,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
 #include "multipath/empty-maps.h"
@@ -77,7 +78,8 @@ int act_scan_write(Act *a, ScanWrite *writes, size_t n)
 
                 if (works[i].result < 0) {
                         (void) snprintf(text, sizeof(text), "'%s' to %s: %s", writes[i].text, writes[i].path,
-                                        works[i].result == -ETIMEDOUT ? "timed out" : strerror(-works[i].result));
+                                        works[i].result == -ETIMEDOUT ? MSG(TIMED_OUT, "timed out")
+                                                                      : strerror(-works[i].result));
                         json_push(failed, json_object_new_string(text));
                         a->host->log(a->host->handle, STORAGED_LOG_WARNING, "scan: %s", text);
                 }
@@ -255,7 +257,8 @@ static int find_places(Act *a, int sys, ScanList *list)
                 return r;
         if (list->n == 0)
                 return error_set_param(a->err, -ENOENT, "target",
-                                       "node %s sees no target '%s'; see pvesm lun port list", a->host->node, f.target);
+                                       MSG(NODE_SEES_NO_TARGET, "node %s sees no target '%s'; see pvesm lun port list"),
+                                       a->host->node, f.target);
         return 0;
 }
 

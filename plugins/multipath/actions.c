@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/message.h"
+
 static const struct storaged_property inventory_params[] = {
         { .name = "changed",
           .type = STORAGED_PROPERTY_STRING,
@@ -202,7 +204,9 @@ int multipath_act(const struct storaged_host *host, void *self, const char *acti
         if (!reply)
                 return -ENOMEM;
         if (changes_disks(action) && act_is_recorded(host))
-                return error_set(err, -EROFS, "the disks below %s are a recording for tests and can't be changed",
+                return error_set(err, -EROFS,
+                                 MSG(DISKS_BELOW_RECORDING_TESTS,
+                                     "the disks below %s are a recording for tests and can't be changed"),
                                  host->root);
         for (size_t i = 0; i < sizeof(runs) / sizeof(runs[0]); i++)
                 if (strcmp(runs[i].name, action) == 0)

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/message.h"
 #include "common/vpd.h"
 
 #define QUEUE_SECONDS 120 /* the least that I/O waits: for an outage of 90 s, and for the paths to log in again */
@@ -114,7 +115,9 @@ static int begin_section(Cfg *c, const char *type, const char *id, unsigned line
         if (strcmp(type, "defaults") == 0) {
                 section[0] = '\0';
                 if (c->has_defaults++)
-                        return error_set(err, -EINVAL, "line %u: duplicate 'defaults' section", line);
+                        return error_set(err, -EINVAL,
+                                         "line %u: " MSG(DUPLICATE_DEFAULTS_SECTION, "duplicate 'defaults' section"),
+                                         line);
                 return 0;
         }
         if (strcmp(type, "again") == 0) { /* the daemon uses this for another spelling of an earlier LUN */
@@ -125,16 +128,21 @@ static int begin_section(Cfg *c, const char *type, const char *id, unsigned line
                         }
         }
         if (strcmp(type, "wwid") != 0)
-                return error_set(err, -EINVAL, "line %u: unknown section '%.40s'; use 'defaults' or 'wwid'", line,
-                                 type);
+                return error_set(err, -EINVAL,
+                                 "line %u: " MSG(UNKNOWN_SECTION_USE_DEFAULTS_WWID,
+                                                 "unknown section '%.40s'; use 'defaults' or 'wwid'"),
+                                 line, type);
         if (!vpd_wwid_is_valid(id))
-                return error_set(err, -EINVAL, "line %u: invalid WWID '%.60s'%s", line, id,
-                                 strchr(id, '#') ? "; put comments on their own line" : "");
+                return error_set(err, -EINVAL, "line %u: " MSG(INVALID_WWID_WITH_HINT, "invalid WWID '%.60s'%s"), line,
+                                 id,
+                                 strchr(id, '#') ? MSG(PUT_COMMENTS_OWN_LINE, "; put comments on their own line") : "");
         if (c->n_wwids == CFG_LUNS_MAX)
-                return error_set(err, -EINVAL, "line %u: more than %u LUNs", line, CFG_LUNS_MAX);
+                return error_set(err, -EINVAL, "line %u: " MSG(MORE_THAN_LUNS, "more than %u LUNs"), line,
+                                 CFG_LUNS_MAX);
         for (size_t i = 0; i < c->n_wwids; i++)
                 if (strcmp(c->wwids[i], id) == 0)
-                        return error_set(err, -EINVAL, "line %u: duplicate WWID %.60s", line, id);
+                        return error_set(err, -EINVAL, "line %u: " MSG(DUPLICATE_WWID, "duplicate WWID %.60s"), line,
+                                         id);
         more = reallocarray(c->wwids, c->n_wwids + 1, sizeof(*more));
         if (!more)
                 return -ENOMEM;
@@ -168,15 +176,17 @@ static int add_pair(Cfg *c, const char *section, const char *key, const char *va
         const CfgKey *k = key_find(key, section[0] ? IN_WWID : IN_DEFAULTS);
 
         if (!k)
-                return error_set(err, -EINVAL, "line %u: '%.40s' can't be set %s", line, key,
-                                 section[0] ? "for one LUN" : "in the defaults");
+                return error_set(err, -EINVAL, "line %u: " MSG(CANNOT_SET, "'%.40s' can't be set %s"), line, key,
+                                 section[0] ? MSG(ONE_LUN, "for one LUN") : MSG(IN_THE_DEFAULTS, "in the defaults"));
         if (strcmp(key, "nodes") == 0) {
                 if (lists_node(value, c->node))
                         return 0;
                 value = ""; /* the pair marks the section for drop_luns_of_other_nodes() */
         } else if (!value_fits(k, value))
-                return error_set(err, -EINVAL, "line %u: invalid value '%.60s' of %s: use %s%s", line, value, key,
-                                 k->max ? "a number in its range" : "one of: ", k->max ? "" : k->words);
+                return error_set(
+                        err, -EINVAL,
+                        "line %u: " MSG(INVALID_VALUE_OF_SETTING, "invalid value '%.60s' of %s: use %s%s"), line, value,
+                        key, k->max ? MSG(NUMBER_RANGE, "a number in its range") : "one of: ", k->max ? "" : k->words);
         if (strcmp(key, "paths-expected") == 0) /* only Proxmox VE's health report uses it */
                 return 0;
         if (c->n_pairs == c->size) {
@@ -209,12 +219,14 @@ static int parse_line(Cfg *c, const char *line, unsigned number, char section[st
         if (!isspace((unsigned char) line[0])) {
                 len = strlen(first);
                 if (len < 2 || first[len - 1] != ':')
-                        return error_set(err, -EINVAL, "line %u: expected 'type: id'", number);
+                        return error_set(err, -EINVAL, "line %u: " MSG(EXPECTED_TYPE_ID, "expected 'type: id'"),
+                                         number);
                 first[len - 1] = '\0';
                 return begin_section(c, first, rest, number, section, err);
         }
         if (section[0] == '?')
-                return error_set(err, -EINVAL, "line %u: '%.40s' is outside of a section", number, first);
+                return error_set(err, -EINVAL, "line %u: " MSG(OUTSIDE_SECTION, "'%.40s' is outside of a section"),
+                                 number, first);
         return add_pair(c, section, first, rest, number, err);
 }
 
@@ -250,7 +262,9 @@ int cfg_parse(const char *text, size_t len, const char *node, Cfg *ret, struct s
                 number++;
                 if (n >= sizeof(line) || memchr(at, '\0', n)) {
                         cfg_deinit(&c);
-                        return error_set(err, -EINVAL, "line %u: the line is too long or not text", number);
+                        return error_set(err, -EINVAL,
+                                         "line %u: " MSG(LINE_TOO_LONG_NOT_TEXT, "the line is too long or not text"),
+                                         number);
                 }
                 memcpy(line, at, n);
                 line[n] = '\0';

@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/message.h"
+
 #define DEPTH_MAX 3u
 #define WORD_MAX 256u
 
@@ -59,7 +61,7 @@ static int read_line(Reader *r, const char *at)
 
         if (*at == '}') {
                 if (r->depth == 0)
-                        return error_set(r->err, -EINVAL, "line %u: unmatched }", r->line);
+                        return error_set(r->err, -EINVAL, "line %u: " MSG(UNMATCHED_BRACE, "unmatched }"), r->line);
                 r->depth--;
                 if (r->end)
                         r->end(r->userdata);
@@ -69,21 +71,27 @@ static int read_line(Reader *r, const char *at)
         }
         at = take_word(at, key);
         if (!at || !key[0])
-                return error_set(r->err, -EINVAL, "line %u: unterminated or too long word", r->line);
+                return error_set(r->err, -EINVAL,
+                                 "line %u: " MSG(UNTERMINATED_TOO_LONG_WORD, "unterminated or too long word"), r->line);
         if (*at == '{') {
                 if (r->depth == DEPTH_MAX)
-                        return error_set(r->err, -EINVAL, "line %u: too many nested sections", r->line);
+                        return error_set(r->err, -EINVAL,
+                                         "line %u: " MSG(TOO_MANY_NESTED_SECTIONS, "too many nested sections"),
+                                         r->line);
                 memcpy(r->section[r->depth++], key, sizeof(key));
                 for (at++; isspace((unsigned char) *at); at++)
                         ;
                 return *at == '\0' || *at == '#' || *at == '!' ? 0 : read_line(r, at);
         }
         if (r->depth == 0)
-                return error_set(r->err, -EINVAL, "line %u: '%.40s' is outside of a section", r->line, key);
+                return error_set(r->err, -EINVAL, "line %u: " MSG(OUTSIDE_SECTION, "'%.40s' is outside of a section"),
+                                 r->line, key);
         at = take_word(at, value);
         if (!at)
-                return error_set(r->err, -EINVAL, "line %u: the value of %.40s is unterminated or too long", r->line,
-                                 key);
+                return error_set(
+                        r->err, -EINVAL,
+                        "line %u: " MSG(VALUE_UNTERMINATED_TOO_LONG, "the value of %.40s is unterminated or too long"),
+                        r->line, key);
         return give(r, key, value);
 }
 
@@ -106,7 +114,8 @@ int conf_read_sections(const char *text, size_t len, conf_fn fn, void (*on_end)(
 
                 r.line += r.line == 0;
                 if (n >= sizeof(line) || memchr(at, '\0', n))
-                        return error_set(err, -EINVAL, "line %u: too long, or not text", r.line);
+                        return error_set(err, -EINVAL, "line %u: " MSG(TOO_LONG_NOT_TEXT, "too long, or not text"),
+                                         r.line);
                 while (from < n && isspace((unsigned char) at[from]))
                         from++;
                 memcpy(line, at + from, n - from);
@@ -118,5 +127,7 @@ int conf_read_sections(const char *text, size_t len, conf_fn fn, void (*on_end)(
                 if (result != 0)
                         return result;
         }
-        return r.depth == 0 ? 0 : error_set(err, -EINVAL, "section '%.40s' is not closed", r.section[r.depth - 1]);
+        return r.depth == 0 ? 0
+                            : error_set(err, -EINVAL, MSG(SECTION_NOT_CLOSED, "section '%.40s' is not closed"),
+                                        r.section[r.depth - 1]);
 }

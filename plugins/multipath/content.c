@@ -18,6 +18,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "common/work.h"
 
 #define PROBES_AT_ONCE 8
@@ -159,11 +160,12 @@ static void take_result(ContentProbe *p, const Work *w)
         if (w->result == 0 && w->out_len >= sizeof(Content))
                 take_content(&p->content, w);
         else if (w->result == -ETIMEDOUT)
-                (void) snprintf(p->content.reason, sizeof(p->content.reason), "%.130s did not answer within %u s",
-                                p->device, PROBE_DEADLINE_MS / 1000);
+                (void) snprintf(p->content.reason, sizeof(p->content.reason),
+                                MSG(NOT_ANSWER_WITHIN, "%.130s did not answer within %u s"), p->device,
+                                PROBE_DEADLINE_MS / 1000);
         else
-                (void) snprintf(p->content.reason, sizeof(p->content.reason), "can't read %.130s: %.40s", p->device,
-                                strerror(-w->result));
+                (void) snprintf(p->content.reason, sizeof(p->content.reason),
+                                MSG(CANNOT_READ, "can't read %.130s: %.40s"), p->device, strerror(-w->result));
 }
 
 void content_probe(ContentProbe *probes, size_t n)
@@ -171,7 +173,7 @@ void content_probe(ContentProbe *probes, size_t n)
         AUTO(freep) Work *works = calloc(n ? n : 1, sizeof(*works));
 
         for (size_t i = 0; i < n; i++) {
-                probes[i].content = (Content) { .kind = "unknown", .reason = "out of memory" };
+                probes[i].content = (Content) { .kind = "unknown", .reason = MSG(OUT_OF_MEMORY, "out of memory") };
                 if (works)
                         works[i] = (Work) { .fn = probe_child, .arg = &probes[i] };
         }

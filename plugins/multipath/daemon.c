@@ -14,6 +14,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "common/work.h"
 
 #define LIBRARY "libmpathcmd.so.0"
@@ -34,14 +35,18 @@ static int load(MpathCmd *ret, struct storaged_error *err)
                 dl = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
                 if (!dl)
                         return error_set(err, -ENOPKG,
-                                         "can't connect to multipathd: %s is missing; install multipath-tools",
+                                         MSG(CANNOT_CONNECT_MULTIPATHD_MISSING,
+                                             "can't connect to multipathd: %s is missing; install multipath-tools"),
                                          LIBRARY);
                 loaded.connect = (int (*)(void)) dlsym(dl, "mpath_connect");
                 loaded.disconnect = (int (*)(int)) dlsym(dl, "mpath_disconnect");
                 loaded.process = (int (*)(int, const char *, char **, unsigned)) dlsym(dl, "mpath_process_cmd");
         }
         if (!loaded.connect || !loaded.disconnect || !loaded.process)
-                return error_set(err, -ENOPKG, "can't connect to multipathd: %s lacks mpath_process_cmd", LIBRARY);
+                return error_set(
+                        err, -ENOPKG,
+                        MSG(CANNOT_CONNECT_MULTIPATHD_LACKS, "can't connect to multipathd: %s lacks mpath_process_cmd"),
+                        LIBRARY);
         *ret = loaded;
         return 0;
 }
@@ -65,17 +70,21 @@ int daemon_ask(const char *command, unsigned timeout_ms, char **ret, struct stor
         errno = 0;
         fd = m.connect();
         if (fd < 0 && errno != 0 && errno != ECONNREFUSED && errno != ENOENT)
-                return error_set(err, -errno, "can't connect to multipathd: %m"); /* it may be running anyway */
+                return error_set(err, -errno,
+                                 MSG(CANNOT_CONNECT_MULTIPATHD,
+                                     "can't connect to multipathd: %m")); /* it may be running anyway */
         if (fd < 0)
-                return error_set(err, -ECONNREFUSED, "multipathd is not running; start multipathd.service");
+                return error_set(err, -ECONNREFUSED,
+                                 PUBLIC_MSG(NO_MULTIPATHD, "multipathd is not running; start multipathd.service"));
         errno = 0;
         r = m.process(fd, command, ret, timeout_ms);
         if (r != 0)
                 r = errno == ETIMEDOUT || errno == 0 ? -ETIMEDOUT : -errno;
         (void) m.disconnect(fd);
         if (r < 0)
-                return error_set(err, r, "multipathd did not answer '%s' within %u ms: %s", command, timeout_ms,
-                                 strerror(-r));
+                return error_set(
+                        err, r, MSG(MULTIPATHD_NOT_ANSWER_WITHIN_MS, "multipathd did not answer '%s' within %u ms: %s"),
+                        command, timeout_ms, strerror(-r));
         keep_only_reason(*ret);
         return 0;
 }
@@ -109,7 +118,9 @@ int daemon_settle(unsigned timeout_ms, struct storaged_error *err)
                 if (quiet == 2)
                         return 0;
                 if (work_now_ms() >= end)
-                        return error_set(err, -ETIMEDOUT, "multipathd was still busy after %u s", timeout_ms / 1000);
+                        return error_set(err, -ETIMEDOUT,
+                                         MSG(MULTIPATHD_STILL_BUSY, "multipathd was still busy after %u s"),
+                                         timeout_ms / 1000);
                 (void) poll(NULL, 0, 1000); /* multipathd has no event for this, so poll once a second */
         }
 }

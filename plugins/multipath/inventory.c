@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "wire/json.h"
 #include "multipath/lun.h"
 #include "wire/json-rows.h"
@@ -217,7 +218,7 @@ static void want(Inventory *inv, const Lun *l, const char *changed, Wanted *w, s
         k->bytes = l->bytes;
         (void) snprintf(k->dev, sizeof(k->dev), "%s", l->block);
         if (lun_count_usable(l) == 0 || l->bytes == 0) {
-                k->content = (Content) { .kind = "unknown", .reason = "no path is usable" };
+                k->content = (Content) { .kind = "unknown", .reason = PUBLIC_MSG(LUN_NO_PATH, "no path is usable") };
                 k->is_stale = true; /* read it again when a path returns */
                 return;
         }

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "wire/json.h"
 #include "multipath/nvme.h"
 #include "common/sysfs.h"
@@ -49,8 +50,10 @@ static bool find_impostor(const Lun *l, char *reason, size_t size)
 
                 if (vpd_is_other(p->live_names[0] ? p->live_names : p->names, p->names, l->wwid)) {
                         (void) snprintf(reason, size,
-                                        "path %s now leads to LUN %s, because the array reassigned the LUN number; run "
-                                        "pvesm lun scan",
+                                        PUBLIC_MSG(LUN_REASSIGNED,
+                                                   "path %s now leads to LUN %s, because the array reassigned the LUN "
+                                                   "number; run pvesm lun scan",
+                                                   device, wwid),
                                         p->dev, p->wwid);
                         return true;
                 }
@@ -66,7 +69,10 @@ static bool find_other_size(const Lun *l, char *reason, size_t size)
                 uint64_t bytes = p->live_bytes ? p->live_bytes : p->bytes;
 
                 if (bytes != 0 && bytes != l->bytes && strcmp(p->state, "running") == 0) {
-                        (void) snprintf(reason, size, "path %s has %llu bytes, but %s has %llu; run pvesm lun resize",
+                        (void) snprintf(reason, size,
+                                        PUBLIC_MSG(LUN_SIZES_DIFFER,
+                                                   "path %s has %llu bytes, but %s has %llu; run pvesm lun resize",
+                                                   device, bytes, other, other_bytes),
                                         p->dev, (unsigned long long) bytes, l->block, (unsigned long long) l->bytes);
                         return true;
                 }
@@ -99,21 +105,22 @@ static const char *judge(const Lun *l, size_t n_usable, char *reason, size_t siz
                 return "changed";
         if (n_usable == 0) {
                 (void) snprintf(reason, size, "%s",
-                                l->n_paths == 0        ? "the map has no path left"
-                                : l->paths[0]->is_gone ? "the array no longer has this LUN"
-                                                       : "no path is usable");
+                                l->n_paths == 0        ? PUBLIC_MSG(LUN_MAP_EMPTY, "the map has no path left")
+                                : l->paths[0]->is_gone ? PUBLIC_MSG(LUN_GONE, "the array no longer has this LUN")
+                                                       : PUBLIC_MSG(LUN_NO_PATH, "no path is usable"));
                 return "failed";
         }
         if (!l->dm[0] && needs_map(l)) {
-                (void) snprintf(reason, size, "multipathd has not created a map for it");
+                (void) snprintf(reason, size, PUBLIC_MSG(LUN_NO_MAP, "multipathd has not created a map for it"));
                 return "nomap";
         }
         if (is_write_protected(l)) {
-                (void) snprintf(reason, size, "the array has write-protected it");
+                (void) snprintf(reason, size, MSG(ARRAY_HAS_WRITE_PROTECTED, "the array has write-protected it"));
                 return "degraded";
         }
         if (n_usable < l->n_paths) {
-                (void) snprintf(reason, size, "%zu of %zu paths are usable", n_usable, l->n_paths);
+                (void) snprintf(reason, size, PUBLIC_MSG(LUN_PATHS_LOST, "%zu of %zu paths are usable", count, total),
+                                n_usable, l->n_paths);
                 return "degraded";
         }
         return "ok";

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/message.h"
 #include "multipath/actions.h"
 
 typedef struct Store {
@@ -124,7 +125,8 @@ static int store_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *use
         int r = each_lun(self, give_row, &l, NULL, err);
 
         if (r == 0 && !l.is_found)
-                return error_set(err, -ENOENT, "this node has no map of LUN %s; see pvesm lun list", vol->name);
+                return error_set(err, -ENOENT,
+                                 MSG(NODE_NO_MAP_LUN, "this node has no map of LUN %s; see pvesm lun list"), vol->name);
         return r;
 }
 
@@ -134,10 +136,13 @@ static int store_path(void *self, STORAGED_VOL, const char *snap, char *ret, siz
 
         (void) self;
         if (snap)
-                return error_set(err, -EOPNOTSUPP, "LUNs don't support snapshots here; create them on the array");
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(LUNS_NOT_SUPPORT_SNAPSHOTS, "LUNs don't support snapshots here; create them on the array"));
         n = snprintf(ret, ret_size, "/dev/disk/by-id/dm-uuid-mpath-%s", vol->name);
-        return n < 0 || (size_t) n >= ret_size ? error_set(err, -ENAMETOOLONG, "the path of %s is too long", vol->name)
-                                               : 0;
+        return n < 0 || (size_t) n >= ret_size
+                       ? error_set(err, -ENAMETOOLONG, MSG(PATH_OF_TOO_LONG, "the path of %s is too long"), vol->name)
+                       : 0;
 }
 
 /* Only checks that the map exists: multipathd activates it. */
@@ -151,9 +156,11 @@ static int store_activate_volume(void *self, STORAGED_VOL, const char *snap, uin
         if (r < 0)
                 return r;
         if (stat(path, &st) < 0)
-                return error_set(err, -ENOENT,
-                                 "LUN %s has no map on this node (%s is missing); run `pvesm lun show %s` for details",
-                                 vol->name, path, vol->name);
+                return error_set(
+                        err, -ENOENT,
+                        MSG(LUN_NO_MAP_NODE,
+                            "LUN %s has no map on this node (%s is missing); run `pvesm lun show %s` for details"),
+                        vol->name, path, vol->name);
         return 0;
 }
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "common/sysfs.h"
@@ -47,7 +48,8 @@ int act_park_path(Act *a, const char *dev)
         (void) mkdir(path, 0700); /* if this fails, creating the file below fails, too */
         locate_note(a, dev, path);
         if (mknod(path, S_IFREG | 0600, 0) < 0 && errno != EEXIST)
-                return error_set(a->err, -errno, "node %s: cannot write %s: %s", a->host->node, path, strerror(errno));
+                return error_set(a->err, -errno, "node %s: " MSG(CANT_WRITE, "cannot write %s: %s"), a->host->node,
+                                 path, strerror(errno));
         return tell_multipathd("del", dev, a->err);
 }
 
@@ -71,7 +73,8 @@ static int restore_path(Act *a, const LiveDisk *disk, json_object *inventory)
                 if (json_find_row(json_get(lun, "paths"), "dev", disk->dev) &&
                     scsi_is_other(disk, act_text(lun, "wwid")))
                         return error_set(a->err, -ESTALE,
-                                         "node %s: path %s leads to LUN %s, not to %s; run pvesm lun scan",
+                                         "node %s: " MSG(PATH_LEADS_LUN,
+                                                         "path %s leads to LUN %s, not to %s; run pvesm lun scan"),
                                          a->host->node, disk->dev, disk->wwid, act_text(lun, "wwid"));
         TRY(work_write(rescan, "1", DEADLINE_MS, a->err));
         TRY(tell_multipathd("add", disk->dev, a->err));

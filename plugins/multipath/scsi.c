@@ -16,6 +16,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "common/scsi-command.h"
 #include "multipath/identify.h"
 #include "common/sysfs.h"
@@ -114,13 +115,13 @@ const char *scsi_result_text(int result)
 {
         switch (result) {
         case -ENODEV:
-                return "the array no longer has this LUN on this path";
+                return MSG(ARRAY_NO_LONGER_LUN_PATH, "the array no longer has this LUN on this path");
         case -ETIMEDOUT:
-                return "no answer";
+                return MSG(NO_ANSWER, "no answer");
         case -ENOLINK:
-                return "the path is down";
+                return MSG(PATH_DOWN, "the path is down");
         case -EAGAIN:
-                return "endless unit attentions";
+                return MSG(ENDLESS_UNIT_ATTENTIONS, "endless unit attentions");
         default:
                 return strerror(-result);
         }

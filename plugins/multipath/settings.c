@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "multipath/conf.h"
 
@@ -65,7 +66,7 @@ static int read_setting(void *userdata, const char *section, const char *key, co
         }
         const bool is_in_known_section = is_default || (is_of_lun && r->wwid[0]);
         if (!is_in_known_section || !is_keyword(key) || strchr(value, '"'))
-                return error_set(r->err, -EINVAL, "'%.40s' can't be set %s", key, "there");
+                return error_set(r->err, -EINVAL, MSG(CANNOT_SET, "'%.40s' can't be set %s"), key, "there");
         return settings_set(r->settings, is_default ? "" : r->wwid, key, value, false);
 }
 

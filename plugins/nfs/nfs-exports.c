@@ -3,6 +3,7 @@
  * Reads the export list with raw RPC, because mount_getexports() of libnfs has no timeout. The rows are only valid
  * during libnfs's callback, so they are copied there.
  */
+#include "base/message.h"
 #include "nfs/nfs-server.h"
 
 #include <errno.h>
@@ -133,7 +134,8 @@ static int find_mount_port(Server *s, uint64_t deadline_ms, uint16_t *ret, STORA
         if (r == PORTMAP_E_ABSENT)
                 return error_set_param(
                         err, -EPROTONOSUPPORT, "server",
-                        "NFS server '%s' has no MOUNT service, so it can't list its exports (is it NFSv4 only?)",
+                        MSG(NFS_SERVER_NO_MOUNT_SERVICE,
+                            "NFS server '%s' has no MOUNT service, so it can't list its exports (is it NFSv4 only?)"),
                         s->remote.name);
         return r;
 }
@@ -154,7 +156,7 @@ int exports_list(Server *s, uint64_t deadline_ms, ExportFn fn, void *userdata, S
                 return r;
         rpc = rpc_init_context();
         if (!rpc)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = rpc_connect_port_async(rpc, addr->text, port, MOUNT_PROGRAM, MOUNT_V3, on_mountd_connected, &q) == 0 ? 0
                                                                                                                  : -EIO;
         if (r == 0)
@@ -164,8 +166,9 @@ int exports_list(Server *s, uint64_t deadline_ms, ExportFn fn, void *userdata, S
                 r = q.status;
         if (r < 0)
                 return error_set_param(err, r, "server",
-                                       "the MOUNT service of NFS server '%s' (%s, port %u) doesn't list its exports: "
-                                       "%s; check rpc.mountd there, and the firewall",
+                                       MSG(MOUNT_SERVICE_NFS_SERVER,
+                                           "the MOUNT service of NFS server '%s' (%s, port %u) doesn't list "
+                                           "its exports: %s; check rpc.mountd there, and the firewall"),
                                        s->remote.name, addr->text, port, strerror(-r));
         if (q.n_rows > 1)
                 qsort(q.rows, q.n_rows, sizeof(*q.rows), compare_rows);

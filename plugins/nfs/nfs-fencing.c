@@ -13,6 +13,7 @@
 #include <sysexits.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "common-file/layout.h"
 #include "nfs/nfs-mount.h"
@@ -45,12 +46,15 @@ static int find_hook(const FencingCall *f, const char *storage, char **ret, STOR
                         continue;
                 if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) || !(st.st_mode & S_IXUSR))
                         return error_set(err, -EPERM,
-                                         "the export hook %s must be executable, and writable only by root", path);
+                                         MSG(EXPORT_HOOK_MUST_EXECUTABLE,
+                                             "the export hook %s must be executable, and writable only by root"),
+                                         path);
                 *ret = TAKE(path);
                 return 0;
         }
-        return error_set(err, -EOPNOTSUPP, "node '%s' has no export hook: install one as " HOOKS "/%s", f->host->node,
-                         storage);
+        return error_set(err, -EOPNOTSUPP,
+                         MSG(NODE_NO_EXPORT_HOOK, "node '%s' has no export hook: install one as " HOOKS) "/%s",
+                         f->host->node, storage);
 }
 
 enum {
@@ -86,7 +90,8 @@ static int run_hook(const Link *l, const FencingCall *f, const Hook *hook, const
         if (r < 0)
                 return r;
         if (result.timed_out)
-                return error_set(err, -EIO, "%s %s did not finish within %d s", hook->path, verb, HOOK_MS / 1000);
+                return error_set(err, -EIO, MSG(NOT_FINISH, "%s %s did not finish within %d s"), hook->path, verb,
+                                 HOOK_MS / 1000);
         if (result.status == EX_TEMPFAIL && str_eq(verb, "expire-client"))
                 return error_set(err, -EAGAIN, "%s", result.last_error);
         if ((dirs || str_eq(verb, "list-verbs")) && result.status == HOOK_USAGE)
@@ -166,7 +171,8 @@ static int try_with_libnfs(Link *l, Access *ret, STORAGED_ERR)
         if (r >= 0)
                 r = link_call(l, begin_rmdir, &args, NULL, NULL);
         if (r < 0)
-                return error_set(err, r, "can't create and remove %s%s: %s", l->export_path, path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CREATE_REMOVE, "can't create and remove %s%s: %s"), l->export_path,
+                                 path, strerror(-r));
         ret->level = ACCESS_WRITE;
         return 0;
 }
@@ -197,8 +203,8 @@ static int try_on_mount(const Link *l, int mount, Access *ret, STORAGED_ERR)
                 return 0;
         }
         if (r < 0 || unlinkat(mount, path + 1, AT_REMOVEDIR) < 0)
-                return error_set(err, -errno, "can't create and remove %s%s: %s", l->export_path, path,
-                                 strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_CREATE_REMOVE, "can't create and remove %s%s: %s"),
+                                 l->export_path, path, strerror(errno));
         ret->level = ACCESS_WRITE;
         return 0;
 }
@@ -263,7 +269,8 @@ int nfs_fencing_try(Link *l, FileStore *fs, NfsMountFn mount, const FencingCall 
                 return fencing_answer_readable(f, TRIAL, best.refusal);
         if (best.level == ACCESS_MOUNT)
                 return fencing_answer(f, true, TRIAL, "%s", strerror(-best.refusal));
-        return fencing_answer(f, true, TRIAL, "the server does not let it mount %s", l->export_path);
+        return fencing_answer(f, true, TRIAL, MSG(SERVER_NOT_LET_MOUNT, "the server does not let it mount %s"),
+                              l->export_path);
 }
 
 /*
@@ -278,11 +285,12 @@ static int probe_export(const Link *l, const FileStore *fs, const FencingCall *f
 
         TRY(run_hook(l, f, &nobody, "list-verbs", NULL, line, err));
         if (strlist_split(&verbs, line, " ") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!strlist_has(&verbs, "probe-export"))
                 return error_set(err, -EOPNOTSUPP,
-                                 "the export hook %s has no dry run: copy this release's hook to the server, or add "
-                                 "the verbs list-verbs and probe-export to your own",
+                                 MSG(EXPORT_HOOK_NO_DRY_RUN,
+                                     "the export hook %s has no dry run: copy this release's hook to the server, or "
+                                     "add the verbs list-verbs and probe-export to your own"),
                                  path);
         return check_export(l, fs, f, &self, "probe-export", line, err);
 }
@@ -311,6 +319,7 @@ int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED
                 TRY(run_hook(l, f, &hook, "fence-export", NULL, line, err));
         TRY(check_export(l, fs, f, &hook, "check-export", line, err));
         if (!line[0])
-                return error_set(err, -EIO, "%s check-export printed no proof", path);
-        return fencing_answer(f, true, "export hook", "%s", line);
+                return error_set(err, -EIO, MSG(CHECK_EXPORT_PRINTED_NO_PROOF, "%s check-export printed no proof"),
+                                 path);
+        return fencing_answer(f, true, MSG(EXPORT_HOOK, "export hook"), "%s", line);
 }

@@ -18,6 +18,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "base/message.h"
 #ifdef __SANITIZE_ADDRESS__
 #include <sanitizer/lsan_interface.h>
 #endif
@@ -105,8 +107,9 @@ static int find_ports(Link *l, uint32_t version, uint64_t deadline_ms, uint16_t 
                         return r;
                 if (r == PORTMAP_E_ABSENT)
                         return error_set_param(err, -EPROTONOSUPPORT, "server",
-                                               "NFS server '%s' has no MOUNT service, which NFSv3 needs: start "
-                                               "rpc.mountd there, or add vers=4 to the options",
+                                               MSG(NFS_SERVER_NO_MOUNT_SERVICE_NFSV3,
+                                                   "NFS server '%s' has no MOUNT service, which NFSv3 needs: start "
+                                                   "rpc.mountd there, or add vers=4 to the options"),
                                                l->server->remote.name);
         }
         if (version == 3 && !port) {
@@ -177,21 +180,29 @@ static int mount_error(const Link *l, int r, uint32_t version, uint16_t port, co
         if (r == -ENOENT)
                 return error_set_param(
                         err, r, "export",
-                        "NFS server '%s' has no export '%s' (NFSv%u): `pvesm scan nfs %s` lists its exports", name, e,
-                        version, name);
+                        PUBLIC_MSG(NFS_NO_EXPORT,
+                                   "NFS server '%s' has no export '%s' (NFSv%u): `pvesm scan nfs %s` lists its exports",
+                                   server, path, version, server),
+                        name, e, version, name);
         if (r == -EACCES || r == -EPERM)
                 return error_set_param(err, r, "export",
-                                       "NFS server '%s' denies this node access to the export '%s' (NFSv%u): check the "
-                                       "client list of that export",
+                                       PUBLIC_MSG(NFS_DENIED,
+                                                  "NFS server '%s' denies this node access to the export '%s' "
+                                                  "(NFSv%u): check the client list of that export",
+                                                  server, path, version),
                                        name, e, version);
         if (r == -ETIMEDOUT)
-                return error_set_param(err, r, "server",
-                                       "NFS server '%s' (%s, port %u) accepts connections, but does not answer for "
-                                       "export '%s' within %.1f s: it hangs or is overloaded; check the server",
-                                       name, l->addr, port, e, WAIT_SILENCE_MS / 1000.0);
+                return error_set_param(
+                        err, r, "server",
+                        PUBLIC_MSG(NFS_HANGS,
+                                   "NFS server '%s' (%s, port %u) accepts connections, but does not answer for export "
+                                   "'%s' within %.1f s: it hangs or is overloaded; check the server",
+                                   server, address, port, path, seconds),
+                        name, l->addr, port, e, WAIT_SILENCE_MS / 1000.0);
         return error_set_param(err, r, "server",
-                               "NFS server '%s' (%s, port %u) does not serve export '%s' over NFSv%u: %s", name,
-                               l->addr, port, e, version, said && said[0] ? said : strerror(-r));
+                               MSG(NFS_SERVER_PORT_NOT_SERVE_EXPORT,
+                                   "NFS server '%s' (%s, port %u) does not serve export '%s' over NFSv%u: %s"),
+                               name, l->addr, port, e, version, said && said[0] ? said : strerror(-r));
 }
 
 /* Stops with 1 at the requested export or a parent of it. */
@@ -241,7 +252,7 @@ static int try_version(Link *l, uint32_t version, uint64_t deadline_ms, STORAGED
         (void) snprintf(l->addr, sizeof(l->addr), "%s", addr->text);
         l->nfs = new_context(version, port, mount_port);
         if (!l->nfs)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (l->uid != 0) {
                 nfs_set_uid(l->nfs, (int) l->uid);
                 nfs_set_gid(l->nfs, (int) l->gid);
@@ -434,14 +445,17 @@ int link_check(Link *l, STORAGED_ERR)
         r = link_call(l, begin_stat, &root, NULL, NULL);
         if (r == -ETIMEDOUT)
                 return error_set_param(err, r, "server",
-                                       "NFS server '%s' (%s) does not answer for export '%s' within %.1f s: it is down "
-                                       "or hangs, or the network is broken; check the server",
+                                       PUBLIC_MSG(NFS_SILENT,
+                                                  "NFS server '%s' (%s) does not answer for export '%s' within %.1f s: "
+                                                  "it is down or hangs, or the network is broken; check the server",
+                                                  server, address, path, seconds),
                                        l->server->remote.name, l->addr, l->export_path, WAIT_SILENCE_MS / 1000.0);
         if (r < 0 && !l->nfs)
                 return link_open(l, err) < 0 ? (err ? err->code : r) : 0;
         if (r < 0)
                 return error_set_param(err, r, "export",
-                                       "NFS server '%s' (%s) denies access to the root of export '%s': %s",
+                                       MSG(NFS_SERVER_DENIES_ACCESS_ROOT,
+                                           "NFS server '%s' (%s) denies access to the root of export '%s': %s"),
                                        l->server->remote.name, l->addr, l->export_path, strerror(-r));
         return 0;
 }

@@ -5,6 +5,7 @@
  */
 #include "nfs/nfs-locks.h"
 
+#include "base/message.h"
 #include "base/try.h"
 #include "nfs/nfs-mount.h"
 
@@ -32,8 +33,9 @@ int locks_check_service(Server *s, uint64_t deadline_ms, STORAGED_ERR)
                 r = remote_connect(&s->remote, port, "lockd", deadline_ms, &addr, &why);
         if (r == PORTMAP_E_ABSENT || r == -ECONNREFUSED)
                 return error_set(err, -ENOLCK,
-                                 "NFS server '%s' has no lock service (NLM), so QEMU can't open disks: start lockd and "
-                                 "rpc.statd there, or use NFSv4",
+                                 MSG(NFS_SERVER_NO_LOCK_SERVICE,
+                                     "NFS server '%s' has no lock service (NLM), so QEMU can't open "
+                                     "disks: start lockd and rpc.statd there, or use NFSv4"),
                                  s->remote.name);
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
@@ -58,6 +60,7 @@ int locks_report(Server *s, storaged_finding_fn fn, void *userdata)
                           .code = LOCKS_CODE,
                           .severity = "warning",
                           .summary = summary,
-                          .action = "start lockd and rpc.statd on the server and open their ports, or use NFSv4",
+                          .action = MSG(START_LOCKD_RPC_STATD_SERVER_OPEN,
+                                        "start lockd and rpc.statd on the server and open their ports, or use NFSv4"),
                   });
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/str.h"
 
 static size_t length_without_slashes(const char *s)
@@ -67,8 +68,9 @@ int mount_check_client(const char *filesystems, const char *modules_dir, uint32_
         if (mount_file_has_word(path, version == 3 ? "nfsv3.ko" : version == 4 ? "nfsv4.ko" : "nfs.ko"))
                 return 0;
         return error_set(err, -EOPNOTSUPP,
-                         "this kernel has no NFS%s client (%s is not in /proc/filesystems, and there is no "
-                         "module for it): load the nfs module, or use a kernel with CONFIG_NFS_FS",
+                         MSG(KERNEL_NO_NFS_CLIENT,
+                             "this kernel has no NFS%s client (%s is not in /proc/filesystems, and there is no module "
+                             "for it): load the nfs module, or use a kernel with CONFIG_NFS_FS"),
                          version == 3   ? "v3"
                          : version == 4 ? "v4"
                                         : "",
@@ -201,9 +203,10 @@ static int mount_nfs(const MountPlan *plan, const char *path, STORAGED_ERR)
         AUTO(freep) char *all = mount_options(((const NfsPlan *) plan)->options);
 
         if (!all)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (access("/sbin/mount.nfs", X_OK) < 0)
-                return error_set(err, -ENOENT, "/sbin/mount.nfs is missing: install nfs-common");
+                return error_set(err, -ENOENT,
+                                 PUBLIC_MSG(NFS_NO_HELPER, "/sbin/mount.nfs is missing: install nfs-common"));
         return mount_with_libmount(path, plan, "nfs", all, err);
 }
 

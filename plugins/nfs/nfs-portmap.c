@@ -4,6 +4,7 @@
  * TCP. So we ask here and always pass ports to libnfs. IPv4 uses version 2 (the answer is a number), IPv6 version 3
  * (the answer is a "universal address", whose last two parts are the port).
  */
+#include "base/message.h"
 #include "nfs/nfs-server.h"
 
 #include <errno.h>
@@ -89,7 +90,7 @@ int portmap_lookup(Server *s, uint32_t program, uint32_t version, uint64_t deadl
                 return r;
         rpc = rpc_init_context();
         if (!rpc)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         q.is_v6 = addr->sa.ss_family == AF_INET6;
         r = rpc_connect_async(rpc, addr->text, SERVER_PORT_PORTMAP, on_portmap_connected, &q) == 0 ? 0 : -ECONNRESET;
         if (r == 0)
@@ -99,8 +100,9 @@ int portmap_lookup(Server *s, uint32_t program, uint32_t version, uint64_t deadl
                 r = q.status;
         if (r < 0)
                 return error_set_param(err, r, "server",
-                                       "the portmapper of NFS server '%s' (%s, port %d) does not answer: %s; check "
-                                       "rpcbind there, or set port= and mountport= in the options",
+                                       MSG(PORTMAPPER_NFS_SERVER,
+                                           "the portmapper of NFS server '%s' (%s, port %d) does not answer: %s; check "
+                                           "rpcbind there, or set port= and mountport= in the options"),
                                        s->remote.name, addr->text, SERVER_PORT_PORTMAP, strerror(-r));
         if (q.port == 0 || q.port > 65535)
                 return PORTMAP_E_ABSENT;

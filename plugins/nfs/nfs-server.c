@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "base/str.h"
 
 static int parse_port(const char *key, const char *value, uint16_t *ret, STORAGED_ERR)
@@ -15,8 +16,10 @@ static int parse_port(const char *key, const char *value, uint16_t *ret, STORAGE
         unsigned long n = strtoul(value, &end, 10);
 
         if (value[0] < '0' || value[0] > '9' || *end || n > 65535)
-                return error_set_param(err, -EINVAL, "options",
-                                       "mount option %s='%s': use a port number from 0 to 65535", key, value);
+                return error_set_param(
+                        err, -EINVAL, "options",
+                        MSG(MOUNT_OPTION_USE_PORT_NUMBER, "mount option %s='%s': use a port number from 0 to 65535"),
+                        key, value);
         *ret = (uint16_t) n;
         return 0;
 }
@@ -33,8 +36,10 @@ static int parse_version(const char *value, uint32_t *ret, STORAGED_ERR)
                         *ret = known[i].version;
                         return 0;
                 }
-        return error_set_param(err, -EINVAL, "options",
-                               "NFS version '%s' in the mount options: use 3, 4, 4.0, 4.1 or 4.2", value);
+        return error_set_param(
+                err, -EINVAL, "options",
+                MSG(NFS_VERSION_MOUNT_OPTIONS, "NFS version '%s' in the mount options: use 3, 4, 4.0, 4.1 or 4.2"),
+                value);
 }
 
 static int take_option(Server *s, char *option, STORAGED_ERR)
@@ -73,7 +78,7 @@ int server_init(Server *s, const struct storaged_host *host, const char *name, c
 
         *s = (Server) { 0 };
         if (!copy)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = remote_init(&s->remote, host, "NFS", name ? name : "", err);
         for (char *o = strtok_r(copy, ",", &rest); r == 0 && o; o = strtok_r(NULL, ",", &rest))
                 r = take_option(s, o, err);

@@ -20,6 +20,7 @@
 #include <storaged/cleanup.h>
 #include <storaged/plugin.h>
 
+#include "base/message.h"
 #include "common-file/filestore.h"
 #include "common-file/mount-probe.h"
 #include "common-file/netstore.h"
@@ -57,9 +58,10 @@ enum { NFS_E_MOUNT_ONLY = 1 };
 #define RECONNECT_MS 10000u
 #define LOCKS_PERIOD_MS 10000u
 #define LOCKS_WAIT_MS 400u /* a status has little time left */
-#define STALE_TEXT                                                                                                   \
-        "the mount on '%.100s' is stale, because the export was replaced or restored: stop the guests and programs " \
-        "that use it on this node, and storaged mounts it again"
+#define STALE_TEXT                                                                                              \
+        MSG(MOUNT_STALE_BECAUSE_EXPORT,                                                                         \
+            "the mount on '%.100s' is stale, because the export was replaced or restored: stop the guests and " \
+            "programs that use it on this node, and storaged mounts it again")
 
 /* --- access */
 
@@ -102,8 +104,9 @@ static int find_mount(Nfs *n, bool may_trigger, MountInfo *ret, STORAGED_ERR)
         }
         if (!is_remembered(n, &m) && !is_our_export(n, &m))
                 return error_set_param(err, -EBUSY, "path",
-                                       "storage '%s': '%s' (%s) is mounted on '%s', not NFS export '%s' of "
-                                       "'%s': unmount it, or choose another path",
+                                       "storage '%s': " MSG(MOUNTED_NOT_NFS_EXPORT,
+                                                            "'%s' (%s) is mounted on '%s', not NFS export '%s' of "
+                                                            "'%s': unmount it, or choose another path"),
                                        n->fs.storage, m.source, m.type, n->fs.path, n->export_path,
                                        n->server.remote.name);
         remember_mount(n, &m);
@@ -121,9 +124,10 @@ static void tell_not_mounted(const Nfs *n, char *ret, size_t size)
 
         mount_modules_dir(modules, sizeof(modules));
         if (mount_check_client("/proc/filesystems", modules, n->server.version, &why) < 0)
-                (void) snprintf(ret, size, "not mounted: %.200s", why.text);
+                (void) snprintf(ret, size, MSG(NOT_MOUNTED_WITH_REASON, "not mounted: %.200s"), why.text);
         else
-                (void) snprintf(ret, size, "not mounted on '%s': activate the storage", n->fs.path);
+                (void) snprintf(ret, size, PUBLIC_MSG(NOT_MOUNTED, "not mounted on '%s': activate the storage", path),
+                                n->fs.path);
 }
 
 /* As mount_check(). The server has just answered our own connection. */
@@ -134,10 +138,12 @@ static int check_mount(Nfs *n, const MountInfo *m, STORAGED_ERR)
         n->was_nested |= n->is_nested;
         if (r != -ETIMEDOUT)
                 return r;
-        return error_set(err, r,
-                         "storage '%s': NFS server '%s' answers at %s, but its mount from %s has been silent for %d s: "
-                         "if the address has changed, stop the guests and run `umount -l %s`",
-                         n->fs.storage, n->server.remote.name, n->link.addr, m->addr, MOUNT_SILENCE_S, n->fs.path);
+        return error_set(
+                err, r,
+                "storage '%s': " MSG(NFS_SERVER_ANSWERS,
+                                     "NFS server '%s' answers at %s, but its mount from %s has been silent for %d s: "
+                                     "if the address has changed, stop the guests and run `umount -l %s`"),
+                n->fs.storage, n->server.remote.name, n->link.addr, m->addr, MOUNT_SILENCE_S, n->fs.path);
 }
 
 /* The mount may be stale, or still wait at an address that the server has given up. */
@@ -157,7 +163,7 @@ static int open_libnfs_tree(Nfs *n, STORAGED_ERR)
 {
         filestore_release_mount(&n->fs);
         if (!n->fs.control && nfs_tree_new(&n->link, &n->fs.control) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 
@@ -175,7 +181,8 @@ static int open_trees(Nfs *n, unsigned planes, STORAGED_ERR)
                 return r;
         if (r == 0) {
                 tell_not_mounted(n, why, sizeof(why));
-                return error_set(err, -ENOTCONN, "storage '%s': %s", n->fs.storage, why);
+                return error_set(err, -ENOTCONN, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason),
+                                 n->fs.storage, why);
         }
         close_libnfs_tree(n);
         r = filestore_take_mount(&n->fs, m.id, err);
@@ -217,7 +224,9 @@ static int check_server(Nfs *n, STORAGED_ERR)
                 n->link_error = why;
                 return use_mount_only(n);
         }
-        return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
+        return r < 0 ? error_set_param(err, r, why.param, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason),
+                                       n->fs.storage, why.text)
+                     : 0;
 }
 
 static int nfs_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
@@ -248,7 +257,8 @@ static int nfs_check_locks(FileStore *fs, STORAGED_ERR)
         }
         if (n->locks_error.code != -ENOLCK)
                 return 0;
-        return error_set(err, -ENOLCK, "storage '%s': %s", fs->storage, n->locks_error.text);
+        return error_set(err, -ENOLCK, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), fs->storage,
+                         n->locks_error.text);
 }
 
 /* Reports a lock service that can't work, and options that were changed after mounting. */
@@ -265,16 +275,17 @@ static int nfs_health(FileStore *fs, storaged_finding_fn fn, void *userdata, STO
         if (r != 0 || !options_find_missing(n->options, m.options, missing, sizeof(missing)))
                 return r;
         (void) snprintf(summary, sizeof(summary),
-                        "'%s' is mounted without the configured option '%s': either it was mounted before the option "
-                        "was set, or it shares the options of another mount of the same server",
+                        MSG(MOUNTED_WITHOUT_CONFIGURED_OPTION,
+                            "'%s' is mounted without the configured option '%s': either it was mounted before the "
+                            "option was set, or it shares the options of another mount of the same server"),
                         fs->path, missing);
         return fn(userdata, &(struct storaged_finding) {
                                     .size = sizeof(struct storaged_finding),
                                     .code = "MOUNT_OPTIONS_NOT_APPLIED",
                                     .severity = "warning",
                                     .summary = summary,
-                                    .action = "unmount it on this node while no guest uses it; storaged mounts it "
-                                              "again automatically",
+                                    .action = PUBLIC_MSG(DO_REMOUNT, "unmount it on this node while no guest uses it; "
+                                                                     "storaged mounts it again automatically"),
                             });
 }
 
@@ -328,9 +339,11 @@ static int nfs_check_config(const struct storaged_host *host, const struct stora
         if (r < 0)
                 return r;
         if (!export_path || export_path[0] != '/')
-                return error_set_param(err, -EINVAL, "export",
-                                       "export '%s' must be an absolute path: `pvesm scan nfs %s` lists the exports",
-                                       export_path ? export_path : "", s.remote.name);
+                return error_set_param(
+                        err, -EINVAL, "export",
+                        MSG(EXPORT_MUST_ABSOLUTE_PATH,
+                            "export '%s' must be an absolute path: `pvesm scan nfs %s` lists the exports"),
+                        export_path ? export_path : "", s.remote.name);
         return filestore_check_config(config, err);
 }
 
@@ -364,7 +377,7 @@ static int nfs_start(const struct storaged_host *host, const struct storaged_con
         int r;
 
         if (!n)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = nfs_check_config(host, config, err);
         if (r < 0)
                 return r;
@@ -376,7 +389,7 @@ static int nfs_start(const struct storaged_host *host, const struct storaged_con
         n->options = strdup(options ? options : "");
         n->net.source = server_source(&n->server, export_path);
         if (!n->export_path || !n->options || !n->net.source)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         n->link = LINK_INIT(&n->server, n->export_path);
         r = filestore_init(&n->fs, &nfs_kind.files, host, config, err);
         if (r < 0)
@@ -396,14 +409,18 @@ static int mount_with_options(Nfs *n, const char *path, const char *options, STO
         mount_modules_dir(modules, sizeof(modules));
         r = mount_check_client("/proc/filesystems", modules, n->server.version, &why);
         if (r < 0)
-                return error_set(err, r, "%s; storage '%s' was not mounted", why.text, n->fs.storage);
+                return error_set(err, r, MSG(STORAGE_NOT_MOUNTED, "%s; storage '%s' was not mounted"), why.text,
+                                 n->fs.storage);
         r = n->fs.host->fault(n->fs.host->handle, "nfs.activate.before-mount");
         if (r < 0)
-                return error_set(err, r, "storage '%s': %s", n->fs.storage, strerror(-r));
+                return error_set(err, r, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), n->fs.storage,
+                                 strerror(-r));
         r = nfs_mount_make(path, n->net.source, options, n->fs.is_creating_base, &why);
         if (r < 0 && mount_get_refusal(why.text) < 0)
                 r = mount_get_refusal(why.text);
-        return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
+        return r < 0 ? error_set_param(err, r, why.param, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason),
+                                       n->fs.storage, why.text)
+                     : 0;
 }
 
 static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
@@ -420,7 +437,7 @@ static int mount_writable(FileStore *fs, const char *path, STORAGED_ERR)
         Nfs *n = (Nfs *) fs;
 
         if (str_printf(&options, "%s%srw,nosharecache", n->options, n->options[0] ? "," : "") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return mount_with_options(n, path, options, err);
 }
 
@@ -438,9 +455,11 @@ static int find_fresh_mount(Nfs *n, MountInfo *ret, STORAGED_ERR)
         filestore_release_mount(&n->fs);
         r = mount_end(n->fs.path, &why);
         if (r == -EBUSY)
-                return error_set(err, -ESTALE, "storage '%s': " STALE_TEXT, n->fs.storage, n->fs.path);
+                return error_set(err, -ESTALE, PUBLIC_MSG(ON_STORAGE, "storage '%s': " STALE_TEXT, storage, reason),
+                                 n->fs.storage, n->fs.path);
         if (r < 0)
-                return error_set(err, -ESTALE, "storage '%s': its mount is stale: %s", n->fs.storage, why.text);
+                return error_set(err, -ESTALE, MSG(STORAGE_MOUNT_STALE, "storage '%s': its mount is stale: %s"),
+                                 n->fs.storage, why.text);
         n->fs.host->log(n->fs.host->handle, STORAGED_LOG_WARNING, "the mount on '%s' was stale; mounting it again",
                         n->fs.path);
         return find_mount(n, true, ret, err);
@@ -451,8 +470,9 @@ static int accept_new_mount(Nfs *n, const MountInfo *m, STORAGED_ERR)
 {
         if (mount_is_of_export(m, n->export_path) && !is_our_export(n, m))
                 return error_set_param(err, -EBUSY, "server",
-                                       "storage '%s': the kernel already reaches this server at %s, where it does not "
-                                       "get export '%s': export it to that network, too",
+                                       "storage '%s': " MSG(KERNEL_REACHES_SERVER,
+                                                            "the kernel already reaches this server at %s, where it "
+                                                            "does not get export '%s': export it to that network, too"),
                                        n->fs.storage, m->addr, n->export_path);
         remember_mount(n, m);
         return 0;
@@ -503,10 +523,14 @@ static int nfs_deactivate_storage(void *self, STORAGED_ERR)
                 return r;
         r = link_check(&n->link, &why);
         if (r == -ETIMEDOUT || r == -ECONNREFUSED || r == -EHOSTUNREACH)
-                return error_set(err, r, "storage '%s' stays mounted on '%s', because unmounting it now would hang: %s",
+                return error_set(err, r,
+                                 MSG(STORAGE_STAYS_MOUNTED_BECAUSE_UNMOUNTING,
+                                     "storage '%s' stays mounted on '%s', because unmounting it now would hang: %s"),
                                  n->fs.storage, n->fs.path, why.text);
         r = mount_end(n->fs.path, &why);
-        return r < 0 ? error_set(err, r, "storage '%s': %s", n->fs.storage, why.text) : 0;
+        return r < 0 ? error_set(err, r, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), n->fs.storage,
+                                 why.text)
+                     : 0;
 }
 
 static int begin_access(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
@@ -551,8 +575,9 @@ static int judge_mount(Nfs *n, const MountInfo *m, struct storaged_status *s, ST
                 (void) snprintf(s->reason, sizeof(s->reason), FILESTORE_READ_ONLY);
         else if (disks && refuses_writes(n, disks))
                 (void) snprintf(s->reason, sizeof(s->reason),
-                                "READ_ONLY: the server does not let this node write to '%.100s': the export is "
-                                "read-only, or has root_squash",
+                                "READ_ONLY: " MSG(SERVER_NOT_LET_NODE_WRITE,
+                                                  "the server does not let this node write to '%.100s': the export is "
+                                                  "read-only, or has root_squash"),
                                 disks);
         return 0;
 }
@@ -573,9 +598,11 @@ static int ask_status(Nfs *n, struct storaged_status *ret, STORAGED_ERR)
                 return r;
         r = n->fs.control->ops->space(n->fs.control, &space);
         if (r < 0)
-                return error_set(err, r,
-                                 "storage '%s': can't get the free space of export '%s' from NFS server '%s': %s",
-                                 n->fs.storage, n->export_path, n->server.remote.name, strerror(-r));
+                return error_set(
+                        err, r,
+                        "storage '%s': " MSG(CANNOT_GET_FREE_SPACE_EXPORT_NFS,
+                                             "can't get the free space of export '%s' from NFS server '%s': %s"),
+                        n->fs.storage, n->export_path, n->server.remote.name, strerror(-r));
         s.total_bytes = space.total_bytes;
         s.avail_bytes = space.avail_bytes;
         s.used_bytes = space.used_bytes;
@@ -634,7 +661,9 @@ static int nfs_identify(void *self, const struct storaged_identify_spec *spec, s
         if (r >= 0)
                 r = st.status;
         if (r < 0)
-                return error_set(err, r, "storage '%s': can't read the root of export '%s' on NFS server '%s': %s",
+                return error_set(err, r,
+                                 "storage '%s': " MSG(CANNOT_READ_ROOT_EXPORT_NFS_SERVER,
+                                                      "can't read the root of export '%s' on NFS server '%s': %s"),
                                  n->fs.storage, n->export_path, n->server.remote.name, strerror(-r));
         r = filestore_mark(&n->fs, spec, &id.mark, &why);
         filestore_release_mount(&n->fs);
@@ -673,7 +702,8 @@ static int nfs_act(const struct storaged_host *host, void *self, const char *act
 
         if (strcmp(action, "fence-probe") == 0 && n->server.needs_kernel)
                 return error_set(err, -EOPNOTSUPP,
-                                 "storage '%s' can't prove a fence with Kerberos or TLS: use power fencing",
+                                 MSG(CANNOT_PROVE_FENCE_KERBEROS_TLS,
+                                     "storage '%s' can't prove a fence with Kerberos or TLS: use power fencing"),
                                  n->fs.storage);
         if (strcmp(action, "fence-try") == 0)
                 return nfs_fencing_try(&n->link, &n->fs, mount_writable, &call, err);
@@ -718,10 +748,12 @@ static int scan_v4_root(Server *s, ScanRows *rows, STORAGED_ERR)
                 return r;
         r = nfs_tree_new(&link, &tree);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         r = tree->ops->list(tree, "", 0, give_directory, rows);
-        return r < 0 ? error_set(err, r, "can't list the NFSv4 root of NFS server '%s': %s", s->remote.name,
-                                 strerror(-r))
+        return r < 0 ? error_set(err, r,
+                                 MSG(CANNOT_LIST_NFSV4_ROOT_NFS_SERVER,
+                                     "can't list the NFSv4 root of NFS server '%s': %s"),
+                                 s->remote.name, strerror(-r))
                      : r;
 }
 
@@ -731,7 +763,9 @@ static int scan_port(const struct storaged_config *args, const char *key, uint16
         long n = value ? strtol(value, NULL, 10) : 0;
 
         if (n < 0 || n > 65535)
-                return error_set_param(err, -EINVAL, key, "invalid %s %s: use a number from 1 to 65535", key, value);
+                return error_set_param(err, -EINVAL, key,
+                                       MSG(INVALID_USE_NUMBER, "invalid %s %s: use a number from 1 to 65535"), key,
+                                       value);
         *ret = (uint16_t) n;
         return 0;
 }
@@ -826,7 +860,8 @@ static const struct storaged_traits traits = {
         .location = "{path}",
         .source = "export server",
         .no_holes_options = "vers=3 vers=4.0 vers=4.1",
-        .revoke_remedy = "remove all addresses of that node from the export on the server",
+        .revoke_remedy = MSG(REMOVE_ALL_ADDRESSES_NODE_EXPORT,
+                             "remove all addresses of that node from the export on the server"),
 };
 
 static struct storaged_plugin nfs_plugin = {

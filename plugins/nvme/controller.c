@@ -124,7 +124,8 @@ static int record_as_ours(const Target *t, int fabrics, STORAGED_ERR)
         int r;
 
         if (read(fabrics, text, sizeof(text) - 1) < 0 || sscanf(text, "instance=%u", &instance) != 1)
-                return error_set(err, -EIO, "the kernel did not name the new controller");
+                return error_set(err, -EIO,
+                                 MSG(KERNEL_NOT_NAME_NEW_CONTROLLER, "the kernel did not name the new controller"));
         (void) snprintf(text, sizeof(text), "nvme%u", instance);
         for (size_t i = 0; i < N_SECRETS; i++) { /* hide the secrets, which sysfs shows to everyone */
                 (void) snprintf(path, sizeof(path), "class/nvme/%s/%s", text, secret_options[i]);
@@ -134,7 +135,9 @@ static int record_as_ours(const Target *t, int fabrics, STORAGED_ERR)
         r = make_owner_path(t, text, path);
         if (r == 0)
                 r = text_write(path, "");
-        return r < 0 ? error_set(err, r, "can't record controller %s: %s", text, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_RECORD_CONTROLLER, "can't record controller %s: %s"), text,
+                                 strerror(-r))
+                     : 0;
 }
 
 /* Returns true if the kernel supports DH-HMAC-CHAP. Before any write, /dev/nvme-fabrics lists the known options. */
@@ -159,7 +162,9 @@ static int ask_kernel(const Target *t, const Offer *o, const char *more, int *re
         TRY(secrets_read(t, &secrets, err));
         fd = TRY(open_fabrics(err));
         if (secrets.texts[SECRET_HOST][0] && !can_authenticate())
-                return error_set(err, -ENOPKG, "the kernel of node '%s' lacks DH-HMAC-CHAP: install a newer one",
+                return error_set(err, -ENOPKG,
+                                 MSG(KERNEL_NODE_LACKS_DH_HMAC_CHAP,
+                                     "the kernel of node '%s' lacks DH-HMAC-CHAP: install a newer one"),
                                  t->host->node);
         strbuf_addf(&options, "transport=tcp,nqn=%s,traddr=%s,trsvcid=%u,hostnqn=%s,hostid=%s,%s", o->target,
                     o->portal.host, o->portal.port, nqn, id, more);
@@ -188,11 +193,14 @@ static int try_secrets(const Target *t, const Offer *o, const char *nqn, STORAGE
                 return 0;
         if (answer == EKEYREJECTED || answer == ECONNREFUSED || answer == EIO)
                 return error_set(err, -EKEYREJECTED,
-                                 "login refused: DH-HMAC-CHAP failed; compare the secrets with those of the host %s on "
-                                 "the array",
+                                 MSG(LOGIN_REFUSED_DH_HMAC_CHAP_FAILED,
+                                     "login refused: DH-HMAC-CHAP failed; compare the "
+                                     "secrets with those of the host %s on the array"),
                                  nqn);
-        return error_set(err, -EIO, "the target accepts this node, but the kernel can't connect (%s); see dmesg",
-                         strerror(answer));
+        return error_set(
+                err, -EIO,
+                MSG(TARGET_ACCEPTS_NODE, "the target accepts this node, but the kernel can't connect (%s); see dmesg"),
+                strerror(answer));
 }
 
 int controller_try(const Target *t, const Offer *o, STORAGED_ERR)
@@ -206,13 +214,17 @@ int controller_try(const Target *t, const Offer *o, STORAGED_ERR)
         wants_authentication = TRY(probe_login(t, o, err)) > 0;
         /* Refuse a target that skips mutual authentication, as the kernel would connect to it anyway. */
         if (!wants_authentication && secrets.texts[SECRET_TARGET][0])
-                return error_set(err, -EPROTO,
-                                 "the target did not prove its identity: give the host %s both secrets on the array",
-                                 nqn);
+                return error_set(
+                        err, -EPROTO,
+                        MSG(TARGET_NOT_PROVE_IDENTITY,
+                            "the target did not prove its identity: give the host %s both secrets on the array"),
+                        nqn);
         if (!wants_authentication)
                 return 0;
         if (!secrets.texts[SECRET_HOST][0])
-                return error_set(err, -EKEYREJECTED, "login refused: set 'dhchap-secret' to the secret of the host %s",
+                return error_set(err, -EKEYREJECTED,
+                                 MSG(LOGIN_REFUSED_SET_DHCHAP_SECRET,
+                                     "login refused: set 'dhchap-secret' to the secret of the host %s"),
                                  nqn);
         return try_secrets(t, o, nqn, err);
 }
@@ -236,7 +248,8 @@ static int create(const Target *t, const Offer *o, const char *more, STORAGED_ER
                 return 0;
         if (answer != 0)
                 return error_set(err, -EIO,
-                                 "the target accepts this node, but the kernel can't connect (%s); see dmesg",
+                                 MSG(TARGET_ACCEPTS_NODE,
+                                     "the target accepts this node, but the kernel can't connect (%s); see dmesg"),
                                  strerror(answer));
         return record_as_ours(t, fd, err);
 }
@@ -301,8 +314,10 @@ int controller_health(void *self, storaged_finding_fn fn, void *userdata, STORAG
 {
         static const struct storaged_finding old = {
                 sizeof(old), "NVME_OLD_SECRET", "warning",
-                "a controller still has the old secret, and may be refused after an outage",
-                "if this lasts for more than a minute, compare the secrets with those on the array, and see dmesg"
+                MSG(CONTROLLER_STILL_OLD_SECRET,
+                    "a controller still has the old secret, and may be refused after an outage"),
+                MSG(IF_LASTS_MORE_THAN_MINUTE_COMPARE, "if this lasts for more than a minute, compare the secrets with "
+                                                       "those on the array, and see dmesg")
         };
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         Secrets secrets;
@@ -323,5 +338,7 @@ int controller_delete(const Target *t, const Session *s, STORAGED_ERR)
 
         (void) snprintf(path, sizeof(path), "class/nvme/%s/delete_controller", s->name);
         fd = openat(t->sys, path, O_WRONLY | O_CLOEXEC);
-        return fd < 0 || write(fd, "1", 1) < 0 ? error_set(err, -errno, "can't delete %s: %m", s->name) : 0;
+        return fd < 0 || write(fd, "1", 1) < 0
+                       ? error_set(err, -errno, MSG(CANNOT_DELETE, "can't delete %s: %m"), s->name)
+                       : 0;
 }

@@ -20,7 +20,8 @@ static int read_name(const struct storaged_host *host, const char *file, char re
         (void) sysfs_text(AT_FDCWD, path, ret, TARGET_NAME_MAX);
         return target_name_is_valid(ret)
                        ? 0
-                       : error_set(err, -ENOPKG, "node '%s' has no valid %s: install nvme-cli", host->node, file);
+                       : error_set(err, -ENOPKG, MSG(NODE_HAS_NO_VALID, "node '%s' has no valid %s: install nvme-cli"),
+                                   host->node, file);
 }
 
 int probe_get_host_nqn(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR)
@@ -42,7 +43,9 @@ static int read_uuid(const struct storaged_host *host, uint8_t ret[static HOST_I
         for (size_t i = 0; r >= 0 && i < HOST_ID_SIZE; i++, at += n) {
                 at += *at == '-';
                 if (sscanf(at, "%2hhx%n", &ret[i], &n) != 1 || n != 2)
-                        return error_set(err, -EINVAL, HOST_ID_FILE " on node '%s' must contain a UUID", host->node);
+                        return error_set(err, -EINVAL,
+                                         MSG(NODE_MUST_CONTAIN_UUID, HOST_ID_FILE " on node '%s' must contain a UUID"),
+                                         host->node);
         }
         return r;
 }
@@ -78,16 +81,24 @@ static int open_socket(Queue *q, const Portal *p)
 static int explain(const Queue *q, int r, const char *nqn, STORAGED_ERR)
 {
         if (r == -ETIMEDOUT)
-                return error_set(err, -EHOSTUNREACH, "the target does not answer");
+                return error_set(err, -EHOSTUNREACH, MSG(TARGET_NOT_ANSWER, "the target does not answer"));
         if (r != -EREMOTEIO)
-                return error_set(err, -EPROTO, "no valid answer of NVMe over TCP (%s)", strerror(-r));
+                return error_set(err, -EPROTO,
+                                 MSG(NO_VALID_ANSWER_NVME_OVER_TCP, "no valid answer of NVMe over TCP (%s)"),
+                                 strerror(-r));
         if (q->status == STATUS_INVALID_HOST)
                 return error_set(err, -EKEYREJECTED,
-                                 "login refused: this node is not allowed; on the array, allow the host %s", nqn);
+                                 MSG(LOGIN_REFUSED_NODE_NOT_ALLOWED,
+                                     "login refused: this node is not allowed; on the array, allow the host %s"),
+                                 nqn);
         if (q->status == STATUS_INVALID_PARAMETER)
                 return error_set(err, -EKEYREJECTED,
-                                 "login refused: no such subsystem here; check the name, and allow the host %s", nqn);
-        return error_set(err, -EPROTO, "the target answered the host %s with status %#x", nqn, q->status);
+                                 MSG(LOGIN_REFUSED_NO_SUCH_SUBSYSTEM,
+                                     "login refused: no such subsystem here; check the name, and allow the host %s"),
+                                 nqn);
+        return error_set(err, -EPROTO,
+                         MSG(TARGET_ANSWERED_HOST_STATUS, "the target answered the host %s with status %#x"), nqn,
+                         q->status);
 }
 
 /*

@@ -22,12 +22,13 @@ int secrets_read(const Target *t, Secrets *ret, STORAGED_ERR)
                 r = target_read_secret(t, properties[i], ret->texts[i], sizeof(ret->texts[i]), err);
                 if (r == 0 && ret->texts[i][0] && regexec(&form, ret->texts[i], 0, NULL, 0) != 0)
                         r = error_set_param(err, -EINVAL, properties[i],
-                                            "invalid '%s': use a key as `nvme gen-dhchap-key` prints it",
+                                            MSG(INVALID_USE_KEY_NVME_GEN_DHCHAP,
+                                                "invalid '%s': use a key as `nvme gen-dhchap-key` prints it"),
                                             properties[i]);
         }
         regfree(&form);
         if (r == 0 && ret->texts[SECRET_TARGET][0] && !ret->texts[SECRET_HOST][0])
-                return error_set_param(err, -EINVAL, properties[SECRET_HOST], "'%s' needs '%s'",
+                return error_set_param(err, -EINVAL, properties[SECRET_HOST], MSG(ONE_NEEDS_OTHER, "'%s' needs '%s'"),
                                        properties[SECRET_TARGET], properties[SECRET_HOST]);
         return r;
 }

@@ -27,15 +27,17 @@ static int check_config(const struct storaged_host *host, const struct storaged_
 
         TRY(target_new(host, &san_transport, config, &t, err));
         if (target_has_pve_module(t, "Storage/Plugin.pm") && !is_left_to_pve(t))
-                return error_set_param(err, -EOPNOTSUPP, "type",
-                                       "this Proxmox VE does not know the type '%s': upgrade it first",
-                                       san_transport.type);
+                return error_set_param(
+                        err, -EOPNOTSUPP, "type",
+                        MSG(PVE_NOT_KNOW_TYPE, "this Proxmox VE does not know the type '%s': upgrade it first"),
+                        san_transport.type);
         for (size_t i = 0; i < t->portals.n; i++) {
                 Portal portal;
 
                 if (portal_parse(t->portals.items[i], NVME_PORT, &portal) == 0 && portal.is_name)
                         return error_set_param(err, -EINVAL, "portals",
-                                               "portal '%s' is a host name: use its IP address", portal.text);
+                                               MSG(PORTAL_HOST_NAME, "portal '%s' is a host name: use its IP address"),
+                                               portal.text);
         }
         return 0;
 }

@@ -87,7 +87,9 @@ static int look_at_images(Admin *a, const char *pool, Largest *all, STORAGED_ERR
                 return -ENOMEM;
         r = rbd_list2(io, images, &n);
         if (r < 0)
-                return r == -ENOENT ? 0 : ceph_fail(&a->cluster, r, err, "list the images of pool '%s'", pool);
+                return r == -ENOENT ? 0
+                                    : ceph_fail(&a->cluster, r, err,
+                                                ACTION_MSG(TO_LIST_IMAGES_POOL, "list the images of pool '%s'"), pool);
         for (size_t i = 0; i < n; i++) {
                 keep_largest(all, pool, images[i].name, image_size(io, images[i].name));
                 ceph_watch_again(&a->cluster.watch);
@@ -133,8 +135,9 @@ static int require_option(Admin *a, const char *option, STORAGED_ERR)
         JSON_EACH (row, all)
                 if (str_eq(json_get_string(row, "name"), option) && str_eq(json_get_string(row, "value"), "false"))
                         return error_set(err, -EBUSY,
-                                         "Ceph does not report the clients that would be locked out, because %s is "
-                                         "off: turn it on, or mute this check",
+                                         MSG(CEPH_NOT_REPORT_CLIENTS_LOCKED_OUT,
+                                             "Ceph does not report the clients that would be locked out, because %s is "
+                                             "off: turn it on, or mute this check"),
                                          option);
         return r;
 }
@@ -153,10 +156,12 @@ static int repair_global_id(Admin *a, bool dry_run, json_object *steps, STORAGED
                 return r;
         if (json_get(json_get(health, "checks"), "AUTH_INSECURE_GLOBAL_ID_RECLAIM"))
                 return error_set(err, -EBUSY,
-                                 "some connected clients still need the insecure way (AUTH_INSECURE_GLOBAL_ID_RECLAIM "
-                                 "lists them): update them first");
+                                 MSG(SOME_CONNECTED_CLIENTS_NEED,
+                                     "some connected clients still need the insecure way "
+                                     "(AUTH_INSECURE_GLOBAL_ID_RECLAIM lists them): update them first"));
         json_append(steps,
-                    "no connected client needs the insecure way (AUTH_INSECURE_GLOBAL_ID_RECLAIM is not raised)");
+                    MSG(NO_CONNECTED_CLIENT_NEEDS_INSECURE,
+                        "no connected client needs the insecure way (AUTH_INSECURE_GLOBAL_ID_RECLAIM is not raised)"));
         json_append(steps, "%s: config set mon auth_allow_insecure_global_id_reclaim false",
                     dry_run ? "would do" : "done");
         if (dry_run)
@@ -276,10 +281,13 @@ static int repair_blocklisted(Admin *a, bool dry_run, json_object *steps, STORAG
         if (r < 0)
                 return r;
         if (r == 0) {
-                json_append(steps, "this node's address is not on the blocklist");
+                json_append(steps, MSG(NODE_ADDRESS_NOT_BLOCKLIST, "this node's address is not on the blocklist"));
                 return 0;
         }
-        json_append(steps, "%s is older than this node's last boot: the clients that it had to stop are gone", entry);
+        json_append(steps,
+                    MSG(OLDER_THAN_NODE_LAST_BOOT,
+                        "%s is older than this node's last boot: the clients that it had to stop are gone"),
+                    entry);
         json_append(steps, "%s: osd blocklist rm %s", dry_run ? "would do" : "done", entry);
         if (dry_run)
                 return 0;
@@ -288,7 +296,7 @@ static int repair_blocklisted(Admin *a, bool dry_run, json_object *steps, STORAG
                 r = our_entries(a, left, err);
         if (r < 0 || json_object_array_length(left) == 0)
                 return r < 0 ? r : 0;
-        return error_set(err, -EBUSY, "this node is still fenced: %s",
+        return error_set(err, -EBUSY, MSG(THIS_NODE_STILL_FENCED, "this node is still fenced: %s"),
                          json_object_get_string(json_object_array_get_idx(left, 0)));
 }
 

@@ -5,6 +5,7 @@
  * if nothing contradicts it; otherwise the administrator has to decide. We never guess, because clients of the right
  * application may lose access to a pool that is tagged wrongly.
  */
+#include "base/message.h"
 #include "rbd/admin.h"
 
 #include <ctype.h>
@@ -137,14 +138,18 @@ static int look_at_objects(Admin *a, const char *pool, PoolEvidence *e, STORAGED
                 return r;
         r = rados_nobjects_list_open(io, &list);
         if (r < 0)
-                return ceph_fail(&a->cluster, r, err, "list the objects of pool '%s'", pool);
+                return ceph_fail(&a->cluster, r, err, ACTION_MSG(TO_LIST_OBJECTS_POOL, "list the objects of pool '%s'"),
+                                 pool);
         while (e->n_seen < SAMPLE_MAX && (r = rados_nobjects_list_next(list, &name, NULL, NULL)) >= 0) {
                 count_object(e, name);
                 ceph_watch_again(&a->cluster.watch);
         }
         e->is_sampled = r >= 0 && rados_nobjects_list_next(list, &name, NULL, NULL) >= 0;
         rados_nobjects_list_close(list);
-        return r == -ENOENT || r >= 0 ? 0 : ceph_fail(&a->cluster, r, err, "list the objects of pool '%s'", pool);
+        return r == -ENOENT || r >= 0
+                       ? 0
+                       : ceph_fail(&a->cluster, r, err,
+                                   ACTION_MSG(TO_LIST_OBJECTS_POOL, "list the objects of pool '%s'"), pool);
 }
 
 static bool fs_lists_pool(json_object *fs, const char *pool)
@@ -192,38 +197,46 @@ void pool_evidence_judge(PoolEvidence *e)
         e->application = NULL;
         if (kinds > 1 || (e->storages[0] && (e->n_cephfs > 0 || e->n_rgw > 0)) ||
             (e->file_system[0] && (e->n_rbd > 0 || e->n_rgw > 0 || e->storages[0]))) {
-                sure(e, NULL, "mixed evidence: it points to different applications");
+                sure(e, NULL,
+                     MSG(MIXED_EVIDENCE_POINTS_DIFFERENT, "mixed evidence: it points to different applications"));
         } else if (e->file_system[0]) {
-                (void) snprintf(why, sizeof(why), "the file system '%s' uses this pool", e->file_system);
+                (void) snprintf(why, sizeof(why), MSG(FS_USES_POOL, "the file system '%s' uses this pool"),
+                                e->file_system);
                 sure(e, "cephfs", why);
         } else if (e->storages[0]) {
-                (void) snprintf(why, sizeof(why), "storage %s uses it, and no object belongs to another application",
-                                e->storages);
+                (void) snprintf(
+                        why, sizeof(why),
+                        MSG(USES_NO_OBJECT_BELONGS, "storage %s uses it, and no object belongs to another application"),
+                        e->storages);
                 sure(e, "rbd", why);
         } else if (e->n_rbd > 0 && e->n_other == 0) {
                 sure(e, "rbd",
-                     e->is_sampled ? "every object that was checked belongs to an RBD image"
-                                   : "every object belongs to an RBD image");
+                     e->is_sampled ? MSG(EVERY_OBJECT_CHECKED_BELONGS_RBD,
+                                         "every object that was checked belongs to an RBD image")
+                                   : MSG(EVERY_OBJECT_BELONGS_RBD_IMAGE, "every object belongs to an RBD image"));
         } else if (e->n_rbd > 0) {
                 (void) snprintf(why, sizeof(why),
-                                "mixed evidence: there are objects of RBD images and others, such as '%s'",
+                                MSG(MIXED_EVIDENCE_OBJECTS_RBD_IMAGES,
+                                    "mixed evidence: there are objects of RBD images and others, such as '%s'"),
                                 e->other_example);
                 sure(e, NULL, why);
         } else if (e->n_rgw > 0) {
                 sure(e, NULL,
-                     "its objects seem to belong to an object gateway, but gateways tag their pools themselves: check "
-                     "whether one still uses this pool");
+                     MSG(OBJECTS_SEEM_BELONG_OBJECT_GATEWAY,
+                         "its objects seem to belong to an object gateway, but gateways tag their pools themselves: "
+                         "check whether one still uses this pool"));
         } else if (e->n_cephfs > 0) {
                 sure(e, NULL,
-                     "its objects seem to belong to a file system, but none uses this pool: it may be left over from a "
-                     "deleted one");
+                     MSG(OBJECTS_SEEM_BELONG_FS, "its objects seem to belong to a file system, but none uses this "
+                                                 "pool: it may be left over from a deleted one"));
         } else if (e->n_other > 0) {
                 (void) snprintf(why, sizeof(why),
-                                "no known application has objects like '%s', and no storage uses the pool",
+                                MSG(NO_KNOWN_APPLICATION_OBJECTS_LIKE,
+                                    "no known application has objects like '%s', and no storage uses the pool"),
                                 e->other_example);
                 sure(e, NULL, why);
         } else {
-                sure(e, NULL, "it has no objects that would tell, and no storage uses it");
+                sure(e, NULL, MSG(HAS_NO_OBJECTS_TELL, "it has no objects that would tell, and no storage uses it"));
         }
 }
 
@@ -232,7 +245,7 @@ int pool_evidence(Admin *a, const char *pool, uint64_t n_objects, const char *st
         PoolEvidence e = { .n_objects = n_objects };
         int r;
 
-        CEPH_WATCH(&a->cluster.watch, 30000, "read the objects of pool '%s'", pool);
+        CEPH_WATCH(&a->cluster.watch, 30000, ACTION_MSG(TO_READ_OBJECTS_POOL, "read the objects of pool '%s'"), pool);
         (void) snprintf(e.storages, sizeof(e.storages), "%s", storages ? storages : "");
         r = look_at_file_systems(a, pool, &e, err);
         if (r >= 0)

@@ -3,6 +3,7 @@
  * Lists the checks that the cluster raises: their meaning for our storages, whether they are muted, and what to do.
  * Checks are identified by their codes, as the texts differ between versions of Ceph.
  */
+#include "base/message.h"
 #include "rbd/admin.h"
 
 #include <errno.h>
@@ -83,11 +84,15 @@ int health_wait_cleared(Admin *a, const char *code, unsigned limit_ms, health_ot
                 if (r < 0 || is_other)
                         return r;
                 if (ceph_now_ms() >= end)
-                        return error_set(err, -ETIMEDOUT,
-                                         "the cluster still raises %s %u s after the repair; see `pvesm ceph health`",
-                                         code, limit_ms / 1000);
+                        return error_set(
+                                err, -ETIMEDOUT,
+                                MSG(CLUSTER_STILL_RAISES_AFTER_REPAIR,
+                                    "the cluster still raises %s %u s after the repair; see `pvesm ceph health`"),
+                                code, limit_ms / 1000);
                 if (a->cluster.host->progress(a->cluster.host->handle, 0, 0) != 0)
-                        return error_set(err, -ECANCELED, "stopped while waiting for %s to clear", code);
+                        return error_set(err, -ECANCELED,
+                                         MSG(STOPPED_WHILE_WAITING_CLEAR, "stopped while waiting for %s to clear"),
+                                         code);
                 (void) nanosleep(&pause, NULL);
         }
 }
@@ -151,7 +156,9 @@ static json_object *describe(Admin *a, const char *code, json_object *check, con
         json_add_string(o, "summary", summary ? summary : code);
         json_add_uint(o, "count", json_get_uint(json_get(check, "summary"), "count", 0));
         json_add_new(o, "muted", json_object_new_boolean(json_get_bool(check, "muted", false) != 0));
-        json_add_string(o, "meaning", known ? known->meaning : "Not specific to storages: see Ceph's manual.");
+        json_add_string(o, "meaning",
+                        known ? known->meaning
+                              : MSG(NOT_SPECIFIC_STORAGES, "Not specific to storages: see Ceph's manual."));
         json_add_string(o, "advice", known ? known->advice : "https://docs.ceph.com: Health checks");
         json_add_new(o, "repairable", json_object_new_boolean(known && known->repair));
         json_add_new(o, "storages", affected_storages(a, pools));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Views of OSDs: their tree with usage and latencies, the metadata of one OSD, and the flags of the OSD map. */
+#include "base/message.h"
 #include "rbd/admin-look.h"
 
 #include <errno.h>
@@ -173,7 +174,8 @@ int look_osd_metadata(Admin *a, json_object **ret, STORAGED_ERR)
                 return r;
         one = id && strspn(id, "0123456789") == strlen(id) ? find_number(all, "id", strtol(id, NULL, 10)) : NULL;
         if (!one)
-                return error_set_param(err, -ENOENT, "osdid", "the Ceph cluster has no OSD '%s'", id ? id : "");
+                return error_set_param(err, -ENOENT, "osdid",
+                                       MSG(CEPH_CLUSTER_NO_OSD, "the Ceph cluster has no OSD '%s'"), id ? id : "");
         osd = json_object_new_object();
         look_copy(osd, one, keys);
         rows = json_object_new_array();
@@ -245,7 +247,8 @@ int look_flags(Admin *a, json_object **ret, STORAGED_ERR)
                 json_push(rows, row);
         }
         if (one)
-                return error_set_param(err, -ENOENT, "flag", "unknown flag of the OSD map '%s'", one);
+                return error_set_param(err, -ENOENT, "flag",
+                                       MSG(UNKNOWN_FLAG_OSD_MAP, "unknown flag of the OSD map '%s'"), one);
         *ret = rows;
         return 0;
 }

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "base/message.h"
 #include "wire/json-rows.h"
 
 #define CONF_MAX (256u << 10)
@@ -319,8 +320,9 @@ static int look_conf(Admin *a, json_object **ret, STORAGED_ERR)
         ssize_t k = 0;
 
         if (!path || fd < 0)
-                return error_set(err, -ENOENT, "this node has no ceph.conf for this cluster%s%s", path ? ": " : "",
-                                 path ? path : "");
+                return error_set(err, -ENOENT,
+                                 MSG(NODE_NO_CEPH_CONF_CLUSTER, "this node has no ceph.conf for this cluster%s%s"),
+                                 path ? ": " : "", path ? path : "");
         while (buf && n < CONF_MAX && (k = read(fd, buf + n, CONF_MAX - n)) > 0)
                 n += (size_t) k;
         if (!buf || k < 0 || n == CONF_MAX)
@@ -390,8 +392,9 @@ static int look_safety(Admin *a, json_object **ret, STORAGED_ERR)
                 i++;
         if (i == n || !id)
                 return error_set_param(err, -EINVAL, "action",
-                                       "Ceph can't tell whether the action '%s' is safe for a %s", action ? action : "",
-                                       service ? service : "daemon");
+                                       MSG(CEPH_CANNOT_TELL_WHETHER_ACTION,
+                                           "Ceph can't tell whether the action '%s' is safe for a %s"),
+                                       action ? action : "", service ? service : "daemon");
         command = json_object_new_object();
         json_add_string(command, "prefix", questions[i].prefix);
         if (questions[i].is_list) {
@@ -440,5 +443,5 @@ int act_look(Admin *a, json_object **ret, STORAGED_ERR)
         for (size_t i = 0; name && i < sizeof(views) / sizeof(views[0]); i++)
                 if (strcmp(views[i].name, name) == 0)
                         return views[i].look(a, ret, err);
-        return error_set_param(err, -EINVAL, "view", "there is no view '%s'", name ? name : "");
+        return error_set_param(err, -EINVAL, "view", MSG(NO_VIEW, "there is no view '%s'"), name ? name : "");
 }

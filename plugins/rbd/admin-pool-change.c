@@ -44,7 +44,7 @@ static int set_variable(Admin *a, const char *pool, const char *variable, const 
 {
         AUTO_JSON *o = command_new("osd pool set", pool);
 
-        CEPH_WATCH(&a->cluster.watch, STEP_MS, "set %s of pool '%s'", variable, pool);
+        CEPH_WATCH(&a->cluster.watch, STEP_MS, ACTION_MSG(TO_SET_POOL, "set %s of pool '%s'"), variable, pool);
         json_add_string(o, "var", variable);
         json_add_string(o, "val", value);
         if (strcmp(variable, "size") == 0 && strcmp(value, "1") == 0)
@@ -56,7 +56,7 @@ int pool_delete(Admin *a, const char *pool, STORAGED_ERR)
 {
         AUTO_JSON *o = command_new("osd pool delete", pool);
 
-        CEPH_WATCH(&a->cluster.watch, STEP_MS, "remove pool '%s'", pool);
+        CEPH_WATCH(&a->cluster.watch, STEP_MS, ACTION_MSG(TO_REMOVE_POOL, "remove pool '%s'"), pool);
         json_add_string(o, "pool2", pool);
         json_add_new(o, "yes_i_really_really_mean_it", json_object_new_boolean(true));
         return ceph_mon_object(&a->cluster, o, NULL, err);
@@ -67,7 +67,8 @@ int pool_enable_application(Admin *a, const char *pool, bool is_erasure, const c
         AUTO(ceph_ioctxp) rados_ioctx_t io = NULL;
         int r;
 
-        CEPH_WATCH(&a->cluster.watch, STEP_MS, "enable application '%s' on pool '%s'", application, pool);
+        CEPH_WATCH(&a->cluster.watch, STEP_MS,
+                   ACTION_MSG(TO_ENABLE_APPLICATION_POOL, "enable application '%s' on pool '%s'"), application, pool);
         r = ceph_mon(&a->cluster, NULL, err, "osd pool application enable", "pool", pool, "app", application, NULL);
         if (r < 0 || strcmp(application, "rbd") != 0 || is_erasure)
                 return r;
@@ -75,7 +76,9 @@ int pool_enable_application(Admin *a, const char *pool, bool is_erasure, const c
         if (r < 0)
                 return r;
         r = rbd_pool_init(io, false);
-        return r < 0 ? ceph_fail(&a->cluster, r, err, "prepare pool '%s' for images", pool) : 0;
+        return r < 0 ? ceph_fail(&a->cluster, r, err,
+                                 ACTION_MSG(TO_PREPARE_POOL_IMAGES, "prepare pool '%s' for images"), pool)
+                     : 0;
 }
 
 /* --- creating a pool */
@@ -96,8 +99,8 @@ static int name_check(const char *name, STORAGED_ERR)
         if (n == 0 || n + strlen(DATA_SUFFIX) > NAME_MAX_BYTES || strspn(name, allowed) != n || name[0] == '-' ||
             name[0] == '.')
                 return error_set_param(err, -EINVAL, "pool-name",
-                                       "invalid pool name '%.140s': use up to %u letters, digits, _ . and -, with a "
-                                       "letter, digit or _ first",
+                                       MSG(INVALID_POOL_NAME_USE, "invalid pool name '%.140s': use up to %u letters, "
+                                                                  "digits, _ . and -, with a letter, digit or _ first"),
                                        name, NAME_MAX_BYTES - (unsigned) strlen(DATA_SUFFIX));
         return 0;
 }
@@ -106,7 +109,7 @@ static int make_pool(Admin *a, const char *name, const char *profile, STORAGED_E
 {
         AUTO_JSON *o = command_new("osd pool create", name);
 
-        CEPH_WATCH(&a->cluster.watch, STEP_MS, "create pool '%s'", name);
+        CEPH_WATCH(&a->cluster.watch, STEP_MS, ACTION_MSG(TO_CREATE_POOL, "create pool '%s'"), name);
         json_add_string(o, "pool_type", profile ? "erasure" : "replicated");
         add_number(a, o, "pg_num", "pg-num");
         if (profile)
@@ -180,11 +183,14 @@ static int write_keyring(Admin *a, NewPool *p, const char *key, STORAGED_ERR)
 
         (void) snprintf(priv, sizeof(priv), "%s/etc/pve/priv/", a->cluster.host->root);
         if (strncmp(p->keyring, priv, strlen(priv)) != 0 || strstr(p->keyring, "/../"))
-                return error_set_param(err, -EINVAL, "client-keyring", "'%s' must be below %s, where keys are stored",
-                                       p->keyring, priv);
+                return error_set_param(
+                        err, -EINVAL, "client-keyring",
+                        MSG(MUST_BELOW_WHERE_KEYS_STORED, "'%s' must be below %s, where keys are stored"), p->keyring,
+                        priv);
         n = snprintf(temporary, sizeof(temporary), "%s.new", p->keyring);
         if (n < 0 || (size_t) n >= sizeof(temporary))
-                return error_set_param(err, -ENAMETOOLONG, "client-keyring", "the name is too long");
+                return error_set_param(err, -ENAMETOOLONG, "client-keyring",
+                                       MSG(NAME_TOO_LONG, "the name is too long"));
         (void) unlink(temporary);
         fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (fd < 0 || dprintf(fd, "[client.%s]\n\tkey = %s\n", p->client, key) < 0 || fsync(fd) < 0 ||
@@ -192,8 +198,8 @@ static int write_keyring(Admin *a, NewPool *p, const char *key, STORAGED_ERR)
                 int r = -errno;
 
                 (void) unlink(temporary);
-                return error_set(err, r, "can't write the key of client.%s to %s: %s", p->client, p->keyring,
-                                 strerror(-r));
+                return error_set(err, r, MSG(CANNOT_WRITE_KEY_CLIENT, "can't write the key of client.%s to %s: %s"),
+                                 p->client, p->keyring, strerror(-r));
         }
         p->has_keyring = true;
         return 0;
@@ -208,7 +214,7 @@ static int make_client(Admin *a, NewPool *p, STORAGED_ERR)
         const char *key;
         int r;
 
-        CEPH_WATCH(&a->cluster.watch, STEP_MS, "create user client.%s", p->client);
+        CEPH_WATCH(&a->cluster.watch, STEP_MS, ACTION_MSG(TO_CREATE_USER_CLIENT, "create user client.%s"), p->client);
         (void) snprintf(entity, sizeof(entity), "client.%s", p->client);
         p->has_client = ceph_mon(&a->cluster, &there, NULL, "auth get", "entity", entity, NULL) == -ENOENT;
         json_add_string(o, "prefix", "auth get-or-create");
@@ -223,7 +229,8 @@ static int make_client(Admin *a, NewPool *p, STORAGED_ERR)
                       ? json_get_string(json_object_array_get_idx(answer, 0), "key")
                       : NULL;
         if (!key)
-                return error_set(err, -EPROTO, "the monitors returned no key for %s", entity);
+                return error_set(err, -EPROTO, MSG(MONITORS_RETURNED_NO_KEY, "the monitors returned no key for %s"),
+                                 entity);
         admin_log(a, "user %s can now use the images of pool %s", entity, p->name);
         return p->keyring ? write_keyring(a, p, key, err) : 0;
 }
@@ -289,14 +296,16 @@ static int new_pool_init(Admin *a, NewPool *p, STORAGED_ERR)
         if (type && strcmp(type, "erasure") == 0) {
                 if (strcmp(p->application, "rbd") != 0)
                         return error_set_param(err, -EINVAL, "pool-type",
-                                               "erasure coding is only supported for rbd pools");
+                                               MSG(ERASURE_CODING_ONLY_SUPPORTED_RBD,
+                                                   "erasure coding is only supported for rbd pools"));
                 (void) snprintf(p->data, sizeof(p->data), "%s" DATA_SUFFIX, name);
                 (void) snprintf(p->profile, sizeof(p->profile), "storaged_%s", name);
         }
         if (p->client &&
             (strlen(p->client) > NAME_MAX_BYTES || strspn(p->client, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRST"
                                                                      "UVWXYZ0123456789_.-") != strlen(p->client)))
-                return error_set_param(err, -EINVAL, "client", "invalid name of a Ceph user '%.140s'", p->client);
+                return error_set_param(err, -EINVAL, "client",
+                                       MSG(INVALID_NAME_CEPH_USER, "invalid name of a Ceph user '%.140s'"), p->client);
         return 0;
 }
 
@@ -309,8 +318,9 @@ static int must_be_new(Admin *a, const NewPool *p, STORAGED_ERR)
 
         for (size_t i = 0; r >= 0 && i < 2; i++)
                 if (names[i][0] && pool_find(a, &m, names[i], NULL))
-                        return error_set_param(err, -EEXIST, "pool-name", "the Ceph cluster already has a pool '%s'",
-                                               names[i]);
+                        return error_set_param(
+                                err, -EEXIST, "pool-name",
+                                MSG(CEPH_CLUSTER_ALREADY_POOL, "the Ceph cluster already has a pool '%s'"), names[i]);
         return r;
 }
 
@@ -363,7 +373,8 @@ static int check_quota(const Admin *a, const char *arg, uint64_t present, uint64
         if (wanted == 0 || wanted > used || (present > 0 && wanted >= present))
                 return 0;
         return error_set_param(err, -EINVAL, arg,
-                               "pool '%s' would be full, and its guests would hang: set %s to more than %llu",
+                               MSG(POOL_FULL_GUESTS_HANG,
+                                   "pool '%s' would be full, and its guests would hang: set %s to more than %llu"),
                                admin_get(a, "pool-name"), arg, (unsigned long long) used);
 }
 
@@ -401,8 +412,9 @@ static int check_copies(Admin *a, json_object *pool, STORAGED_ERR)
                 if (n_copies < wanted)
                         return error_set(
                                 err, -EBUSY,
-                                "the guests of pool '%s' would hang, because some data has only %u of the %u "
-                                "copies that min_size would require: use --min_size %u until Ceph has made more",
+                                MSG(GUESTS_POOL_HANG_BECAUSE_SOME_DATA,
+                                    "the guests of pool '%s' would hang, because some data has only %u of the %u "
+                                    "copies that min_size would require: use --min_size %u until Ceph has made more"),
                                 admin_get(a, "pool-name"), n_copies, (unsigned) wanted,
                                 (unsigned) json_get_uint(pool, "min_size", 0));
         }
@@ -440,7 +452,9 @@ int act_pool_set(Admin *a, json_object **ret, STORAGED_ERR)
                 return -ENOENT;
         if (application && pool_applications(pool, &has) > 0 && strcmp(has, application) != 0)
                 return error_set_param(err, -EEXIST, "application",
-                                       "pool '%s' already has the application '%s', which is never changed", name, has);
+                                       MSG(POOL_ALREADY_HAS_APPLICATION,
+                                           "pool '%s' already has the application '%s', which is never changed"),
+                                       name, has);
         r = check_stays_usable(a, &m, pool, err);
         for (size_t i = 0; i < 3 && r >= 0; i++)
                 if (admin_get(a, variables[i][0]))
@@ -457,9 +471,10 @@ int act_pool_set(Admin *a, json_object **ret, STORAGED_ERR)
 
 static int refuse_images(const char *pool, const char *where, size_t n, const char *example, STORAGED_ERR)
 {
-        return error_set_param(err, -EBUSY, "pool-name",
-                               "pool '%s' contains %zu image%s%s, such as '%s': free them first", pool, n,
-                               n == 1 ? "" : "s", where, example);
+        return error_set_param(
+                err, -EBUSY, "pool-name",
+                MSG(POOL_CONTAINS_IMAGE, "pool '%s' contains %zu image%s%s, such as '%s': free them first"), pool, n,
+                n == 1 ? "" : "s", where, example);
 }
 
 /* The search for images that need a pool. */
@@ -473,7 +488,8 @@ typedef struct Search {
 
 static int fail_listing(const Search *s, int code, STORAGED_ERR)
 {
-        return ceph_fail(&s->admin->cluster, code, err, "list the images of pool '%s'", s->pool);
+        return ceph_fail(&s->admin->cluster, code, err, ACTION_MSG(TO_LIST_IMAGES_POOL, "list the images of pool '%s'"),
+                         s->pool);
 }
 
 /* `where` and `n` describe the list that the image is in. Opening each image would take ten requests instead of one. */
@@ -492,10 +508,11 @@ static int check_image(const Search *s, const char *id, const char *name, const 
                 return r == -ENOENT ? 0 : fail_listing(s, r, err);
         if ((int64_t) le64toh(data_pool) != s->wanted_id)
                 return 0;
-        return error_set_param(err, -EBUSY, "pool-name",
-                               "pool '%s' holds the data of images, such as '%s/%s%s%s': remove them first, also from "
-                               "the trash",
-                               s->wanted, s->pool, s->namespace, *s->namespace ? "/" : "", name);
+        return error_set_param(
+                err, -EBUSY, "pool-name",
+                MSG(POOL_HOLDS_DATA_IMAGES,
+                    "pool '%s' holds the data of images, such as '%s/%s%s%s': remove them first, also from the trash"),
+                s->wanted, s->pool, s->namespace, *s->namespace ? "/" : "", name);
 }
 
 static int check_images(const Search *s, STORAGED_ERR)
@@ -507,7 +524,8 @@ static int check_images(const Search *s, STORAGED_ERR)
         if (r < 0)
                 return fail_listing(s, r, err);
         for (size_t i = 0; r >= 0 && i < n; i++)
-                r = check_image(s, images[i].id, images[i].name, *s->namespace ? " in a namespace" : "", n, err);
+                r = check_image(s, images[i].id, images[i].name,
+                                *s->namespace ? MSG(IN_A_NAMESPACE, " in a namespace") : "", n, err);
         rbd_image_spec_list_cleanup(images, n);
         return r;
 }
@@ -521,7 +539,7 @@ static int check_trash(const Search *s, STORAGED_ERR)
         if (r < 0)
                 return fail_listing(s, r, err);
         for (size_t i = 0; r >= 0 && i < n; i++)
-                r = check_image(s, images[i].id, images[i].name, " in its trash", n, err);
+                r = check_image(s, images[i].id, images[i].name, MSG(IN_ITS_TRASH, " in its trash"), n, err);
         rbd_trash_list_cleanup(images, n);
         return r;
 }
@@ -547,7 +565,8 @@ static int check_namespaces(Search *s, STORAGED_ERR)
                 return r;
         r = rbd_namespace_list(io, names, &size);
         if (r < 0 && r != -ENOENT)
-                return ceph_fail(&s->admin->cluster, r, err, "list the namespaces of pool '%s'", s->pool);
+                return ceph_fail(&s->admin->cluster, r, err,
+                                 ACTION_MSG(TO_LIST_NAMESPACES_POOL, "list the namespaces of pool '%s'"), s->pool);
         s->io = io;
         r = check_namespace(s, "", err);
         for (const char *name = names; r >= 0 && name < names + size && *name; name += strlen(name) + 1)
@@ -568,7 +587,8 @@ static int check_pools(Admin *a, const PoolMap *m, json_object *pool, STORAGED_E
         json_object *pools = json_get(m->osd_map, "pools");
         int r = 0;
 
-        CEPH_WATCH(&a->cluster.watch, 60000, "check whether pool '%s' is in use", s.wanted);
+        CEPH_WATCH(&a->cluster.watch, 60000,
+                   ACTION_MSG(TO_CHECK_WHETHER_POOL_IN_USE, "check whether pool '%s' is in use"), s.wanted);
         for (size_t i = 0; r >= 0 && i < json_count_rows(pools); i++) {
                 json_object *row = json_object_array_get_idx(pools, i);
 
@@ -588,19 +608,22 @@ int pool_check_empty(Admin *a, const PoolMap *m, json_object *pool, STORAGED_ERR
         if (r < 0)
                 return r;
         if (e.file_system[0])
-                return error_set_param(err, -EBUSY, "pool-name", "pool '%s' belongs to the file system '%s'", name,
+                return error_set_param(err, -EBUSY, "pool-name",
+                                       MSG(POOL_BELONGS_FS, "pool '%s' belongs to the file system '%s'"), name,
                                        e.file_system);
         if (e.n_seen > e.n_rbd)
                 return error_set_param(
                         err, -EBUSY, "pool-name",
-                        "pool '%s' contains objects that don't belong to images: %llu of %llu that were checked", name,
-                        (unsigned long long) (e.n_seen - e.n_rbd), (unsigned long long) e.n_seen);
+                        MSG(POOL_CONTAINS_OBJECTS_NOT_BELONG,
+                            "pool '%s' contains objects that don't belong to images: %llu of %llu that were checked"),
+                        name, (unsigned long long) (e.n_seen - e.n_rbd), (unsigned long long) e.n_seen);
         r = check_pools(a, m, pool, err);
         if (r >= 0 && (e.n_image_data > 0 || e.is_sampled))
                 return error_set_param(
                         err, -EBUSY, "pool-name",
-                        "pool '%s' contains data of images: %llu objects; find their owner with `rados ls --all`", name,
-                        (unsigned long long) (e.is_sampled ? e.n_objects : e.n_image_data));
+                        MSG(POOL_CONTAINS_DATA_IMAGES,
+                            "pool '%s' contains data of images: %llu objects; find their owner with `rados ls --all`"),
+                        name, (unsigned long long) (e.is_sampled ? e.n_objects : e.n_image_data));
         return r;
 }
 
@@ -611,13 +634,16 @@ static int check_unused(Admin *a, const PoolMap *m, json_object *pool, STORAGED_
         int r;
 
         if (storages)
-                return error_set_param(err, -EBUSY, "pool-name",
-                                       "pool '%s' is used by storage %s: remove the storage first", name, storages);
+                return error_set_param(
+                        err, -EBUSY, "pool-name",
+                        MSG(POOL_USED_STORAGE_REMOVE, "pool '%s' is used by storage %s: remove the storage first"),
+                        name, storages);
         r = pool_check_empty(a, m, pool, err);
         if (r < 0)
                 return r;
         if (pool_applications(pool, &application) > 1 || (application && strcmp(application, "rbd") != 0))
-                return error_set_param(err, -EBUSY, "pool-name", "pool '%s' is used by the application '%s'", name,
+                return error_set_param(err, -EBUSY, "pool-name",
+                                       MSG(POOL_USED_APPLICATION, "pool '%s' is used by the application '%s'"), name,
                                        application);
         return 0;
 }
@@ -648,14 +674,16 @@ static int check_client_unused(Admin *a, const PoolMap *m, const char *entity, c
         if (r < 0)
                 return r == -ENOENT ? 0 : error_set(err, r, "%s", why.text);
         if (strlist_split(&grants, json_get_string(caps, "osd") ?: "", ",;") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         is_unused = grants.n > 0 && !json_get(caps, "mds");
         for (size_t i = 0; i < grants.n; i++)
                 is_unused &= is_grant_obsolete(m, grants.items[i], pool);
         return is_unused ? 0
-                         : error_set_param(err, -EBUSY, "client",
-                                           "%s is not only for pool '%s', as its caps are %.400s: leave --client out",
-                                           entity, pool, json_object_get_string(caps) ?: "empty");
+                         : error_set_param(
+                                   err, -EBUSY, "client",
+                                   MSG(NOT_ONLY_POOL_CAPS,
+                                       "%s is not only for pool '%s', as its caps are %.400s: leave --client out"),
+                                   entity, pool, json_object_get_string(caps) ?: "empty");
 }
 
 int act_pool_destroy(Admin *a, json_object **ret, STORAGED_ERR)

@@ -6,6 +6,7 @@
  * remove what didn't exist when the note was written, and a pool only while it contains nothing but the objects of an
  * empty pool for images.
  */
+#include "base/message.h"
 #include "rbd/admin.h"
 
 #include <errno.h>
@@ -62,8 +63,10 @@ int pool_intent_begin(Admin *a, const PoolIntent *i, STORAGED_ERR)
         note_path(a, i->pool, path, sizeof(path));
         r = write_note(path, json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN));
         if (r < 0)
-                return error_set(err, r, "can't write the note about the new pool '%s' to %s: %s", i->pool, path,
-                                 strerror(-r));
+                return error_set(
+                        err, r,
+                        MSG(CANNOT_WRITE_NOTE_ABOUT_NEW_POOL, "can't write the note about the new pool '%s' to %s: %s"),
+                        i->pool, path, strerror(-r));
         return a->cluster.host->fault(a->cluster.host->handle, "rbd.pool-create.noted");
 }
 
@@ -100,8 +103,9 @@ static int undo_pool(Admin *a, const char *pool, STORAGED_ERR)
         if (r == -EBUSY)
                 return error_set_param(
                         err, -EBUSY, "pool-name",
-                        "pool '%s' was left by an interrupted creation, but now contains data, so it was not removed: "
-                        "set its application with `pvesm ceph repair`, or remove it yourself",
+                        MSG(POOL_LEFT_INTERRUPTED_CREATION,
+                            "pool '%s' was left by an interrupted creation, but now contains data, so it was not "
+                            "removed: set its application with `pvesm ceph repair`, or remove it yourself"),
                         pool);
         if (r >= 0)
                 r = pool_delete(a, pool, err);
@@ -141,8 +145,9 @@ int pool_intent_undo(Admin *a, const char *pool, STORAGED_ERR)
         (void) rados_cluster_fsid(a->cluster.rados, ours, sizeof(ours));
         if (!fsid || strcmp(fsid, ours) != 0)
                 return error_set_param(err, -EBUSY, "pool-name",
-                                       "the creation of pool '%s' was interrupted on another cluster (%s): repeat it "
-                                       "there, or remove %s",
+                                       MSG(CREATION_POOL_INTERRUPTED,
+                                           "the creation of pool '%s' was interrupted on another cluster "
+                                           "(%s): repeat it there, or remove %s"),
                                        pool, fsid ? fsid : "?", path);
         r = undo_pool(a, json_get_string(note, "pool"), err);
         if (r >= 0)
@@ -151,10 +156,12 @@ int pool_intent_undo(Admin *a, const char *pool, STORAGED_ERR)
                 return r;
         {
                 /* Before creating a pool of the same name, make sure that this client forgets the old one. */
-                CEPH_WATCH(&a->cluster.watch, CEPH_SHORT_MS, "wait for the removal of pool '%s'", pool);
+                CEPH_WATCH(&a->cluster.watch, CEPH_SHORT_MS,
+                           ACTION_MSG(TO_WAIT_REMOVAL_POOL, "wait for the removal of pool '%s'"), pool);
                 r = rados_wait_for_latest_osdmap(a->cluster.rados);
                 if (r < 0)
-                        return ceph_fail(&a->cluster, r, err, "wait for the removal of pool '%s'", pool);
+                        return ceph_fail(&a->cluster, r, err,
+                                         ACTION_MSG(TO_WAIT_REMOVAL_POOL, "wait for the removal of pool '%s'"), pool);
         }
         profile = json_get_string(note, "profile");
         if (profile)

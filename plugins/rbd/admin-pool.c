@@ -3,6 +3,7 @@
  * The pools of a cluster: properties from the OSD map, usage from `df`. Omits parts that a version of Ceph doesn't
  * report.
  */
+#include "base/message.h"
 #include "rbd/admin.h"
 
 #include <errno.h>
@@ -26,7 +27,9 @@ int pool_map_read(Admin *a, PoolMap *ret, STORAGED_ERR)
         if (r >= 0)
                 r = ceph_mon(&a->cluster, &m.usage, err, "df", NULL);
         if (r >= 0 && (!json_object_is_type(json_get(m.osd_map, "pools"), json_type_array) || !m.usage))
-                r = error_set(err, -EPROTO, "the monitors' answers to 'osd dump' and 'df' can't be read");
+                r = error_set(err, -EPROTO,
+                              MSG(MONITORS_ANSWERS_OSD_DUMP_DF,
+                                  "the monitors' answers to 'osd dump' and 'df' can't be read"));
         if (r < 0) {
                 pool_map_deinit(&m);
                 return r;
@@ -41,7 +44,8 @@ json_object *pool_find(const Admin *a, const PoolMap *m, const char *name, STORA
 
         (void) a;
         if (!pool)
-                (void) error_set_param(err, -ENOENT, "pool-name", "the Ceph cluster has no pool '%s'", name);
+                (void) error_set_param(err, -ENOENT, "pool-name",
+                                       PUBLIC_MSG(CEPH_NO_POOL, "the Ceph cluster has no pool '%s'", pool), name);
         return pool;
 }
 

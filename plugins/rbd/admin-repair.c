@@ -4,6 +4,7 @@
  * cluster, and waits until the cluster no longer raises the check. If the cause is not certain, it changes nothing and
  * says so.
  */
+#include "base/message.h"
 #include "rbd/admin.h"
 
 #include <errno.h>
@@ -36,12 +37,14 @@ static int take_word(const PoolEvidence *e, const char *pool, const char *word, 
                            (strcmp(word, "rgw") == 0 ? 0 : e->n_rgw);
 
         if (e->application && strcmp(e->application, word) != 0)
-                return error_set_param(err, -EINVAL, "application", "pool '%s' is for %s, not for %s: %s", pool,
+                return error_set_param(err, -EINVAL, "application",
+                                       MSG(POOL_FOR_OTHER_APPLICATION, "pool '%s' is for %s, not for %s: %s"), pool,
                                        e->application, word, e->because);
         if (against > 0 && e->n_rbd + e->n_cephfs + e->n_rgw == against)
-                return error_set_param(err, -EINVAL, "application",
-                                       "pool '%s' holds %llu objects of other applications than %s", pool,
-                                       (unsigned long long) against, word);
+                return error_set_param(
+                        err, -EINVAL, "application",
+                        MSG(POOL_HOLDS_OBJECTS, "pool '%s' holds %llu objects of other applications than %s"), pool,
+                        (unsigned long long) against, word);
         return 0;
 }
 
@@ -105,8 +108,9 @@ static int repair_named(Admin *a, const PoolMap *m, const char *name, bool dry_r
                 if (word && strcmp(word, application) != 0)
                         return error_set_param(
                                 err, -EEXIST, "pool-name",
-                                "pool '%s' has the application '%s'; a pool that has one is never retagged", name,
-                                application);
+                                MSG(POOL_HAS_APPLICATION,
+                                    "pool '%s' has the application '%s'; a pool that has one is never retagged"),
+                                name, application);
                 admin_log(a, "pool %s has the application '%s': nothing to repair", name, application);
                 return 0;
         }
@@ -243,7 +247,8 @@ int act_repair(Admin *a, json_object **ret, STORAGED_ERR)
         int r;
 
         if (!check || !check->repair)
-                return error_set_param(err, -EINVAL, "check", "there is no automatic repair for '%s'%s%s", code,
+                return error_set_param(err, -EINVAL, "check",
+                                       MSG(NO_AUTOMATIC_REPAIR, "there is no automatic repair for '%s'%s%s"), code,
                                        check ? ": " : "", check ? check->advice : "");
         if (code || admin_get(a, "pool-name"))
                 r = repair_check(a, check, dry_run, rows, err);

@@ -4,6 +4,7 @@
  * returns one JSON document.
  */
 #include "rbd/admin.h"
+#include "base/message.h"
 #include "common-ceph/ceph-fence.h"
 #include "rbd/fencing.h"
 #include "rbd/store.h"
@@ -204,8 +205,9 @@ static void admin_deinit(Admin *a)
 static int denied(const Admin *a, STORAGED_ERR)
 {
         return error_set(err, -EACCES,
-                         "permission denied: client.%s is not an administrator of this Ceph cluster: use one with "
-                         "--username and --keyring (caps mon 'allow *', osd 'allow *', mgr 'allow *')",
+                         MSG(PERMISSION_DENIED_CLIENT_ADMINISTRATOR,
+                             "permission denied: client.%s is not an administrator of this Ceph cluster: use one with "
+                             "--username and --keyring (caps mon 'allow *', osd 'allow *', mgr 'allow *')"),
                          a->cluster.user);
 }
 
@@ -214,7 +216,8 @@ static int run(Admin *a, size_t i, json_object **ret, STORAGED_ERR)
         int r;
 
         {
-                CEPH_WATCH(&a->cluster.watch, CEPH_SHORT_MS, "connect to the Ceph cluster");
+                CEPH_WATCH(&a->cluster.watch, CEPH_SHORT_MS,
+                           ACTION_MSG(TO_CONNECT_CEPH_CLUSTER, "connect to the Ceph cluster"));
                 r = ceph_cluster_connect(&a->cluster, err);
         }
         if (r >= 0 && runs[i].limit_ms > 0) {
@@ -255,7 +258,7 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
         while (i < sizeof(runs) / sizeof(runs[0]) && strcmp(runs[i].name, action) != 0)
                 i++;
         if (i == sizeof(runs) / sizeof(runs[0]))
-                return error_set(err, -EOPNOTSUPP, "type rbd has no action '%s'", action);
+                return error_set(err, -EOPNOTSUPP, MSG(TYPE_RBD_NO_ACTION, "type rbd has no action '%s'"), action);
         r = ceph_cluster_init(&a.cluster, host, &config, err);
         if (r < 0)
                 return r;
@@ -263,5 +266,6 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
         if (r < 0 || !answer)
                 return r;
         text = json_object_to_json_string_length(answer, JSON_C_TO_STRING_PLAIN, &length);
-        return text ? fn(userdata, text, length) : error_set(err, -ENOMEM, "%s: out of memory", action);
+        return text ? fn(userdata, text, length)
+                    : error_set(err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), action);
 }

@@ -136,7 +136,7 @@ static int on_extent(uint64_t offset, size_t n, int exists, void *userdata)
 static int make_map(RbdDisk *d, STORAGED_ERR)
 {
         d->map = calloc(d->disk.bytes / PART / NBBY + 1, 1);
-        return d->map ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return d->map ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR)
@@ -363,7 +363,8 @@ int rbd_disk_copy_origin(RbdDisk *d, struct storaged_stream *stream, STORAGED_ER
                 return 0;
         r = rbd_copy_with_progress2(source, d->image, on_progress, &c);
         if (c.is_cancelled)
-                return error_set(err, -ECANCELED, "storage '%s': the copy was cancelled", stream->storage);
+                return error_set(err, -ECANCELED, "storage '%s': " MSG(COPY_CANCELLED, "the copy was cancelled"),
+                                 stream->storage);
         /*
          * The Ceph user may lack access to the source's data pool or template. That is no error, because the caller
          * then copies the same data through the stream.

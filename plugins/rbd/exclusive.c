@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/message.h"
 #include "common-ceph/ceph-fence.h"
 #include "common-ceph/ceph-mon.h"
 #include "rbd/krbd.h"
@@ -87,12 +88,15 @@ static int wait_unused(RbdStore *s, rbd_image_t image, const char *name, bool he
                         return 0;
                 if (waited >= PAUSE_TOTAL_MS)
                         return error_set(err, -EBUSY,
-                                         "storage '%s': client %s%s has volume '%s' open; stop its guest first (a "
-                                         "client that died keeps it open for 30 s)",
+                                         "storage '%s': " MSG(CLIENT_HAS_VOLUME_OPEN,
+                                                              "client %s%s has volume '%s' open; stop its guest first "
+                                                              "(a client that died keeps it open for 30 s)"),
                                          s->cluster.storage, found, here ? " on this node" : "", name);
                 r = pause_ms(s, pause);
                 if (r < 0)
-                        return error_set(err, r, "storage '%s': cancelled while waiting for client %s",
+                        return error_set(err, r,
+                                         "storage '%s': " MSG(CANCELLED_WHILE_WAITING_CLIENT,
+                                                              "cancelled while waiting for client %s"),
                                          s->cluster.storage, found);
                 waited += pause;
                 pause *= 2;
@@ -165,7 +169,7 @@ int rbdstore_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *user
         char owner[128] = "", ip[CEPH_ADDRESS_MAX];
         int r;
 
-        STORE_WATCH(s, "list the users of '%s'", vol->name);
+        STORE_WATCH(s, ACTION_MSG(TO_LIST_USERS_OF, "list the users of '%s'"), vol->name);
         r = store_open(s, err);
         if (r >= 0)
                 r = image_open(s, vol->name, NULL, IMAGE_READ, &image, err);
@@ -196,7 +200,7 @@ int rbdstore_get_client(void *self, STORAGED_VOL, char *ret, size_t ret_size, ST
         size_t n = 0;
         int r;
 
-        STORE_WATCH(s, "record the clients of '%s'", vol->name);
+        STORE_WATCH(s, ACTION_MSG(TO_RECORD_CLIENTS, "record the clients of '%s'"), vol->name);
         r = store_open(s, err);
         if (r >= 0)
                 r = image_open(s, vol->name, NULL, IMAGE_READ, &image, err);
@@ -224,10 +228,12 @@ static int fence_unknown(RbdStore *s, const struct storaged_volname *vol, const 
                 r = find_writers(s, image, vol->name, &w, err);
         if (r < 0 || w.n == 0)
                 return r;
-        return error_set(err, -EBUSY,
-                         "storage '%s': the address of node '%s' was not recorded before it died, and client %s has "
-                         "'%s' open: find out which node that is, and fence it with `ceph osd blocklist add`",
-                         s->cluster.storage, node, w.items[0].addr, vol->name);
+        return error_set(
+                err, -EBUSY,
+                "storage '%s': " MSG(ADDRESS_NODE_NOT_RECORDED_DIED,
+                                     "the address of node '%s' was not recorded before it died, and client %s has '%s' "
+                                     "open: find out which node that is, and fence it with `ceph osd blocklist add`"),
+                s->cluster.storage, node, w.items[0].addr, vol->name);
 }
 
 /* --- clients that connected after the record */
@@ -290,7 +296,7 @@ static int fence_recorded(RbdStore *s, const char *name, const char *node, const
         if (json_object_array_length(clients) > 0)
                 r = add_present(s, name, ip, clients, err);
         else if (json_add_bool01(o, "is-incomplete", true) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
+                r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         else /* the address can be fenced even if the image can't be read */
                 (void) add_present(s, name, ip, clients, NULL);
         if (r < 0)
@@ -303,7 +309,7 @@ int rbdstore_fence(void *self, STORAGED_VOL, const char *node, const char *clien
         RbdStore *s = self;
         int r;
 
-        STORE_WATCH(s, "fence node '%s'", node);
+        STORE_WATCH(s, ACTION_MSG(TO_FENCE_NODE, "fence node '%s'"), node);
         r = store_open(s, err);
         if (r < 0)
                 return r;

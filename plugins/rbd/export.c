@@ -140,8 +140,9 @@ static int export_chain(Export *e, const SnapList *snaps, const char *base, cons
         /* librbd's differences lack the changes that are still in the migration's source. */
         if ((features & RBD_FEATURE_MIGRATING) && snaps->n > 0)
                 return error_set(e->err, -EBUSY,
-                                 "storage '%s': can't copy the snapshots of '%s' while Ceph migrates it: run `rbd "
-                                 "migration execute` and `rbd migration commit` first",
+                                 "storage '%s': " MSG(CANNOT_COPY_SNAPSHOTS_WHILE_CEPH,
+                                                      "can't copy the snapshots of '%s' while Ceph migrates it: run "
+                                                      "`rbd migration execute` and `rbd migration commit` first"),
                                  e->pipe.store->cluster.storage, e->name);
         for (int i = 0; r >= 0 && i < snaps->n; i++) {
                 const char *name = snaps->items[i].name;
@@ -185,7 +186,8 @@ int rbdstore_export_stream(void *self, STORAGED_VOL, const char *stream_format, 
                                        s->cluster.storage, stream_format, with_snapshots ? "with" : "without");
         if (snap && with_snapshots)
                 return error_set_param(err, -EINVAL, "snapshot",
-                                       "a single snapshot can't be exported with others: use with-snapshots 0");
+                                       MSG(SINGLE_SNAPSHOT_CANNOT_EXPORTED,
+                                           "a single snapshot can't be exported with others: use with-snapshots 0"));
         CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "export '%s'", vol->name);
         r = store_open(s, &why);
         if (r >= 0)
@@ -206,7 +208,8 @@ static int find_snapshot(const Export *e, const SnapList *snaps, const char *par
         for (int i = 0; i < snaps->n; i++)
                 if (strcmp(snaps->items[i].name, name) == 0)
                         return i;
-        return error_set_param(e->err, -ENOENT, param, "storage '%s': volume '%s' has no snapshot '%s'",
+        return error_set_param(e->err, -ENOENT, param,
+                               "storage '%s': " MSG(QUOTED_VOLUME_HAS_NO_SNAPSHOT, "volume '%s' has no snapshot '%s'"),
                                e->pipe.store->cluster.storage, e->name, name);
 }
 
@@ -219,8 +222,9 @@ static int check_order(const Export *e, const SnapList *snaps, const struct stor
                 return base < 0 ? base : last;
         return base < last ? 0
                            : error_set_param(e->err, -EINVAL, "base",
-                                             "storage '%s': snapshot '%s' of '%s' is not older than '%s': the base "
-                                             "must be the older one",
+                                             "storage '%s': " MSG(SNAPSHOT_NOT_OLDER_THAN,
+                                                                  "snapshot '%s' of '%s' is not older than '%s': the "
+                                                                  "base must be the older one"),
                                              e->pipe.store->cluster.storage, spec->base, e->name, spec->snapshot);
 }
 
@@ -253,7 +257,8 @@ int rbdstore_export_difference(void *self, STORAGED_VOL, const struct storaged_d
 
         if (strcmp(spec->stream_format, "rbd+size") != 0)
                 return error_set_param(err, -EINVAL, "format",
-                                       "storage '%s': differences can only be exported as rbd+size, not as %s",
+                                       "storage '%s': " MSG(DIFFERENCES_CAN_ONLY_EXPORTED_RBD,
+                                                            "differences can only be exported as rbd+size, not as %s"),
                                        s->cluster.storage, spec->stream_format);
         CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "export '%s'", vol->name);
         r = store_open(s, &why);

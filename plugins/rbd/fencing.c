@@ -14,6 +14,7 @@
 #include <errno.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "common-ceph/ceph-fence.h"
 #include "common-ceph/ceph-mon.h"
@@ -84,10 +85,10 @@ static int set_caps(CephCluster *admin, const char *entity, json_object *caps, c
         json_object_object_foreach (caps, service, text)
                 if (json_push(list, json_object_new_string(service)) < 0 ||
                     json_push(list, str_eq(service, "osd") ? json_object_new_string(osd) : json_object_get(text)) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         JSON_SET(command, J_STRING("prefix", "auth caps"), J_STRING("entity", entity));
         if (json_add(command, "caps", TAKE(list)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return ceph_mon_object(admin, command, NULL, err);
 }
 
@@ -102,7 +103,7 @@ static int limit_user(CephCluster *admin, const RbdStore *s, const StrList *addr
         bool can_split;
 
         (void) snprintf(entity, sizeof(entity), "client.%s", s->cluster.user);
-        CEPH_WATCH(&admin->watch, CEPH_LONG_MS, "change the caps of %s", entity);
+        CEPH_WATCH(&admin->watch, CEPH_LONG_MS, ACTION_MSG(TO_CHANGE_CAPS, "change the caps of %s"), entity);
         TRY(ceph_cluster_connect(admin, err));
         TRY(ceph_mon(admin, &found, err, "auth get", "entity", entity, NULL));
         caps = json_get(ceph_json_find(found, "entity", entity), "caps");
@@ -110,11 +111,12 @@ static int limit_user(CephCluster *admin, const RbdStore *s, const StrList *addr
         can_split = osd && !strpbrk(osd, "\"'");
         if (!can_split || split_grants(s, osd, &grants, &wanted) < 0 || grants.n == 0)
                 return error_set(err, -EOPNOTSUPP,
-                                 "can't limit the OSD caps '%.400s' of %s: change them with `ceph auth caps`",
+                                 MSG(CANNOT_LIMIT_OSD_CAPS,
+                                     "can't limit the OSD caps '%.400s' of %s: change them with `ceph auth caps`"),
                                  osd ? osd : "", entity);
         join_grants(&grants, addresses, &wanted);
         if (strbuf_error(&wanted) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return set_caps(admin, entity, caps, wanted.data, err);
 }
 
@@ -125,12 +127,14 @@ static int act_on_caps(RbdStore *s, const FencingCall *f, STORAGED_ERR)
         bool is_undo = str_eq(f->action, "unfence");
 
         if (str_eq(f->action, "fence-check"))
-                return error_set(err, -EOPNOTSUPP, "caps don't stop sessions that are open");
-        if (str_eq(s->cluster.user, "admin"))
                 return error_set(err, -EOPNOTSUPP,
-                                 "storage '%s' uses client.admin, which can't be limited: give it a "
-                                 "user of its own",
-                                 s->cluster.storage);
+                                 MSG(CAPS_NOT_STOP_SESSIONS_OPEN, "caps don't stop sessions that are open"));
+        if (str_eq(s->cluster.user, "admin"))
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(STORAGE_USES_CLIENT_ADMIN,
+                            "storage '%s' uses client.admin, which can't be limited: give it a user of its own"),
+                        s->cluster.storage);
         if (!is_undo || !storaged_config_get_bool(f->args, "last")) {
                 TRY(fencing_get_addresses(f, "other-addresses", &addresses, err));
                 if (is_undo)
@@ -140,7 +144,8 @@ static int act_on_caps(RbdStore *s, const FencingCall *f, STORAGED_ERR)
         TRY(limit_user(&admin, s, &addresses, err));
         if (is_undo)
                 return 0;
-        return fencing_answer(f, true, "Ceph caps", "client.%s reaches the OSDs only from %s", s->cluster.user,
+        return fencing_answer(f, true, MSG(CEPH_CAPS, "Ceph caps"),
+                              MSG(CLIENT_REACHES_OSDS, "client.%s reaches the OSDs only from %s"), s->cluster.user,
                               fencing_get(f, "other-addresses"));
 }
 
@@ -149,11 +154,14 @@ static int try_write(RbdStore *s, const FencingCall *f, STORAGED_ERR)
 {
         int r;
 
-        CEPH_WATCH(&s->cluster.watch, 3 * CEPH_SHORT_MS, "try a write in pool '%s'", s->pool);
+        CEPH_WATCH(&s->cluster.watch, 3 * CEPH_SHORT_MS, ACTION_MSG(TO_TRY_WRITE_POOL, "try a write in pool '%s'"),
+                   s->pool);
         r = store_open(s, err);
         if (r >= 0) {
                 r = rados_remove(s->io, TRIAL_OBJECT);
-                r = r < 0 && r != -ENOENT ? ceph_fail(&s->cluster, r, err, "write to pool '%s'", s->pool) : 0;
+                r = r < 0 && r != -ENOENT
+                            ? ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_WRITE_POOL, "write to pool '%s'"), s->pool)
+                            : 0;
         }
         return ceph_fence_answer_trial(f, "remove an object from the pool", r);
 }
@@ -165,7 +173,7 @@ int rbdstore_fencing_act(RbdStore *s, const FencingCall *f, STORAGED_ERR)
         if (storaged_config_get_bool(f->args, "keep-ceph") && !str_skip(f->action, "fence-probe"))
                 return act_on_caps(s, f, err);
         {
-                STORE_WATCH(s, "reach pool '%s'", s->pool);
+                STORE_WATCH(s, ACTION_MSG(TO_REACH_POOL, "reach pool '%s'"), s->pool);
                 TRY(store_open(s, err)); /* a new connection needs a new I/O context */
         }
         return ceph_fence_act(&s->cluster, f, err);

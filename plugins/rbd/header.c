@@ -11,6 +11,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/message.h"
+
 #define IN_FLIGHT 128
 #define NO_SNAPSHOT UINT64_C(0xfffffffffffffffe) /* Ceph's value for "the live image" */
 
@@ -107,7 +109,10 @@ static int quiz_run(RbdStore *s, rados_ioctx_t io, const Quiz *quiz, ImageHeader
                         r = k;
         }
         free(ring);
-        return r < 0 ? ceph_fail(&s->cluster, r, err, "read the headers of images in pool '%s'", s->pool) : 0;
+        return r < 0 ? ceph_fail(&s->cluster, r, err,
+                                 ACTION_MSG(TO_READ_HEADERS_IMAGES_POOL, "read the headers of images in pool '%s'"),
+                                 s->pool)
+                     : 0;
 }
 
 static void ask_header(Question *q, char *object, size_t size)
@@ -257,7 +262,7 @@ int headers_read_parents(RbdStore *s, ImageHeaders *h, STORAGED_ERR)
                         h->items[i].parent_pool == pool && strcmp(h->items[i].parent_namespace, namespace) == 0;
         r = find_parents_here(h);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; r >= 0 && i < h->n; i++) {
                 const ImageHeader *like = &h->items[i];
 
@@ -314,7 +319,8 @@ int headers_list(RbdStore *s, ImageHeaders *ret, STORAGED_ERR)
         }
         free(images);
         if (r < 0)
-                return ceph_fail(&s->cluster, r, err, "list the images of pool '%s'", s->pool);
+                return ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_LIST_IMAGES_POOL, "list the images of pool '%s'"),
+                                 s->pool);
         r = quiz_run(s, s->io, &headers_quiz, &h, NULL, err);
         if (r < 0)
                 return r;
@@ -340,7 +346,7 @@ int headers_find(RbdStore *s, const char *name, ImageHeaders *ret, STORAGED_ERR)
 
         h.items = calloc(1, sizeof(*h.items));
         if (!h.items)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         h.n = 1;
         h.items->name = strdup(name);
         r = h.items->name ? image_id(s, name, h.items->id) : -ENOMEM;

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "rbd/watchers.h"
 
 #define SMALL_BYTES (UINT64_C(1) << 30)
@@ -31,18 +32,22 @@ int image_fail(RbdStore *s, int code, const char *action, const char *name, STOR
 
         (void) store_place(s, place, sizeof(place));
         if (code == -ENOENT)
-                return error_set_param(err, code, "volume", "storage '%s': can't %s '%s': image not found in %s",
+                return error_set_param(err, code, "volume",
+                                       "storage '%s': can't %s '%s': " MSG(IMAGE_NOT_FOUND, "image not found in %s"),
                                        s->cluster.storage, action, name, place);
         if (code == -EROFS && is_mirrors_copy(s, name))
-                return error_set(err, code,
-                                 "storage '%s': can't %s '%s': it is a read-only copy, mirrored from another cluster; "
-                                 "promote it first (rbd mirror image promote)",
-                                 s->cluster.storage, action, name);
-        if (code == -EROFS || code == -EBUSY)
                 return error_set(
-                        err, -EBUSY,
-                        "storage '%s': can't %s '%s': another client has it open or locked; stop what uses it first",
+                        err, code,
+                        "storage '%s': can't %s '%s': " MSG(READ_ONLY_COPY_MIRRORED,
+                                                            "it is a read-only copy, mirrored from another cluster; "
+                                                            "promote it first (rbd mirror image promote)"),
                         s->cluster.storage, action, name);
+        if (code == -EROFS || code == -EBUSY)
+                return error_set(err, -EBUSY,
+                                 "storage '%s': can't %s '%s': " MSG(
+                                         ANOTHER_CLIENT_OPEN_LOCKED,
+                                         "another client has it open or locked; stop what uses it first"),
+                                 s->cluster.storage, action, name);
         return ceph_fail(&s->cluster, code, err, "%s '%s' in %s", action, name, place);
 }
 
@@ -55,8 +60,10 @@ int image_open(RbdStore *s, const char *name, const char *snap, enum image_mode 
         ceph_watch_extend(&s->cluster.watch, CEPH_NOTIFY_MS);
         r = mode == IMAGE_WRITE ? rbd_open(s->io, name, &image, snap) : rbd_open_read_only(s->io, name, &image, snap);
         if (r == -ENOENT && snap && image_exists(s, name, NULL) == 1)
-                return error_set_param(err, r, "snapshot", "storage '%s': volume '%s' has no snapshot '%s'",
-                                       s->cluster.storage, name, snap);
+                return error_set_param(
+                        err, r, "snapshot",
+                        "storage '%s': " MSG(QUOTED_VOLUME_HAS_NO_SNAPSHOT, "volume '%s' has no snapshot '%s'"),
+                        s->cluster.storage, name, snap);
         if (r < 0)
                 return image_fail(s, r, "open", name, err);
         ceph_watch_again(&s->cluster.watch);
@@ -74,7 +81,8 @@ int image_exists(RbdStore *s, const char *name, STORAGED_ERR)
         (void) snprintf(object, sizeof(object), "rbd_id.%s", name);
         r = rados_stat(s->io, object, &size, &mtime);
         if (r < 0 && r != -ENOENT)
-                return ceph_fail(&s->cluster, r, err, "check whether '%s' exists", name);
+                return ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_CHECK_WHETHER_EXISTS, "check whether '%s' exists"),
+                                 name);
         return r == 0;
 }
 
@@ -93,16 +101,19 @@ int image_check_unused(RbdStore *s, rbd_image_t image, const char *name, const c
         int r = watchers_read(s->io, image, &w);
 
         if (r == -ERANGE)
-                return error_set(err, -EBUSY, "storage '%s': can't %s '%s': more than %d clients have it open",
+                return error_set(err, -EBUSY,
+                                 "storage '%s': can't %s '%s': " MSG(MORE_THAN_CLIENTS_HAVE_OPEN,
+                                                                     "more than %d clients have it open"),
                                  s->cluster.storage, action, name, WATCHERS_MAX);
         if (r < 0)
                 return image_fail(s, r, "list the watchers of", name, err);
         return w.n == 0 ? 0
                         : error_set(err, -EBUSY,
-                                    "storage '%s': can't %s '%s': client %s has it open%s; stop the guest first (a "
-                                    "client that died keeps it open for another 30 s)",
+                                    "storage '%s': can't %s '%s': " MSG(
+                                            CLIENT_HAS_OPEN, "client %s has it open%s; stop the guest first (a client "
+                                                             "that died keeps it open for another 30 s)"),
                                     s->cluster.storage, action, name, w.items[0].addr,
-                                    w.n > 1 ? ", and others, too" : "");
+                                    w.n > 1 ? MSG(OTHERS_TOO, ", and others, too") : "");
 }
 
 /* Lists the image's linked clones, also those in the trash. Returns 0 or -errno. */
@@ -140,10 +151,13 @@ int image_check_childless(RbdStore *s, rbd_image_t image, const char *name, bool
                 n_needing++;
         }
         if (first)
-                r = error_set(err, -EBUSY,
-                              "storage '%s': can't %s '%s': '%s'%s is a linked clone of it; free the clone first%s",
-                              s->cluster.storage, "free", name, first->image_name, n_needing > 1 ? " (and others)" : "",
-                              first->trash ? " (the clone is in the trash)" : "");
+                r = error_set(
+                        err, -EBUSY,
+                        "storage '%s': can't %s '%s': " MSG(LINKED_CLONE_FREE_FIRST,
+                                                            "'%s'%s is a linked clone of it; free the clone first%s"),
+                        s->cluster.storage, "free", name, first->image_name,
+                        n_needing > 1 ? MSG(AND_OTHERS, " (and others)") : "",
+                        first->trash ? MSG(CLONE_TRASH, " (the clone is in the trash)") : "");
         rbd_linked_image_spec_list_cleanup(children, n);
         return r;
 }
@@ -188,7 +202,7 @@ static int read_snapshots(RbdStore *s, rbd_image_t image, const char *name, Snap
                 rbd_snap_info_t *items = calloc((size_t) max, sizeof(*items));
 
                 if (!items)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 n = rbd_snap_list(image, items, &max);
                 if (n >= 0) {
                         *ret = (SnapList) { items, n };
@@ -223,8 +237,9 @@ static int check_group_snapshots(RbdStore *s, rbd_image_t image, const char *nam
                 if (rbd_snap_get_group_namespace(image, snaps.items[i].id, &group, sizeof(group)) < 0)
                         continue; /* another kind of snapshot */
                 r = error_set(err, -EBUSY,
-                              "storage '%s': can't %s '%s': it is part of snapshot '%s' of the RBD group '%s'; remove "
-                              "that snapshot first (rbd group snap rm)",
+                              "storage '%s': can't %s '%s': " MSG(PART_SNAPSHOT_RBD_GROUP,
+                                                                  "it is part of snapshot '%s' of the RBD group '%s'; "
+                                                                  "remove that snapshot first (rbd group snap rm)"),
                               s->cluster.storage, action, name, group.group_snap_name, group.group_name);
                 (void) rbd_snap_group_namespace_cleanup(&group, sizeof(group));
         }
@@ -240,8 +255,9 @@ int image_check_groupless(RbdStore *s, rbd_image_t image, const char *name, cons
                 return image_fail(s, r, "find the group of", name, err);
         if (group.name && *group.name)
                 r = error_set(err, -EBUSY,
-                              "storage '%s': can't %s '%s': it belongs to the RBD group '%s'; remove it from the group "
-                              "first (rbd group image rm)",
+                              "storage '%s': can't %s '%s': " MSG(BELONGS_RBD_GROUP,
+                                                                  "it belongs to the RBD group '%s'; remove it from "
+                                                                  "the group first (rbd group image rm)"),
                               s->cluster.storage, action, name, group.name);
         (void) rbd_group_info_cleanup(&group, sizeof(group));
         return r < 0 ? r : check_group_snapshots(s, image, name, action, err);
@@ -273,9 +289,11 @@ int image_remove_snapshot(RbdStore *s, rbd_image_t image, const char *name, cons
         if (r == 0 && is_protected) {
                 r = rbd_snap_unprotect(image, snap);
                 if (r == -EBUSY)
-                        return error_set(err, r,
-                                         "storage '%s': can't remove snapshot '%s' of '%s': it has linked clones",
-                                         s->cluster.storage, snap, name);
+                        return error_set(
+                                err, r,
+                                "storage '%s': " MSG(CANNOT_REMOVE_SNAPSHOT,
+                                                     "can't remove snapshot '%s' of '%s': it has linked clones"),
+                                s->cluster.storage, snap, name);
         }
         if (r == 0)
                 r = image_change_snapshot(s, rbd_snap_remove, image, snap);

@@ -165,7 +165,9 @@ static int receive(Import *i, struct storaged_stream *stream, bool is_raw)
         if (r < 0 || stream->is_copied)
                 return r;
         if (is_raw && stream->received < stream->bytes)
-                return error_set(i->err, -EIO, "storage '%s': the stream ended early, after %" PRIu64 " bytes",
+                return error_set(i->err, -EIO,
+                                 "storage '%s': " MSG(STREAM_ENDED_EARLY_AFTER_BYTES,
+                                                      "the stream ended early, after %" PRIu64 " bytes"),
                                  cluster->storage, stream->received + sizeof(stream->bytes));
         return is_raw ? 0 : import_all(i);
 }
@@ -209,8 +211,9 @@ static int finish(Import *i, const struct storaged_import_spec *spec, const stru
                         return r;
         }
         if (r == -EEXIST)
-                return error_set_param(err, r, "volume", "storage '%s': volume '%s' already exists", s->cluster.storage,
-                                       vol->name);
+                return error_set_param(err, r, "volume",
+                                       "storage '%s': " MSG(VOLUME_ALREADY_EXISTS, "volume '%s' already exists"),
+                                       s->cluster.storage, vol->name);
         if (r < 0)
                 return image_fail(s, r, "rename", i->name, err);
         (void) snprintf(ret, STORAGED_VOLNAME_MAX, "%s", name);
@@ -257,14 +260,17 @@ static int check_import(RbdStore *s, const struct storaged_import_spec *spec, co
                                        spec->with_snapshots ? "with" : "without");
         if (spec->snapshot)
                 return error_set_param(err, -EINVAL, "snapshot",
-                                       "'snapshot' can only be used with 'base': a complete stream contains the names "
-                                       "of its snapshots");
+                                       MSG(SNAPSHOT_CAN_ONLY_USED_BASE,
+                                           "'snapshot' can only be used with 'base': a complete stream "
+                                           "contains the names of its snapshots"));
         if (vol->basename[0] || vol->is_base)
-                return error_set_param(err, -EINVAL, "volume", "storage '%s': import as vm-%u-NAME, not as '%s'",
+                return error_set_param(err, -EINVAL, "volume",
+                                       "storage '%s': " MSG(IMPORT_VM_NAME, "import as vm-%u-NAME, not as '%s'"),
                                        s->cluster.storage, vol->vmid, vol->volname);
         r = spec->allow_rename ? 0 : image_exists(s, vol->name, err);
         if (r > 0) /* fail early; the final rename checks this again */
-                return error_set_param(err, -EEXIST, "volume", "storage '%s': volume '%s' already exists",
+                return error_set_param(err, -EEXIST, "volume",
+                                       "storage '%s': " MSG(VOLUME_ALREADY_EXISTS, "volume '%s' already exists"),
                                        s->cluster.storage, vol->name);
         return r;
 }
@@ -299,8 +305,9 @@ int rbdstore_import_stream(void *self, const struct storaged_import_spec *spec, 
                 (void) remove_temporary(s, i.name); /* if this fails, the next activation does it */
         pipe_deinit(&i.pipe);
         if (r == -EBADMSG && !why.text[0])
-                (void) error_set(&why, r, "storage '%s': the data is not a valid %s stream", s->cluster.storage,
-                                 spec->stream_format);
+                (void) error_set(&why, r,
+                                 "storage '%s': " MSG(DATA_NOT_VALID_STREAM, "the data is not a valid %s stream"),
+                                 s->cluster.storage, spec->stream_format);
         return r < 0 ? error_set_param(err, r, why.param, "%s", why.text) : 0;
 }
 
@@ -325,7 +332,8 @@ int import_clean(RbdStore *s, STORAGED_ERR)
         (void) snprintf(ours, sizeof(ours), TEMPORARY "%.64s~", host->node);
         r = image_list_all(s->io, &images, &n);
         if (r < 0)
-                return ceph_fail(&s->cluster, r, err, "list the images of pool '%s'", s->pool);
+                return ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_LIST_IMAGES_POOL, "list the images of pool '%s'"),
+                                 s->pool);
         for (size_t i = 0; i < n; i++) {
                 if (strncmp(images[i].name, ours, strlen(ours)) != 0 || !is_abandoned(s, images[i].name))
                         continue;

@@ -58,7 +58,7 @@ static int find_fsid(RbdStore *s, char ret[static 40], STORAGED_ERR)
 {
         int r = rados_cluster_fsid(s->cluster.rados, ret, 40);
 
-        return r < 0 ? ceph_fail(&s->cluster, r, err, "get the id of the cluster") : 0;
+        return r < 0 ? ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_GET_ID_CLUSTER, "get the id of the cluster")) : 0;
 }
 
 /* The numbers of all devices of this Ceph cluster. */
@@ -71,7 +71,7 @@ static int list_devices(RbdStore *s, StrList *ret, STORAGED_ERR)
 
         while (r >= 0 && d && (e = readdir(d)))
                 if (attribute_is(e->d_name, "cluster_fsid", fsid) && strlist_adds(ret, e->d_name) < 0)
-                        r = error_set(err, -ENOMEM, "out of memory");
+                        r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (d)
                 (void) closedir(d);
         return r;
@@ -115,8 +115,10 @@ int krbd_path(RbdStore *s, const char *name, const char *snap, char *ret, size_t
                 return r;
         n = snprintf(ret, size, "/dev/rbd-pve/%s/%s%s%s/%s%s%s", fsid, s->pool, s->namespace ? "/" : "",
                      s->namespace ? s->namespace : "", name, snap ? "@" : "", snap ? snap : "");
-        return n < 0 || (size_t) n >= size ? error_set(err, -ENAMETOOLONG, "the path of volume %s is too long", name)
-                                           : 0;
+        return n < 0 || (size_t) n >= size
+                       ? error_set(err, -ENAMETOOLONG, MSG(PATH_VOLUME_TOO_LONG, "the path of volume %s is too long"),
+                                   name)
+                       : 0;
 }
 
 /* --- mapping */
@@ -140,8 +142,9 @@ int krbd_check(RbdStore *s, STORAGED_ERR)
         for (size_t i = 0; i < dead.n; i++)
                 if (is_of_store(s, dead.items[i]))
                         return error_set(err, -ESHUTDOWN,
-                                         "Ceph has blocklisted the kernel's client of '%s': stop its guest, and "
-                                         "activate the volume again",
+                                         MSG(CEPH_BLOCKLISTED_KERNEL_CLIENT,
+                                             "Ceph has blocklisted the kernel's client of '%s': "
+                                             "stop its guest, and activate the volume again"),
                                          read_attribute(dead.items[i], "name", name));
         return krbd_load(s, err);
 }
@@ -174,7 +177,8 @@ static int make_link(const char *path, const char *device, STORAGED_ERR)
         (void) snprintf(target, sizeof(target), "/dev/rbd%s", device);
         (void) unlink(path);
         return symlink(target, path) < 0 && errno != EEXIST
-                       ? error_set(err, -errno, "can't create the link %s to %s: %s", path, target, strerror(errno))
+                       ? error_set(err, -errno, MSG(CANNOT_CREATE_LINK_TO, "can't create the link %s to %s: %s"), path,
+                                   target, strerror(errno))
                        : 0;
 }
 
@@ -215,11 +219,11 @@ static int map(RbdStore *s, rbd_image_t image, const char *name, const char *sna
                     mode, more, s->namespace ? ",_pool_ns=" : "", s->namespace ?: "", s->pool, name, snap ?: "-");
         r = strbuf_error(&login) ?: strbuf_error(&command) ?: bus_write(s, "add", command.data);
         if (r == -ENXIO)
-                return error_set(
-                        err, -EOPNOTSUPP,
-                        "storage '%s': the kernel lacks a feature of '%s', such as journaling: see `rbd info`, "
-                        "and disable it or set krbd 0",
-                        s->cluster.storage, name);
+                return error_set(err, -EOPNOTSUPP,
+                                 "storage '%s': " MSG(KERNEL_LACKS_FEATURE,
+                                                      "the kernel lacks a feature of '%s', such as journaling: see "
+                                                      "`rbd info`, and disable it or set krbd 0"),
+                                 s->cluster.storage, name);
         return r < 0 ? image_fail(s, r, "map", name, err) : 0;
 }
 
@@ -264,7 +268,9 @@ int krbd_map(RbdStore *s, rbd_image_t image, const char *name, const char *snap,
                         r = find_device(s, name, snap, device, err);
         }
         if (r >= 0 && !device[0])
-                return error_set(err, -EIO, "storage '%s': the kernel mapped '%s', but there is no device for it",
+                return error_set(err, -EIO,
+                                 "storage '%s': " MSG(KERNEL_MAPPED_BUT_NO_DEVICE,
+                                                      "the kernel mapped '%s', but there is no device for it"),
                                  s->cluster.storage, name);
         if (r >= 0)
                 r = krbd_path(s, name, snap, path, sizeof(path), err);
@@ -286,7 +292,9 @@ int krbd_unmap(RbdStore *s, const char *name, const char *snap, STORAGED_ERR)
                 r = bus_write(s, "remove", device);
         }
         if (r == -EBUSY)
-                return error_set(err, r, "storage '%s': can't unmap /dev/rbd%s ('%s'): it is in use on this node",
+                return error_set(err, r,
+                                 "storage '%s': " MSG(CANNOT_UNMAP_DEV_RBD,
+                                                      "can't unmap /dev/rbd%s ('%s'): it is in use on this node"),
                                  s->cluster.storage, device, name);
         if (r < 0 && r != -ENOENT)
                 return image_fail(s, r, "unmap", name, err);

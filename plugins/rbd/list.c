@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "rbd/header.h"
 
 typedef struct Listing {
@@ -73,7 +74,7 @@ int rbdstore_list(void *self, const struct storaged_list_filter *filter, storage
         Listing l = { .store = s, .filter = filter, .fn = fn, .userdata = userdata };
         int r;
 
-        STORE_WATCH(s, "list the images of pool '%s'", s->pool);
+        STORE_WATCH(s, ACTION_MSG(TO_LIST_IMAGES_POOL, "list the images of pool '%s'"), s->pool);
         if (!(filter->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
                 return 0;
         r = store_open(s, err);
@@ -133,7 +134,7 @@ int rbdstore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdat
         Listing l = { .store = s, .fn = give_stat, .userdata = &outer };
         int r;
 
-        STORE_WATCH(s, "read volume '%s'", vol->name);
+        STORE_WATCH(s, ACTION_MSG(TO_READ_VOLUME, "read volume '%s'"), vol->name);
         r = store_open(s, err);
         if (r >= 0)
                 r = headers_find(s, vol->name, &h, err);
@@ -148,7 +149,7 @@ int rbdstore_inode(RbdStore *s, const struct storaged_config *args, storaged_jso
         char id[IMAGE_ID_MAX] = "", answer[48];
         int r;
 
-        STORE_WATCH(s, "read volume '%s'", name);
+        STORE_WATCH(s, ACTION_MSG(TO_READ_VOLUME, "read volume '%s'"), name);
         r = store_open(s, err);
         if (r < 0)
                 return r;

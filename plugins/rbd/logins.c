@@ -3,6 +3,7 @@
  * Tests the Ceph logins of the storage's other clients, such as QEMU and the kernel. They may fail even though
  * storaged's own login works.
  */
+#include "base/message.h"
 #include "base/try.h"
 #include "common-ceph/ceph-kernel.h"
 #include "common-ceph/ceph-login.h"
@@ -64,7 +65,8 @@ static int try_consumer(RbdStore *s, const Consumer *consumer, STORAGED_ERR)
         ceph_watch_again(&s->cluster.watch);
         if (r >= 0 || r == -ETIMEDOUT)
                 return 0;
-        return error_set(err, r, "%s can't log in to Ceph, so guests can't start: %s", consumer->name, why.text);
+        return error_set(err, r, MSG(CANNOT_LOG_CEPH, "%s can't log in to Ceph, so guests can't start: %s"),
+                         consumer->name, why.text);
 }
 
 int logins_report(RbdStore *s, storaged_finding_fn fn, void *userdata)
@@ -89,7 +91,7 @@ static int fail_with_finding(void *err, const struct storaged_finding *f)
 
 int rbdstore_try_logins(RbdStore *s, STORAGED_ERR)
 {
-        STORE_WATCH(s, "reach pool '%s'", s->pool);
+        STORE_WATCH(s, ACTION_MSG(TO_REACH_POOL, "reach pool '%s'"), s->pool);
         s->cluster.is_stale = true; /* reconnect, as the key may be newer than the connection */
         TRY(store_open(s, err));
         return logins_report(s, fail_with_finding, err);

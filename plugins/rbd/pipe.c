@@ -8,11 +8,13 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/message.h"
+
 int pipe_init(Pipe *p, RbdStore *s, int fd, STORAGED_ERR)
 {
         ceph_cluster_set_streaming(&s->cluster);
         *p = (Pipe) { .store = s, .fd = fd, .buf = malloc(PIPE_CHUNK) };
-        return p->buf ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return p->buf ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 void pipe_deinit(Pipe *p)
@@ -29,8 +31,10 @@ static int tell(Pipe *p, STORAGED_ERR)
         ceph_watch_resume(&p->store->cluster.watch);
         if (r == 0)
                 return 0;
-        return error_set(err, -ECANCELED, "storage '%s': the stream was cancelled after %llu bytes",
-                         p->store->cluster.storage, (unsigned long long) p->done);
+        return error_set(
+                err, -ECANCELED,
+                "storage '%s': " MSG(STREAM_CANCELLED_AFTER_BYTES, "the stream was cancelled after %llu bytes"),
+                p->store->cluster.storage, (unsigned long long) p->done);
 }
 
 int pipe_write(Pipe *p, const void *data, size_t n, STORAGED_ERR)
@@ -44,9 +48,11 @@ int pipe_write(Pipe *p, const void *data, size_t n, STORAGED_ERR)
                 if (k < 0 && errno == EINTR)
                         continue;
                 if (k < 0)
-                        return error_set(err, -errno,
-                                         "storage '%s': the receiver stopped after %llu bytes of the stream: %s",
-                                         p->store->cluster.storage, (unsigned long long) p->done, strerror(errno));
+                        return error_set(
+                                err, -errno,
+                                "storage '%s': " MSG(RECEIVER_STOPPED_AFTER_BYTES,
+                                                     "the receiver stopped after %llu bytes of the stream: %s"),
+                                p->store->cluster.storage, (unsigned long long) p->done, strerror(errno));
                 from += k;
                 n -= (size_t) k;
                 p->done += (uint64_t) k;
@@ -65,10 +71,13 @@ int pipe_read(Pipe *p, void *to, size_t n, STORAGED_ERR)
                 if (k < 0 && errno == EINTR)
                         continue;
                 if (k < 0)
-                        return error_set(err, -errno, "storage '%s': can't read the stream: %s",
+                        return error_set(err, -errno,
+                                         "storage '%s': " MSG(CANNOT_READ_STREAM, "can't read the stream: %s"),
                                          p->store->cluster.storage, strerror(errno));
                 if (k == 0)
-                        return error_set(err, -EIO, "storage '%s': the stream ended early, after %llu bytes",
+                        return error_set(err, -EIO,
+                                         "storage '%s': " MSG(STREAM_ENDED_EARLY_AFTER_BYTES,
+                                                              "the stream ended early, after %llu bytes"),
                                          p->store->cluster.storage, (unsigned long long) p->done);
                 at += k;
                 n -= (size_t) k;

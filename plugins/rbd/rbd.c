@@ -11,6 +11,7 @@
 #include <semaphore.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "common-ceph/ceph-degraded.h"
 #include "common-ceph/ceph-fence.h"
 #include "common-ceph/ceph-login.h"
@@ -30,8 +31,10 @@
 static int check_name(const char *key, const char *value, STORAGED_ERR)
 {
         if (value && (!*value || strlen(value) > 128 || strpbrk(value, "/@%")))
-                return error_set_param(err, -EINVAL, key, "invalid %s '%s': use 1 to 128 characters, but not / @ or %%",
-                                       key, value);
+                return error_set_param(
+                        err, -EINVAL, key,
+                        MSG(INVALID_USE_CHARACTERS, "invalid %s '%s': use 1 to 128 characters, but not / @ or %%"), key,
+                        value);
         return 0;
 }
 
@@ -50,7 +53,8 @@ static int rbdstore_check_config(const struct storaged_host *host, const struct 
         ceph_monitors_parse(monhost, &monitors);
         return monitors.n + monitors.n_names > 0
                        ? 0
-                       : error_set_param(err, -EINVAL, "monhost", "monhost '%s' contains no monitor", monhost);
+                       : error_set_param(err, -EINVAL, "monhost",
+                                         MSG(MONHOST_CONTAINS_NO_MONITOR, "monhost '%s' contains no monitor"), monhost);
 }
 
 static void rbdstore_stop(void *self)
@@ -75,7 +79,7 @@ static int rbdstore_start(const struct storaged_host *host, const struct storage
         int r;
 
         if (!s)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = ceph_cluster_init(&s->cluster, host, config, err);
         if (r < 0)
                 return r;
@@ -85,7 +89,7 @@ static int rbdstore_start(const struct storaged_host *host, const struct storage
         s->is_krbd = storaged_config_get_bool(config, "krbd");
         if (!s->pool || (namespace && *namespace && !s->namespace) || (data_pool && *data_pool && !s->data_pool)) {
                 rbdstore_stop(TAKE(s));
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         ceph_cluster_set_pools(&s->cluster, (const char *const[]) { s->pool, s->data_pool, NULL });
         *ret_self = TAKE(s);
@@ -152,7 +156,9 @@ static int ask_osd(RbdStore *s, STORAGED_ERR)
                 rados_aio_release(p.items[i]);
         }
         (void) sem_destroy(&p.ended);
-        return r < 0 && r != -ENOENT ? ceph_fail(&s->cluster, r, err, "read pool '%s'", s->pool) : 0;
+        return r < 0 && r != -ENOENT
+                       ? ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_READ_POOL, "read pool '%s'"), s->pool)
+                       : 0;
 }
 
 static int find_space(RbdStore *s, struct storaged_status *ret, STORAGED_ERR)
@@ -169,8 +175,10 @@ static int find_space(RbdStore *s, struct storaged_status *ret, STORAGED_ERR)
         if (!found) /* the manager reports new pools with a delay */
                 r = ceph_mon(&s->cluster, &pools, err, "osd lspools", NULL);
         if (!found && r >= 0 && !ceph_json_find(pools, "poolname", pool))
-                return error_set_param(err, -ENOENT, s->data_pool ? "data-pool" : "pool",
-                                       "storage '%s': the Ceph cluster has no pool '%s'", s->cluster.storage, pool);
+                return error_set_param(
+                        err, -ENOENT, s->data_pool ? "data-pool" : "pool",
+                        "storage '%s': " PUBLIC_MSG(CEPH_NO_POOL, "the Ceph cluster has no pool '%s'", pool),
+                        s->cluster.storage, pool);
         if (r < 0)
                 return r;
         ret->used_bytes = json_get_uint(json_get(found, "stats"), "stored", 0);
@@ -194,7 +202,8 @@ static int ask_quorum(RbdStore *s, STORAGED_ERR)
         if (r < 0 || !json_object_is_type(names, json_type_array) || json_object_array_length(names) > 0)
                 return r;
         return error_set(err, -ETIMEDOUT,
-                         "storage '%s': can't read pool '%s': no quorum: a monitor answers, but too few are up",
+                         "storage '%s': " MSG(CANNOT_READ_POOL,
+                                              "can't read pool '%s': no quorum: a monitor answers, but too few are up"),
                          s->cluster.storage, s->pool);
 }
 
@@ -246,7 +255,7 @@ static int rbdstore_activate_storage(void *self, STORAGED_ERR)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        STORE_WATCH(s, "reach pool '%s'", s->pool);
+        STORE_WATCH(s, ACTION_MSG(TO_REACH_POOL, "reach pool '%s'"), s->pool);
         r = look_twice(s, &unused, err);
         if (r < 0)
                 return r;
@@ -279,7 +288,8 @@ static void add_health(RbdStore *s, struct storaged_status *status)
         if (!pool || pool_applications(pool, NULL) != 0)
                 return;
         (void) snprintf(status->repairs, sizeof(status->repairs), "POOL_APP_NOT_ENABLED");
-        ceph_add_reason(status, "POOL_APP_NOT_ENABLED", "the pool has no application set; `pvesm ceph repair` sets it");
+        ceph_add_reason(status, "POOL_APP_NOT_ENABLED",
+                        MSG(POOL_NO_APPLICATION_SET, "the pool has no application set; `pvesm ceph repair` sets it"));
 }
 
 static int rbdstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)
@@ -289,7 +299,7 @@ static int rbdstore_status(void *self, struct storaged_status *ret, STORAGED_ERR
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        CEPH_WATCH(&s->cluster.watch, CEPH_STATUS_MS, "read pool '%s'", s->pool);
+        CEPH_WATCH(&s->cluster.watch, CEPH_STATUS_MS, ACTION_MSG(TO_READ_POOL, "read pool '%s'"), s->pool);
         r = look_twice(s, &found, err);
         if (r < 0)
                 return r;
@@ -312,13 +322,13 @@ static int rbdstore_identify(void *self, const struct storaged_identify_spec *sp
         int r;
 
         (void) spec;
-        STORE_WATCH(s, "identify pool '%s'", s->pool);
+        STORE_WATCH(s, ACTION_MSG(TO_IDENTIFY_POOL, "identify pool '%s'"), s->pool);
         r = store_open(s, err);
         if (r < 0)
                 return r;
         r = rados_cluster_fsid(s->cluster.rados, fsid, sizeof(fsid));
         if (r < 0)
-                return ceph_fail(&s->cluster, r, err, "get the id of the cluster");
+                return ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_GET_ID_CLUSTER, "get the id of the cluster"));
         (void) rados_conf_get(s->cluster.rados, "mon_host", hosts, sizeof(hosts)); /* for people; may be truncated */
         (void) snprintf(id.id, sizeof(id.id), "%s/%lld%s%s", fsid, (long long) rados_ioctx_get_id(s->io),
                         s->namespace ? "/" : "", s->namespace ? s->namespace : "");
@@ -335,11 +345,15 @@ static int check_application(RbdStore *s, STORAGED_ERR)
         int r = rados_application_list(s->io, names, &len);
 
         if (r < 0)
-                return ceph_fail(&s->cluster, r, err, "read pool '%s'", s->pool);
+                return ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_READ_POOL, "read pool '%s'"), s->pool);
         for (const char *name = names; name < names + len && *name; name += strlen(name) + 1)
                 if (strcmp(name, "rbd") == 0)
                         return 1;
-        return names[0] ? error_set_param(err, -EINVAL, "pool", "pool '%s' is for %s, not for rbd", s->pool, names) : 0;
+        return names[0] ? error_set_param(err, -EINVAL, "pool",
+                                          PUBLIC_MSG(CEPH_POOL_OF_OTHERS, "pool '%s' is for %s, not for rbd", pool,
+                                                     application),
+                                          s->pool, names)
+                        : 0;
 }
 
 static int try_image(RbdStore *s, const char *suffix, STORAGED_ERR)
@@ -347,7 +361,8 @@ static int try_image(RbdStore *s, const char *suffix, STORAGED_ERR)
         char name[64];
         int r;
 
-        CEPH_WATCH(&s->cluster.watch, 3 * CEPH_SHORT_MS, "create and remove an image in pool '%s'", s->pool);
+        CEPH_WATCH(&s->cluster.watch, 3 * CEPH_SHORT_MS,
+                   ACTION_MSG(TO_CREATE_REMOVE_IMAGE_POOL, "create and remove an image in pool '%s'"), s->pool);
         (void) snprintf(name, sizeof(name), "storaged-trial-%s", suffix);
         r = volume_create(s, name, UINT64_C(1) << 20, err);
         if (r < 0)
@@ -426,7 +441,9 @@ static int uri(RbdStore *s, const char *name, const char *snap, char *ret, size_
         if (login.key_file)
                 n = add_pair(ret, n, size,
                              str_eq(login.key_option, "keyfile") ? ":keyfile=" : ":keyring=", login.key_file);
-        return n + 1 < size ? 0 : error_set(err, -ENAMETOOLONG, "the path of volume %s is too long", name);
+        return n + 1 < size ? 0
+                            : error_set(err, -ENAMETOOLONG,
+                                        MSG(PATH_VOLUME_TOO_LONG, "the path of volume %s is too long"), name);
 }
 
 static int rbdstore_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR)
@@ -437,7 +454,7 @@ static int rbdstore_path(void *self, STORAGED_VOL, const char *snap, char *ret, 
         ceph_cluster_find_key(&s->cluster);
         if (!s->is_krbd)
                 return uri(s, vol->name, snap, ret, ret_size, err);
-        STORE_WATCH(s, "get the id of the cluster");
+        STORE_WATCH(s, ACTION_MSG(TO_GET_ID_CLUSTER, "get the id of the cluster"));
         r = ceph_cluster_connect(&s->cluster, err);
         return r < 0 ? r : krbd_path(s, vol->name, snap, ret, ret_size, err);
 }

@@ -14,6 +14,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "base/shell.h"
 #include "rbd/import.h"
 #include "rbd/watchers.h"
@@ -268,8 +269,10 @@ static int take_back(RbdStore *s, rbd_image_t image, const char *name, const cha
         if (r >= 0 && !snap_list_has(&snaps, base))
                 return error_set(
                         err, -EIO,
-                        "storage '%s': an import into '%s' was interrupted and can't be undone, because snapshot '%s' "
-                        "is missing: the image is partly changed; remove it, or roll it back to another snapshot",
+                        "storage '%s': " MSG(
+                                IMPORT_INTERRUPTED_CANNOT_UNDONE,
+                                "an import into '%s' was interrupted and can't be undone, because snapshot '%s' is "
+                                "missing: the image is partly changed; remove it, or roll it back to another snapshot"),
                         s->cluster.storage, name, base);
         for (int i = 0; r >= 0 && i < snaps.n; i++) {
                 if (is_newer)
@@ -302,20 +305,23 @@ static int settle(RbdStore *s, const Note *note, STORAGED_ERR)
         word = shell_quote(name);
         snapshot = shell_quote(str_skip(note->base, ROLLBACK_PREFIX) ?: note->base);
         if (!word || !snapshot)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (str_skip(note->base, ROLLBACK_PREFIX))
                 return error_set(err, -EUCLEAN,
-                                 "storage '%s': the rollback of '%s' has not finished, so its data is a mix of two "
-                                 "states; run `pvesm snapshot rollback %s:%s %s`",
+                                 "storage '%s': " MSG(ROLLBACK_HAS_NOT_FINISHED,
+                                                      "the rollback of '%s' has not finished, so its data is a mix of "
+                                                      "two states; run `pvesm snapshot rollback %s:%s %s`"),
                                  s->cluster.storage, name, s->cluster.storage, word, snapshot);
         r = image_check_unused(s, look, name, "undo an interrupted import into", err);
         if (r >= 0 && !watchers_is_locker(look, note->client))
-                return error_set(err, -EUCLEAN,
-                                 "storage '%s': an import into '%s' was interrupted, and another client may have "
-                                 "written since: discard both with `pvesm snapshot rollback %s:%s %s`, or keep the "
-                                 "data with `rados -p %s%s%s rmomapkey %s %s`",
-                                 s->cluster.storage, name, s->cluster.storage, word, snapshot, s->pool,
-                                 s->namespace ? " -N " : "", s->namespace ?: "", NOTES, note->id);
+                return error_set(
+                        err, -EUCLEAN,
+                        "storage '%s': " MSG(IMPORT_INTERRUPTED_ANOTHER_CLIENT,
+                                             "an import into '%s' was interrupted, and another client may have written "
+                                             "since: discard both with `pvesm snapshot rollback %s:%s %s`, or keep the "
+                                             "data with `rados -p %s%s%s rmomapkey %s %s`"),
+                        s->cluster.storage, name, s->cluster.storage, word, snapshot, s->pool,
+                        s->namespace ? " -N " : "", s->namespace ?: "", NOTES, note->id);
         if (r >= 0)
                 r = image_open(s, name, NULL, IMAGE_WRITE, &image, err);
         if (r >= 0 && (r = note_import(s, image, note->id, note->base)) < 0) /* this may be interrupted, too */
@@ -385,7 +391,10 @@ int receive_clean(RbdStore *s, STORAGED_ERR)
         int r = notes_read(s, NULL, &iter);
 
         if (r < 0)
-                return ceph_fail(&s->cluster, r, err, "check for interrupted imports in pool '%s'", s->pool);
+                return ceph_fail(
+                        &s->cluster, r, err,
+                        ACTION_MSG(TO_CHECK_INTERRUPTED_IMPORTS_POOL, "check for interrupted imports in pool '%s'"),
+                        s->pool);
         while (r > 0 && note_next(iter, &note)) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
@@ -472,10 +481,12 @@ static int is_as_at(Import *i, const char *base)
         if (r >= 0 && now == bytes)
                 r = image_scan(s, i->image, base, now, false, compare_extent, &c);
         if (now != bytes || c.differs)
-                return error_set_param(i->err, -EBUSY, "base",
-                                       "storage '%s': '%s' has changed since snapshot '%s': roll it back to that "
-                                       "snapshot first (this discards the changes), or import a complete stream",
-                                       s->cluster.storage, i->name, base);
+                return error_set_param(
+                        i->err, -EBUSY, "base",
+                        "storage '%s': " MSG(HAS_CHANGED_SINCE_SNAPSHOT_DISCARDS,
+                                             "'%s' has changed since snapshot '%s': roll it back to that snapshot "
+                                             "first (this discards the changes), or import a complete stream"),
+                        s->cluster.storage, i->name, base);
         i->bytes = now;
         return r < 0 ? image_fail(s, r, "compare with its snapshot", i->name, i->err) : 0;
 }
@@ -487,12 +498,14 @@ static int refuse_base(Import *i, int code, const char *base, const char *newest
         const char *storage = i->pipe.store->cluster.storage;
 
         return newest ? error_set_param(i->err, code, "base",
-                                        "storage '%s': '%s' has the snapshot '%s', which is newer than '%s': the base "
-                                        "must be the newest snapshot",
+                                        "storage '%s': " MSG(HAS_SNAPSHOT_NEWER,
+                                                             "'%s' has the snapshot '%s', which is newer than '%s': "
+                                                             "the base must be the newest snapshot"),
                                         storage, i->name, newest, base)
                       : error_set_param(i->err, code, "base",
-                                        "storage '%s': '%s' has no snapshot '%s' to which the differences could be "
-                                        "applied; import a complete stream",
+                                        "storage '%s': " MSG(NO_SNAPSHOT_DIFFERENCES_COULD,
+                                                             "'%s' has no snapshot '%s' to which the differences could "
+                                                             "be applied; import a complete stream"),
                                         storage, i->name, base);
 }
 
@@ -525,10 +538,12 @@ static int before_change(Import *i, const DifferenceEnds *ends)
         int r;
 
         if (strcmp(ends->from, rec->at) != 0)
-                return error_set_param(i->err, -EINVAL, "base",
-                                       "storage '%s': the stream contains differences since %s%.200s, not since '%s'",
-                                       s->cluster.storage, ends->from[0] ? "snapshot " : "an empty image", ends->from,
-                                       rec->at);
+                return error_set_param(
+                        i->err, -EINVAL, "base",
+                        "storage '%s': " MSG(STREAM_CONTAINS_DIFFERENCES,
+                                             "the stream contains differences since %s%.200s, not since '%s'"),
+                        s->cluster.storage, ends->from[0] ? "snapshot " : MSG(EMPTY_IMAGE, "an empty image"),
+                        ends->from, rec->at);
         if (rec->is_noted)
                 return 0;
         r = store_fault(s, "rbd.receive.checked", i->err);
@@ -548,9 +563,11 @@ static int check_end(Receive *rec, const DifferenceEnds *ends)
         return !wanted || strcmp(wanted, ends->to) == 0
                        ? 0
                        : error_set_param(rec->import.err, -EINVAL, "snapshot",
-                                         "storage '%s': the stream ends with %s%.200s, not with snapshot '%s'",
+                                         "storage '%s': " MSG(STREAM_ENDS_NOT_SNAPSHOT,
+                                                              "the stream ends with %s%.200s, not with snapshot '%s'"),
                                          rec->import.pipe.store->cluster.storage,
-                                         ends->to[0] ? "snapshot " : "the live volume", ends->to, wanted);
+                                         ends->to[0] ? "snapshot " : MSG(LIVE_VOLUME, "the live volume"), ends->to,
+                                         wanted);
 }
 
 /*
@@ -603,13 +620,16 @@ static int receive_begin(Receive *rec, const struct storaged_volname *vol)
 
         if (strcmp(rec->spec->stream_format, "rbd+size") != 0)
                 return error_set_param(i->err, -EINVAL, "format",
-                                       "storage '%s': differences can only be imported as rbd+size, not as %s",
+                                       "storage '%s': " MSG(DIFFERENCES_CAN_ONLY_IMPORTED_RBD,
+                                                            "differences can only be imported as rbd+size, not as %s"),
                                        s->cluster.storage, rec->spec->stream_format);
         if (vol->is_base || rec->spec->allow_rename)
-                return error_set_param(i->err, -EINVAL, vol->is_base ? "volume" : "allow-rename",
-                                       "storage '%s': differences can only be imported into the volume '%s' itself%s",
-                                       s->cluster.storage, vol->volname,
-                                       vol->is_base ? ", and a template can't be changed" : "");
+                return error_set_param(
+                        i->err, -EINVAL, vol->is_base ? "volume" : "allow-rename",
+                        "storage '%s': " MSG(DIFFERENCES_CAN_ONLY_IMPORTED,
+                                             "differences can only be imported into the volume '%s' itself%s"),
+                        s->cluster.storage, vol->volname,
+                        vol->is_base ? MSG(TEMPLATE_CANNOT_CHANGED, ", and a template can't be changed") : "");
         r = image_open_whole(s, vol->name, NULL, IMAGE_READ, &look, i->err);
         if (r >= 0)
                 r = image_check_unused(s, look, vol->name, "import into", i->err);
@@ -647,7 +667,9 @@ int import_receive(RbdStore *s, const struct storaged_import_spec *spec, STORAGE
         image_closep(&i->image);
         pipe_deinit(&i->pipe);
         if (r == -EBADMSG && !why.text[0])
-                (void) error_set(&why, r, "storage '%s': the data is not a valid %s stream of differences",
+                (void) error_set(&why, r,
+                                 "storage '%s': " MSG(DATA_NOT_VALID_STREAM_DIFFERENCES,
+                                                      "the data is not a valid %s stream of differences"),
                                  s->cluster.storage, spec->stream_format);
         if (r < 0)
                 return error_set_param(err, r, why.param, "%s", why.text);

@@ -19,6 +19,7 @@
 #include <strings.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "common-ceph/ceph-fence.h"
 #include "rbd/header.h"
@@ -99,7 +100,9 @@ static int delete_data(RbdStore *s, const Removal *removal, STORAGED_ERR)
                 r = remove_image(s, removal, &progress);
         }
         if (r < 0 && progress.result < 0)
-                return error_set(err, progress.result, "storage '%s': cancelled while deleting the data of '%s'",
+                return error_set(err, progress.result,
+                                 "storage '%s': " MSG(CANCELLED_WHILE_DELETING_DATA,
+                                                      "cancelled while deleting the data of '%s'"),
                                  s->cluster.storage, removal->name);
         return r < 0 && r != -ENOENT ? image_fail(s, r, "delete the data of", removal->name, err) : 0;
 }
@@ -190,9 +193,11 @@ static int check_free(RbdStore *s, const char *name, bool goes_to_trash, char id
 
 static int fail_after_rename(const char *name, const struct storaged_error *why, STORAGED_ERR)
 {
-        return error_set(err, why->code,
-                         "volume '%s' is removed, but its space is not free yet; `pvesm repair` tries again: %.400s",
-                         name, why->text);
+        return error_set(
+                err, why->code,
+                MSG(REMOVED_BUT_SPACE_NOT_FREE_YET,
+                    "volume '%s' is removed, but its space is not free yet; `pvesm repair` tries again: %.400s"),
+                name, why->text);
 }
 
 int removal_begin(RbdStore *s, const char *name, STORAGED_ERR)
@@ -285,7 +290,8 @@ static int each_renamed(RbdStore *s, bool of_any_node, RemovalFn fn, const Repor
         int r = image_list_all(s->io, &images, &n);
 
         if (r < 0)
-                return ceph_fail(&s->cluster, r, to->err, "list the images of pool '%s'", s->pool);
+                return ceph_fail(&s->cluster, r, to->err,
+                                 ACTION_MSG(TO_LIST_IMAGES_POOL, "list the images of pool '%s'"), s->pool);
         for (size_t i = 0; r == 0 && i < n; i++) {
                 char node[REMOVAL_NODE_MAX], id[64];
                 int length = 0;
@@ -307,7 +313,8 @@ static int each_in_trash(RbdStore *s, bool of_any_node, RemovalFn fn, const Repo
         int r = image_list_trash(s->io, &entries, &n);
 
         if (r < 0)
-                return ceph_fail(&s->cluster, r, to->err, "list the trash of pool '%s'", s->pool);
+                return ceph_fail(&s->cluster, r, to->err, ACTION_MSG(TO_LIST_TRASH_POOL, "list the trash of pool '%s'"),
+                                 s->pool);
         for (size_t i = 0; r == 0 && i < n; i++) {
                 char node[REMOVAL_NODE_MAX];
 
@@ -377,9 +384,12 @@ static int report_one(RbdStore *s, const Removal *removal, const Report *to)
                                             .is_repairable = str_eq(removal->node, s->cluster.host->node) };
 
         (void) snprintf(summary, sizeof(summary),
-                        "node %s has not finished removing '%s': its image (id %s) still uses space in pool '%s'",
+                        MSG(NODE_NOT_FINISHED_REMOVING,
+                            "node %s has not finished removing '%s': its image (id %s) still uses space in pool '%s'"),
                         removal->node, removal->name, removal->id, s->pool);
-        (void) snprintf(action, sizeof(action), "unless that task is still running, run `pvesm repair %s` on node %s",
+        (void) snprintf(action, sizeof(action),
+                        MSG(UNLESS_TASK_RUNNING_RUN_REPAIR,
+                            "unless that task is still running, run `pvesm repair %s` on node %s"),
                         s->cluster.storage, removal->node);
         return to->fn(to->userdata, &f);
 }
@@ -389,7 +399,7 @@ int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED
         RbdStore *s = self;
         int r;
 
-        STORE_WATCH(s, "list the trash of pool '%s'", s->pool);
+        STORE_WATCH(s, ACTION_MSG(TO_LIST_TRASH_POOL, "list the trash of pool '%s'"), s->pool);
         /*
          * Reconnect to check the permissions that a starting guest would get. An existing connection keeps the Ceph
          * caps that it had at its login.
@@ -432,11 +442,13 @@ int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding
 {
         RbdStore *s = self;
 
-        STORE_WATCH(s, "finish removals in pool '%s'", s->pool);
+        STORE_WATCH(s, ACTION_MSG(TO_FINISH_REMOVALS_POOL, "finish removals in pool '%s'"), s->pool);
         if (strcmp(code, CODE_UNFINISHED) != 0)
                 return error_set_param(
                         err, -EOPNOTSUPP, "code",
-                        "type rbd has no repair for '%.64s'; for Ceph's own checks use `pvesm ceph repair`", code);
+                        MSG(TYPE_RBD_NO_REPAIR,
+                            "type rbd has no repair for '%.64s'; for Ceph's own checks use `pvesm ceph repair`"),
+                        code);
         TRY(store_open(s, err));
         return each_removal(s, false, dry_run ? report_one : repair_one, &(Report) { fn, userdata, err });
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Lists the pools of a Ceph cluster, with their applications and free space. */
+#include "base/message.h"
 #include "base/try.h"
 #include "common-ceph/ceph-mon.h"
 #include "rbd/store.h"
@@ -32,7 +33,7 @@ static int list_pools(CephCluster *c, storaged_scan_fn fn, void *userdata, STORA
         json_object *pools;
         int r = 0;
 
-        CEPH_WATCH(&c->watch, CEPH_SHORT_MS, "list pools");
+        CEPH_WATCH(&c->watch, CEPH_SHORT_MS, ACTION_MSG(TO_LIST_POOLS, "list pools"));
         TRY(ceph_cluster_connect(c, err));
         TRY(ceph_mon(c, &map, err, "osd dump", NULL));
         TRY(ceph_mon(c, &df, err, "df", NULL));

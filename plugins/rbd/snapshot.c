@@ -8,15 +8,18 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/message.h"
 #include "rbd/store.h"
 
 static int refuse_own(RbdStore *s, const struct storaged_volname *vol, const char *snap, STORAGED_ERR)
 {
         return strcmp(snap, TEMPLATE_SNAPSHOT) == 0
-                       ? error_set_param(err, -EINVAL, "snapshot",
-                                         "storage '%s': the snapshot name '%s' is reserved for templates and can't be "
-                                         "used for '%s'",
-                                         s->cluster.storage, snap, vol->name)
+                       ? error_set_param(
+                                 err, -EINVAL, "snapshot",
+                                 "storage '%s': " MSG(
+                                         SNAPSHOT_NAME_RESERVED_TEMPLATES,
+                                         "the snapshot name '%s' is reserved for templates and can't be used for '%s'"),
+                                 s->cluster.storage, snap, vol->name)
                        : 0;
 }
 
@@ -26,7 +29,7 @@ int rbdstore_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
         AUTO(image_closep) rbd_image_t image = NULL;
         int r;
 
-        STORE_WATCH(s, "create snapshot '%s' of '%s'", snap, vol->name);
+        STORE_WATCH(s, ACTION_MSG(TO_CREATE_NAMED_SNAPSHOT, "create snapshot '%s' of '%s'"), snap, vol->name);
         r = refuse_own(s, vol, snap, err);
         if (r >= 0)
                 r = store_open(s, err);
@@ -38,14 +41,17 @@ int rbdstore_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
                 return r;
         r = image_change_snapshot(s, rbd_snap_create, image, snap);
         if (r == -EEXIST)
-                return error_set_param(err, r, "snapshot", "storage '%s': volume '%s' already has a snapshot '%s'",
+                return error_set_param(err, r, "snapshot",
+                                       "storage '%s': " MSG(QUOTED_VOLUME_ALREADY_HAS_SNAPSHOT,
+                                                            "volume '%s' already has a snapshot '%s'"),
                                        s->cluster.storage, vol->name, snap);
         return r < 0 ? image_fail(s, r, "create a snapshot of", vol->name, err) : 0;
 }
 
 static int no_snapshot(RbdStore *s, const struct storaged_volname *vol, const char *snap, STORAGED_ERR)
 {
-        return error_set_param(err, -ENOENT, "snapshot", "storage '%s': volume '%s' has no snapshot '%s'",
+        return error_set_param(err, -ENOENT, "snapshot",
+                               "storage '%s': " MSG(QUOTED_VOLUME_HAS_NO_SNAPSHOT, "volume '%s' has no snapshot '%s'"),
                                s->cluster.storage, vol->name, snap);
 }
 
@@ -55,7 +61,7 @@ int rbdstore_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED
         AUTO(image_closep) rbd_image_t look = NULL;
         int r;
 
-        STORE_WATCH(s, "roll '%s' back to '%s'", vol->name, snap);
+        STORE_WATCH(s, ACTION_MSG(TO_ROLL_BACK_TO_SNAPSHOT, "roll '%s' back to '%s'"), vol->name, snap);
         r = refuse_own(s, vol, snap, err);
         if (r >= 0)
                 r = store_open(s, err);
@@ -91,7 +97,7 @@ int rbdstore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGE
         AUTO(snap_list_deinit) SnapList snaps = { 0 };
         int r;
 
-        STORE_WATCH(s, "remove snapshot '%s' of '%s'", snap, vol->name);
+        STORE_WATCH(s, ACTION_MSG(TO_REMOVE_SNAPSHOT_OF, "remove snapshot '%s' of '%s'"), snap, vol->name);
         r = refuse_own(s, vol, snap, err);
         if (r >= 0)
                 r = store_open(s, err);

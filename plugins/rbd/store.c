@@ -5,12 +5,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/message.h"
+
 #define NAMESPACE_S 1 /* it leaves the status time to ask other OSDs */
 
 const char *store_place(const RbdStore *s, char *buf, size_t size)
 {
-        (void) snprintf(buf, size, s->namespace ? "pool '%.100s', namespace '%.100s'" : "pool '%.100s'", s->pool,
-                        s->namespace);
+        (void) snprintf(buf, size,
+                        s->namespace ? MSG(POOL_NAMESPACE, "pool '%.100s', namespace '%.100s'") : "pool '%.100s'",
+                        s->pool, s->namespace);
         return buf;
 }
 
@@ -28,11 +31,15 @@ static int check_namespace(RbdStore *s, STORAGED_ERR)
         if (r == -ETIMEDOUT)
                 return 0;
         if (r < 0)
-                return ceph_fail(&s->cluster, r, err, "check for namespace '%s' in pool '%s'", s->namespace, s->pool);
+                return ceph_fail(&s->cluster, r, err,
+                                 ACTION_MSG(TO_CHECK_NAMESPACE_POOL, "check for namespace '%s' in pool '%s'"),
+                                 s->namespace, s->pool);
         if (!exists)
                 return error_set_param(
                         err, -ENOENT, "namespace",
-                        "storage '%s': pool '%s' has no namespace '%s'; create it with `rbd namespace create %s/%s`",
+                        "storage '%s': " MSG(
+                                POOL_HAS_NO_NAMESPACE,
+                                "pool '%s' has no namespace '%s'; create it with `rbd namespace create %s/%s`"),
                         s->cluster.storage, s->pool, s->namespace, s->pool, s->namespace);
         s->is_namespace_found = true;
         return 0;
@@ -107,5 +114,7 @@ int store_fault(RbdStore *s, const char *name, STORAGED_ERR)
 {
         int r = s->cluster.host->fault(s->cluster.host->handle, name);
 
-        return r < 0 ? error_set(err, r, "storage '%s': %s", s->cluster.storage, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason),
+                                 s->cluster.storage, strerror(-r))
+                     : 0;
 }

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "rbd/store.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -115,7 +116,8 @@ int volume_pick_name(RbdStore *s, uint32_t vmid, char *ret, size_t size, STORAGE
         int r = names_of_guest(s, vmid, &used);
 
         if (r < 0)
-                return ceph_fail(&s->cluster, r, err, "list the images of guest %u", vmid);
+                return ceph_fail(&s->cluster, r, err, ACTION_MSG(TO_LIST_IMAGES_GUEST, "list the images of guest %u"),
+                                 vmid);
         for (;;) {
                 AUTO(freep) const char **names = calloc(used.n + 1, sizeof(*names));
 
@@ -127,7 +129,7 @@ int volume_pick_name(RbdStore *s, uint32_t vmid, char *ret, size_t size, STORAGE
                 if (r > 0)
                         r = names_add(&used, ret) < 0 ? -ENOMEM : 1;
                 if (r <= 0)
-                        return r == -ENOMEM ? error_set(err, r, "no memory") : r;
+                        return r == -ENOMEM ? error_set(err, r, MSG(NO_MEMORY, "no memory")) : r;
                 ceph_watch_again(&s->cluster.watch);
         }
 }
@@ -140,18 +142,21 @@ static int check_name(RbdStore *s, const char *name, uint32_t vmid, STORAGED_ERR
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (host->parse_volname(host->handle, name, &v, &why) < 0 || v.basename[0])
-                return error_set_param(err, -EINVAL, "name", "invalid image name '%s': use vm-%u-NAME", name, vmid);
+                return error_set_param(err, -EINVAL, "name",
+                                       MSG(INVALID_IMAGE_NAME, "invalid image name '%s': use vm-%u-NAME"), name, vmid);
         if (v.vmid != vmid || v.is_base)
                 return error_set_param(err, -EINVAL, "name",
-                                       "the image name '%s' doesn't belong to guest %u: use vm-%u-NAME", name, vmid,
-                                       vmid);
+                                       MSG(IMAGE_NAME_NOT_BELONG_GUEST,
+                                           "the image name '%s' doesn't belong to guest %u: use vm-%u-NAME"),
+                                       name, vmid, vmid);
         return 0;
 }
 
 static int name_taken(RbdStore *s, const char *name, STORAGED_ERR)
 {
-        return error_set_param(err, -EEXIST, "name", "storage '%s': image '%s' already exists", s->cluster.storage,
-                               name);
+        return error_set_param(err, -EEXIST, "name",
+                               "storage '%s': " MSG(IMAGE_ALREADY_EXISTS, "image '%s' already exists"),
+                               s->cluster.storage, name);
 }
 
 /* --- creating */
@@ -188,7 +193,8 @@ int volume_create(RbdStore *s, const char *name, uint64_t bytes, STORAGED_ERR)
                 return r;
         if (r == -ENOENT && s->data_pool)
                 return error_set_param(err, r, "data-pool",
-                                       "storage '%s': can't create '%s': does the data pool '%s' exist?",
+                                       "storage '%s': " MSG(CANNOT_CREATE_DATA_POOL_EXIST,
+                                                            "can't create '%s': does the data pool '%s' exist?"),
                                        s->cluster.storage, name, s->data_pool);
         return r < 0 ? image_fail(s, r, "make", name, err) : 0;
 }
@@ -201,7 +207,7 @@ int rbdstore_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_
         char name[STORAGED_VOLNAME_MAX] = "";
         int r;
 
-        STORE_WATCH(s, "create a volume for guest %u", spec->vmid);
+        STORE_WATCH(s, ACTION_MSG(TO_CREATE_VOLUME_GUEST, "create a volume for guest %u"), spec->vmid);
         r = spec->name ? check_name(s, spec->name, spec->vmid, err) : 0;
         if (r >= 0)
                 r = store_open_patiently(s, err);
@@ -231,7 +237,8 @@ int rbdstore_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_
 
 static int refuse_template(RbdStore *s, const struct storaged_volname *vol, const char *action, STORAGED_ERR)
 {
-        return vol->is_base ? error_set(err, -EPERM, "storage '%s': can't %s '%s': it is a template",
+        return vol->is_base ? error_set(err, -EPERM,
+                                        "storage '%s': can't %s '%s': " MSG(IT_IS_A_TEMPLATE, "it is a template"),
                                         s->cluster.storage, action, vol->name)
                             : 0;
 }
@@ -256,10 +263,11 @@ int rbdstore_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
         if (r < 0)
                 return image_fail(s, r, "open", vol->name, err);
         if (bytes < now)
-                return error_set_param(err, -EINVAL, "size",
-                                       "storage '%s': volume '%s' has %llu bytes: shrinking it to %llu would lose data",
-                                       s->cluster.storage, vol->name, (unsigned long long) now,
-                                       (unsigned long long) bytes);
+                return error_set_param(
+                        err, -EINVAL, "size",
+                        "storage '%s': " MSG(VOLUME_HAS_BYTES,
+                                             "volume '%s' has %llu bytes: shrinking it to %llu would lose data"),
+                        s->cluster.storage, vol->name, (unsigned long long) now, (unsigned long long) bytes);
         r = store_fault(s, "rbd.resize.before", err);
         if (r >= 0 && bytes > now)
                 r = image_open(s, vol->name, NULL, IMAGE_WRITE, &image, err);
@@ -337,8 +345,10 @@ static int make_base_snapshot(RbdStore *s, const char *name, const char *snap, b
         }
         r = rbd_snap_is_protected(image, snap, &is_protected);
         if (r == -ENOENT)
-                return error_set_param(err, r, "snapshot", "storage '%s': volume '%s' has no snapshot '%s'",
-                                       s->cluster.storage, name, snap);
+                return error_set_param(
+                        err, r, "snapshot",
+                        "storage '%s': " MSG(QUOTED_VOLUME_HAS_NO_SNAPSHOT, "volume '%s' has no snapshot '%s'"),
+                        s->cluster.storage, name, snap);
         if (r >= 0 && !is_protected)
                 r = rbd_snap_protect(image, snap);
         return r < 0 && r != -EBUSY ? image_fail(s, r, "protect a snapshot of", name, err) : 0;
@@ -354,8 +364,9 @@ static int remove_old_base_snapshot(RbdStore *s, const char *name, STORAGED_ERR)
                 r = image_remove_snapshot(s, image, name, TEMPLATE_SNAPSHOT, err);
         if (r == -EBUSY)
                 return error_set(err, r,
-                                 "storage '%s': '%s' was a template before, and still has linked clones of its old "
-                                 "data: free them, or run `pvesm rbd flatten` on them",
+                                 "storage '%s': " MSG(TEMPLATE_BEFORE_LINKED_CLONES_OLD,
+                                                      "'%s' was a template before, and still has linked clones of its "
+                                                      "old data: free them, or run `pvesm rbd flatten` on them"),
                                  s->cluster.storage, name);
         return r;
 }
@@ -368,10 +379,10 @@ int rbdstore_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED
         char base[STORAGED_VOLNAME_MAX];
         int r;
 
-        STORE_WATCH(s, "convert '%s' to a template", vol->name);
+        STORE_WATCH(s, ACTION_MSG(TO_MAKE_TEMPLATE, "convert '%s' to a template"), vol->name);
         if (vol->is_base)
-                return error_set(err, -EINVAL, "storage '%s': '%s' is already a template", s->cluster.storage,
-                                 vol->name);
+                return error_set(err, -EINVAL, "storage '%s': " MSG(IS_ALREADY_TEMPLATE, "'%s' is already a template"),
+                                 s->cluster.storage, vol->name);
         (void) snprintf(base, sizeof(base), "base-%s", vol->name + strlen("vm-"));
         r = store_open_patiently(s, err);
         if (r >= 0)
@@ -400,10 +411,11 @@ int rbdstore_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid,
 
         STORE_WATCH(s, "clone '%s'", vol->name);
         if (!snap && !vol->is_base)
-                return error_set(
-                        err, -EINVAL,
-                        "storage '%s': '%s' is not a template; convert it to one, or choose a snapshot to clone",
-                        s->cluster.storage, vol->name);
+                return error_set(err, -EINVAL,
+                                 "storage '%s': " MSG(
+                                         NOT_TEMPLATE_CONVERT_ONE_CHOOSE,
+                                         "'%s' is not a template; convert it to one, or choose a snapshot to clone"),
+                                 s->cluster.storage, vol->name);
         r = store_open_patiently(s, err);
         if (r >= 0)
                 r = make_base_snapshot(s, vol->name, snap ? snap : TEMPLATE_SNAPSHOT, !snap, err);

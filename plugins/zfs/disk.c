@@ -63,7 +63,8 @@ int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
         TRY(activate(self, vol->name, &d, err));
         if (d.bytes < bytes)
                 return error_set(err, -EIO,
-                                 "volume '%s' has grown, but not its device: try again when all paths are up",
+                                 MSG(VOLUME_HAS_GROWN,
+                                     "volume '%s' has grown, but not its device: try again when all paths are up"),
                                  vol->volname);
         return 0;
 }

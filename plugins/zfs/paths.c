@@ -122,7 +122,8 @@ static int remove_lun(const Target *t, const char *wwid, STORAGED_ERR)
                         zfs_exec(ZFS_ARGS("multipath", "-f", get_map_name(t, best ? best->block : basename(map)).text),
                                  NULL, NULL) < 0;
         if (is_used)
-                return error_set(err, -EBUSY, "%s is open or mounted on this node: stop what uses it",
+                return error_set(err, -EBUSY,
+                                 MSG(OPEN_MOUNTED_NODE, "%s is open or mounted on this node: stop what uses it"),
                                  best ? best->link : map);
         VEC_EACH (d, &disks)
                 if (send_device_command(d, "delete", err) < 0)
@@ -212,10 +213,10 @@ static int wait_for_device(const Target *t, unsigned lun, const char *wwid, Disk
                         return 0;
                 }
         } while (zfs_pause(end));
-        return error_set(
-                err, -ENODEV,
-                "LUN %u (%s) has not appeared on node '%s': map it under that number in the node's ACL on the server",
-                lun, wwid, t->host->node);
+        return error_set(err, -ENODEV,
+                         MSG(LUN_NOT_APPEARED_NODE, "LUN %u (%s) has not appeared on node '%s': map it under that "
+                                                    "number in the node's ACL on the server"),
+                         lun, wwid, t->host->node);
 }
 
 int paths_add(const Target *t, unsigned lun, const char *wwid, const char *link_name, Disk *ret, STORAGED_ERR)
@@ -301,7 +302,9 @@ static int check_links(const Server *s, const glob_t *links, const Table *table,
 
                 if (wwid.text[0] && !table_has_wwid(table, wwid.text))
                         return error_set(
-                                err, -EBUSY, "the server no longer has LUN %s, but this node still uses it",
+                                err, -EBUSY,
+                                MSG(SERVER_NO_LONGER_LUN,
+                                    "the server no longer has LUN %s, but this node still uses it"),
                                 ZFS_WORD("%s (%s:%s)", wwid.text, s->zfs.storage, basename(links->gl_pathv[i])));
         }
         return 0;

@@ -43,13 +43,16 @@ static int explain(const Server *s, const char *stem, const struct storaged_erro
         while (str_skip(text, "ssh: "))
                 text += strlen("ssh: ");
         if (strstr(text, "Host key verification failed"))
+                return error_set_param(err, -EKEYREJECTED, "portal",
+                                       MSG(SSH_HOST_KEY_UNKNOWN_CHANGED,
+                                           "the SSH host key of %s is unknown or has changed: verify "
+                                           "it, and put it in %s_known_hosts"),
+                                       host, stem);
+        if (strstr(text, "Permission denied ("))
                 return error_set_param(
                         err, -EKEYREJECTED, "portal",
-                        "the SSH host key of %s is unknown or has changed: verify it, and put it in %s_known_hosts",
-                        host, stem);
-        if (strstr(text, "Permission denied ("))
-                return error_set_param(err, -EKEYREJECTED, "portal",
-                                       "%s does not let root log in with the SSH key %s_id_rsa", host, stem);
+                        MSG(NOT_LET_ROOT_LOG_SSH_KEY, "%s does not let root log in with the SSH key %s_id_rsa"), host,
+                        stem);
         return error_set(err, strstr(text, "connect to host") || strstr(text, "timed out") ? -EHOSTUNREACH : why->code,
                          "server %s: %s", host, text[0] ? text : strerror(ECONNRESET));
 }
@@ -58,10 +61,11 @@ int server_check_provider(const Server *s, STORAGED_ERR)
 {
         const char *provider = target_get(s->target, "iscsiprovider") ?: "";
 
-        return str_eq(provider, "LIO")
-                       ? 0
-                       : error_set_param(err, -EOPNOTSUPP, "iscsiprovider",
-                                         "the iSCSI provider '%.40s' is not supported, only LIO", provider);
+        return str_eq(provider, "LIO") ? 0
+                                       : error_set_param(err, -EOPNOTSUPP, "iscsiprovider",
+                                                         MSG(ISCSI_PROVIDER_NOT_SUPPORTED,
+                                                             "the iSCSI provider '%.40s' is not supported, only LIO"),
+                                                         provider);
 }
 
 /*
@@ -92,7 +96,7 @@ int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
         int r = text_read(known.text, KNOWN_HOSTS_MAX, &pinned);
 
         if (r < 0)
-                return error_set(err, -EIO, "can't read %s: %s", known.text, strerror(-r));
+                return error_set(err, -EIO, MSG(CANNOT_READ, "can't read %s: %s"), known.text, strerror(-r));
         if (server_check_provider(s, err) < 0)
                 return -EOPNOTSUPP;
         if (access(ZFS_WORD("%s_id_rsa", stem.text), R_OK) < 0)
@@ -133,10 +137,11 @@ int server_read_table(Server *s, Table *ret, STORAGED_ERR)
         TRY(SCRIPT(s, &ret->text, err, TABLE_SCRIPT, group.text));
         r = table_parse(ret, group.text);
         if (r == -ENODEV)
-                return error_set_param(err, r, "lio_tpg",
-                                       "server %s has no target %s with tpg%u; see `targetcli ls` there",
-                                       s->portal.host, s->target->name, s->group);
-        return r < 0 ? error_set(err, r, "can't read %s: %s", group.text, strerror(-r)) : 0;
+                return error_set_param(
+                        err, r, "lio_tpg",
+                        MSG(SERVER_NO_TARGET_TPG, "server %s has no target %s with tpg%u; see `targetcli ls` there"),
+                        s->portal.host, s->target->name, s->group);
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), group.text, strerror(-r)) : 0;
 }
 
 /* Reports a failed change with targetcli's output, on one line and without its greeting. */
@@ -144,14 +149,17 @@ static int fail_change(const Server *s, const char *full, char *said, STORAGED_E
 {
         if (str_skip(said, UNRESTORED))
                 return error_set(err, -EBUSY,
-                                 "server %s has not restored the saved LUN of %.300s: run `targetctl restore` there, "
-                                 "or `targetcli saveconfig` if it is gone for good",
+                                 MSG(SERVER_NOT_RESTORED_SAVED_LUN,
+                                     "server %s has not restored the saved LUN of %.300s: run `targetctl restore` "
+                                     "there, or `targetcli saveconfig` if it is gone for good"),
                                  s->portal.host, said + strlen(UNRESTORED));
         for (char *c = said; *c; c++)
                 if ((unsigned char) *c < ' ')
                         *c = ' ';
-        return error_set(err, -EIO, "targetcli on %s has not changed and saved the LUN of %s: %.600s", s->portal.host,
-                         full, strstr(said, "/>") ?: said);
+        return error_set(
+                err, -EIO,
+                MSG(TARGETCLI_NOT_CHANGED_SAVED_LUN, "targetcli on %s has not changed and saved the LUN of %s: %.600s"),
+                s->portal.host, full, strstr(said, "/>") ?: said);
 }
 
 static bool is_saved(const char *said)
@@ -161,7 +169,9 @@ static bool is_saved(const char *said)
 
 static int refuse_claimed(const Server *s, const char *full, STORAGED_ERR)
 {
-        return error_set(err, -EBUSY, "server %s uses or exports %s in another way; see `targetcli ls` there",
+        return error_set(err, -EBUSY,
+                         MSG(SERVER_USES_EXPORTS_ANOTHER_WAY,
+                             "server %s uses or exports %s in another way; see `targetcli ls` there"),
                          s->portal.host, full);
 }
 
@@ -177,7 +187,7 @@ static int create_lun(Server *s, const Table *t, const Backstore *old, const cha
                 if (b == old ? b->is_foreign : str_eq(b->name, name.text))
                         return refuse_claimed(s, name.text, err);
         if (lun < 0)
-                return error_set(err, lun, "target %s has no free LUN", s->target->name);
+                return error_set(err, lun, MSG(TARGET_NO_FREE_LUN, "target %s has no free LUN"), s->target->name);
         return SCRIPT(s, ret_said, err, WAIT_FOR_DEVICE TARGETCLI, device.text, full,
                       old ? "" : ZFS_WORD("/backstores/block create name=%s dev=%s", name.text, device.text),
                       ZFS_WORD("/backstores/block/%s set attribute emulate_tpu=1", name.text),

@@ -38,7 +38,8 @@ static int read_properties(Server *s, STORAGED_ERR)
                 return 0;
         if (sscanf(group, "tpg%5u", &s->group) != 1 || !str_eq(group, ZFS_WORD("tpg%u", s->group)))
                 return error_set_param(err, -EINVAL, "lio_tpg",
-                                       "set 'lio_tpg' to the target's portal group, such as tpg1");
+                                       MSG(SET_LIO_TPG_TARGET_PORTAL_GROUP,
+                                           "set 'lio_tpg' to the target's portal group, such as tpg1"));
         if (!t->name || !zfs_name_is_valid(t->name, ""))
                 return error_set_param(err, -EINVAL, "target", "invalid %s '%s'", "target", t->name ?: "");
         if (s->base[0] != '/' || !zfs_name_is_valid(s->base + 1, "/"))
@@ -217,9 +218,12 @@ static const struct storaged_traits traits = {
         .location = "/dev/storaged/iscsi/{storage}",
         .qemu_location = "iscsi:{target}",
         .source = "pool portal",
-        .revoke_remedy = "remove that node's initiator name from the target, and replace the SSH key on the server",
-        .health_remedy = "check the network, and SSH and `zpool status` on the server; to do without a portal, name "
-                         "the others in 'portals'",
+        .revoke_remedy =
+                MSG(REMOVE_NODE_INITIATOR_NAME_TARGET,
+                    "remove that node's initiator name from the target, and replace the SSH key on the server"),
+        .health_remedy =
+                MSG(CHECK_NETWORK_SSH_ZPOOL_STATUS, "check the network, and SSH and `zpool status` on the server; to "
+                                                    "do without a portal, name the others in 'portals'"),
 };
 
 static struct storaged_plugin zfs_plugin = {

@@ -30,7 +30,7 @@ static int read_file(Zfs *z, const char *path, char **ret, STORAGED_ERR)
 
         if (f ? getdelim(ret, &size, '\0', f) > 0 : errno == ENOENT)
                 return 0;
-        return error_set(err, -EIO, "can't read %s: %m", path);
+        return error_set(err, -EIO, MSG(CANNOT_READ, "can't read %s: %m"), path);
 }
 
 /* --- finding a volume's block device, and checking whether it is in use */
@@ -65,7 +65,8 @@ static int find_device(const char *full, char ret[static PATH_MAX])
 
 static int refuse_used(const char *full, STORAGED_ERR)
 {
-        return error_set(err, -EBUSY, "%s is open or mounted on this node: stop what uses it", full);
+        return error_set(err, -EBUSY, MSG(OPEN_MOUNTED_NODE, "%s is open or mounted on this node: stop what uses it"),
+                         full);
 }
 
 static int check_device(const char *path, const char *full, STORAGED_ERR)
@@ -84,7 +85,7 @@ int local_check_unused(const char *full, STORAGED_ERR)
         int r = find_device(full, path);
 
         if (r <= 0)
-                return r < 0 ? error_set(err, r, "can't open %s: %s", full, strerror(-r)) : 0;
+                return r < 0 ? error_set(err, r, MSG(CANNOT_OPEN, "can't open %s: %s"), full, strerror(-r)) : 0;
         do /* retry, because udev may have the device open for a moment */
                 r = check_device(path, full, err);
         while (r == -EBUSY && zfs_pause(end));
@@ -98,7 +99,8 @@ static int wait_for_link(const char *path, const char *full, STORAGED_ERR)
         while (is_device_of(path, full) <= 0)
                 if (!zfs_pause(end))
                         return error_set(err, -ENODEV,
-                                         "%s has not appeared: check udev, and the volume's volmode and keystatus",
+                                         MSG(HAS_NOT_APPEARED,
+                                             "%s has not appeared: check udev, and the volume's volmode and keystatus"),
                                          path);
         return 0;
 }
@@ -127,9 +129,10 @@ static int mount_at(Zfs *z, const char *path, const char *full, STORAGED_ERR)
                 return r;
         text[strcspn(text, "\t")] = '\0';
         if (!str_eq(text, path))
-                return error_set(err, -EINVAL,
-                                 "the mount point of %s is %s, not %s: correct the storage's 'mountpoint'", full, text,
-                                 path);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(MOUNT_POINT, "the mount point of %s is %s, not %s: correct the storage's 'mountpoint'"),
+                        full, text, path);
         return ZFS_RUN(z, err, "mount", full);
 }
 

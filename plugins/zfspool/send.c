@@ -73,7 +73,10 @@ static int receive(Zfs *z, STORAGED_VOL, const char *name, int fd, STORAGED_ERR)
         TRY(zfs_read_family(z, name, &family, err));
         TRY(family_check_childless(&family, err));
         if (family.items->is_filesystem != zfs_is_subvol(vol))
-                return error_set(err, -EINVAL, "the stream does not contain a volume of format %s", vol->format);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(STREAM_NOT_CONTAIN_VOLUME_FORMAT, "the stream does not contain a volume of format %s"),
+                        vol->format);
         VEC_EACH (d, &family)
                 if (d->snapshot && str_skip(d->snapshot, ZFS_TEMPORARY))
                         TRY(ZFS_RUN(z, err, "destroy", d->full));
@@ -96,8 +99,9 @@ static int receive_difference(Zfs *z, STORAGED_VOL, const char *base, int fd, ST
         TRY(z->access->withdraw(z, family.items, err));
         r = zfs_get_number(z, family.items->full, "written", &written, err);
         if (written > 0)
-                r = error_set(err, -EBUSY, "%s has changed since snapshot '%s': roll it back first", family.items->full,
-                              base);
+                r = error_set(err, -EBUSY,
+                              MSG(HAS_CHANGED_SINCE_SNAPSHOT, "%s has changed since snapshot '%s': roll it back first"),
+                              family.items->full, base);
         if (r == 0)
                 r = receive(z, vol, vol->name, fd, err);
         return zfs_put_back(z, family.items, 0, r, err);

@@ -86,7 +86,8 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
         }
         free(w.out);
         if (l->slow_since_ms && (!l->last.is_active || work_now_ms() > l->slow_since_ms + PATIENCE_MS))
-                return error_set(err, -ETIMEDOUT, "ZFS pool '%s' is %s; see `zpool status`", l->zfs.pool,
+                return error_set(err, -ETIMEDOUT,
+                                 MSG(ZFS_POOL_SEE_ZPOOL_STATUS, "ZFS pool '%s' is %s; see `zpool status`"), l->zfs.pool,
                                  "unresponsive");
         *ret = l->last;
         return 0;
@@ -200,7 +201,7 @@ static const struct storaged_traits traits = {
         .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE,
         .location = "/dev/zvol/{pool}",
         .source = "pool",
-        .health_remedy = "see `zpool status`; replace the device, or run `zpool clear`",
+        .health_remedy = MSG(SEE_ZPOOL_STATUS, "see `zpool status`; replace the device, or run `zpool clear`"),
 };
 
 static struct storaged_plugin zfspool_plugin = {

@@ -52,7 +52,9 @@ int access_check_known(Core *c, struct storaged_error *err)
 {
         if (access_get_users(c))
                 return 0;
-        return error_set(err, -EAGAIN, "node '%s' has not been able to read user.cfg yet: see the log of storaged",
+        return error_set(err, -EAGAIN,
+                         MSG(NOT_ABLE_READ_USER_CFG_YET,
+                             "node '%s' has not been able to read user.cfg yet: see the log of storaged"),
                          c->node);
 }
 
@@ -62,7 +64,7 @@ int access_check_caller(Core *c, const char *caller, struct storaged_error *err)
 
         TRY(access_check_known(c, err));
         if (!caller)
-                return error_set(err, -EACCES, "Permission check failed: not logged in");
+                return error_set(err, -EACCES, "Permission check failed: " MSG(NOT_LOGGED, "not logged in"));
         obstacle = rights_get_obstacle(access_get_users(c), caller, time(NULL));
         if (obstacle)
                 return error_set(err, -EACCES, "%s '%s' %s", token_id_get_name(caller) ? "token" : "user", caller,
@@ -98,8 +100,8 @@ int access_require(Core *c, const char *caller, Privileges any, const char *path
         if (access_may(c, caller, any, path, name))
                 return 0;
         privileges_format(any, "|", &names);
-        return error_set(err, -EACCES, "Permission check failed (%s%s%s, %s)", path, name ? "/" : "", name ? name : "",
-                         names.data ? names.data : "");
+        return error_set(err, -EACCES, MSG(PERMISSION_CHECK_FAILED_ON_PATH, "Permission check failed (%s%s%s, %s)"),
+                         path, name ? "/" : "", name ? name : "", names.data ? names.data : "");
 }
 
 bool access_is_denied(Core *c, const char *caller, const char *path, const char *name)
@@ -282,13 +284,17 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
         r = users_parse(text, len, &u);
         if (r < 0)
                 return error_set(err, r, "can't read user.cfg: %s",
-                                 r == -EBADMSG ? "it contains NUL bytes; repair or restore it" : strerror(-r));
+                                 r == -EBADMSG ? MSG(CONTAINS_NUL_BYTES, "it contains NUL bytes; repair or restore it")
+                                               : strerror(-r));
         /* Reload user.cfg first, so that this node notices the file's previous change before our change can hide it. */
         (void) cluster_file_refresh(job_get_core(j), &users_file);
         TRY(users_format(u, &before));
         TRY(e->edit(j, u, e->data, err));
         if (u->acls.n > ACLS_MAX)
-                return error_set(err, -EFBIG, "user.cfg would have more than %d ACL entries: use groups", ACLS_MAX);
+                return error_set(
+                        err, -EFBIG,
+                        MSG(USER_CFG_MORE_THAN_ACL_ENTRIES, "user.cfg would have more than %d ACL entries: use groups"),
+                        ACLS_MAX);
         TRY(users_format(u, &after));
         if (str_eq(before.data, after.data))
                 strbuf_add(to, text, len);

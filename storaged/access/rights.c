@@ -10,6 +10,7 @@
 
 #include "access/names.h"
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 
 /*
@@ -242,9 +243,9 @@ const char *rights_get_obstacle(const UserConfig *u, const char *caller, int64_t
         const User *user = find_caller(u, caller, &token);
 
         if (!user)
-                return "does not exist";
+                return MSG(NOT_EXIST, "does not exist");
         if (!user->is_enabled)
-                return token ? "belongs to a disabled user" : "is disabled";
+                return token ? "belongs to a disabled user" : MSG(IS_DISABLED, "is disabled");
         if (user->expire > 0 && user->expire < now)
                 return token ? "belongs to an expired user" : "has expired";
         return token && token->expire > 0 && token->expire < now ? "has expired" : NULL;

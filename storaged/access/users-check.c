@@ -5,6 +5,7 @@
  */
 #include "access/users-check.h"
 
+#include "base/message.h"
 #include "access/names.h"
 #include "base/textfile.h"
 #include "base/try.h"
@@ -44,8 +45,9 @@ static int check_list(const Check *c, char *list, const char *what, bool (*exist
         char *save = NULL, shown[64];
 
         for (const char *name = strtok_r(list, SEPARATORS, &save); name; name = strtok_r(NULL, SEPARATORS, &save))
-                if (!exists(c->u, name) && ignored_add(c->ignored, c->line, "%s '%s' does not exist, and is ignored",
-                                                       what, str_show(name, strlen(name), shown, sizeof(shown))) < 0)
+                if (!exists(c->u, name) &&
+                    ignored_add(c->ignored, c->line, MSG(NOT_EXIST_IGNORED, "%s '%s' does not exist, and is ignored"),
+                                what, str_show(name, strlen(name), shown, sizeof(shown))) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -54,7 +56,8 @@ static int check_user(const Check *c, const char *id)
 {
         unsigned earlier = (unsigned) json_get_uint(c->user_lines, id, 0);
 
-        if (earlier > 0 && ignored_add(c->ignored, earlier, "line %u replaces this user", c->line) < 0)
+        if (earlier > 0 &&
+            ignored_add(c->ignored, earlier, MSG(LINE_REPLACES_USER, "line %u replaces this user"), c->line) < 0)
                 return -ENOMEM;
         return json_add_uint(c->user_lines, id, c->line);
 }
@@ -72,7 +75,9 @@ static int check_line(const Check *c, char *rest)
         if (str_eq(f[0], "user"))
                 return check_user(c, f[1]);
         if (str_eq(f[0], "token") && !records_find(&c->u->tokens, f[1]))
-                return ignored_add(c->ignored, c->line, "the user of this token does not exist, so it is ignored");
+                return ignored_add(
+                        c->ignored, c->line,
+                        MSG(USER_TOKEN_NOT_EXIST, "the user of this token does not exist, so it is ignored"));
         if (str_eq(f[0], "group"))
                 return check_list(c, f[2], "user", is_subject);
         if (str_eq(f[0], "role"))
@@ -97,7 +102,9 @@ int users_check(const char *text, size_t len, const UserConfig *u, IgnoredLines 
 
                 if (n_invalid < u->ignored.n && u->ignored.items[n_invalid] == c.line) {
                         n_invalid++;
-                        r = ignored_add(ignored, c.line, "invalid or unknown line; it is kept, but has no effect");
+                        r = ignored_add(
+                                ignored, c.line,
+                                MSG(INVALID_UNKNOWN_LINE, "invalid or unknown line; it is kept, but has no effect"));
                 } else {
                         r = copy ? check_line(&c, copy) : -ENOMEM;
                 }

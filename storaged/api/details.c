@@ -111,7 +111,7 @@ static int add_batch(Job *j, Page *p, JsonScan *s, struct storaged_error *err)
 
         while (json_count_rows(rows) < BATCH_ROWS && (more = json_scan_parse_next(s, &row)) > 0)
                 if (json_push(rows, TAKE(row)) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         n = MODULE_CALL(add_volume_details, 0, j, request_get(p->request, "storage"), details_of(p->request), rows,
                         err);
         if (n < 0)
@@ -119,7 +119,7 @@ static int add_batch(Job *j, Page *p, JsonScan *s, struct storaged_error *err)
         hide_names(p->request, rows);
         for (size_t i = 0; i < json_count_rows(rows); i++)
                 jsonw_tree(&p->answer, json_get_row(rows, i));
-        return more < 0 ? error_set(err, -ENOMEM, "out of memory") : more;
+        return more < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : more;
 }
 
 static int page_run(Job *j, void *page, json_object **ret, struct storaged_error *err)
@@ -131,7 +131,8 @@ static int page_run(Job *j, void *page, json_object **ret, struct storaged_error
         (void) ret;
         if (strstr(details_of(p->request), "snapshots") && p->n_rows > SNAPSHOT_ROWS_MAX)
                 return error_set_param(err, -EINVAL, "limit",
-                                       "snapshots are counted for at most %d volumes at once: use start and limit",
+                                       MSG(SNAPSHOTS_COUNTED_MOST_VOLUMES,
+                                           "snapshots are counted for at most %d volumes at once: use start and limit"),
                                        SNAPSHOT_ROWS_MAX);
         (void) json_scan_begin(&s, (Slice) { p->rows.data, p->rows.len }, '[');
         jsonw_array_begin(&p->answer);
@@ -162,7 +163,8 @@ static void on_listed(void *page, const Reply *reply, const struct storaged_erro
         int n = err ? 0 : cut_page(p, reply);
 
         if (n < 0)
-                (void) error_set(&failure, n, "can't read the list of storage '%s': %s", spec.id, strerror(-n));
+                (void) error_set(&failure, n, MSG(CANNOT_READ_LIST_STORAGE, "can't read the list of storage '%s': %s"),
+                                 spec.id, strerror(-n));
         if (err || n < 0)
                 on_page(p, NULL, err ?: &failure);
         else

@@ -3,6 +3,7 @@
  * Requests without sockets, which take the same way as the server's: core's calls to its own node, and the one of
  * `storaged --once`, whose caller has started the process and so may do whatever the process may do.
  */
+#include "base/message.h"
 #include "api/http/server.h"
 
 #include <errno.h>
@@ -18,7 +19,7 @@ static void route_internal(Core *c, const EverywhereCall *call, const char *targ
         AUTO(request_unrefp) Request *r = NULL;
 
         if (request_new(&r, c, call->method, target) < 0 || request_set_user(r, call->user ?: "root@pam") < 0) {
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 fn(userdata, NULL, &err);
                 return;
         }

@@ -56,11 +56,14 @@ static int params_merge(const Params *p, size_t first, Param *known, const char 
         char *list;
 
         if (i < p->n_path && !str_eq(known->value, value))
-                return error_set_param(err, -EINVAL, known->name, "differs from '%s' in the path", known->value);
+                return error_set_param(err, -EINVAL, known->name, MSG(DIFFERS_PATH, "differs from '%s' in the path"),
+                                       known->value);
         if (i < first)
                 return 0;
         if (strlen(known->value) + strlen(value) >= PARAM_LENGTH_MAX)
-                return error_set_param(err, -EINVAL, known->name, "list may only be %u bytes long", PARAM_LENGTH_MAX);
+                return error_set_param(err, -EINVAL, known->name,
+                                       MSG(LIST_MAY_ONLY_BYTES_LONG, "list may only be %u bytes long"),
+                                       PARAM_LENGTH_MAX);
         if (str_printf(&list, "%s,%s", known->value, value) < 0)
                 return -ENOMEM;
         free(known->value);
@@ -178,7 +181,8 @@ static int add_array(StrBuf *b, const char *name, json_object *array, struct sto
                         return r;
                 if (b->len <= start || memchr(b->data + start, ',', b->len - start))
                         return error_set_param(err, -EINVAL, name,
-                                               "items of a list must not be empty or contain a comma");
+                                               MSG(ITEMS_LIST_MUST_NOT_EMPTY_CONTAIN,
+                                                   "items of a list must not be empty or contain a comma"));
         }
         return 0;
 }
@@ -243,14 +247,18 @@ static int check_integer(const ParamSpec *spec, const char *value, struct storag
         int r = parse_i64(value, &v);
 
         if (r == -ERANGE)
-                return error_set_param(err, -EINVAL, spec->name, "number is too large");
+                return error_set_param(err, -EINVAL, spec->name, MSG(NUMBER_TOO_LARGE, "number is too large"));
         if (r < 0)
-                return error_set_param(err, -EINVAL, spec->name, "type check ('integer') failed - got '%s'", value);
+                return error_set_param(err, -EINVAL, spec->name,
+                                       MSG(TYPE_CHECK_INTEGER_FAILED_GOT, "type check ('integer') failed - got '%s'"),
+                                       value);
         if (is_limited && v < spec->min)
-                return error_set_param(err, -EINVAL, spec->name, "value must have a minimum value of %lld",
+                return error_set_param(err, -EINVAL, spec->name,
+                                       PUBLIC_MSG(VALUE_TOO_SMALL, "value must have a minimum value of %lld", min),
                                        (long long) spec->min);
         if (is_limited && v > spec->max)
-                return error_set_param(err, -EINVAL, spec->name, "value must have a maximum value of %lld",
+                return error_set_param(err, -EINVAL, spec->name,
+                                       PUBLIC_MSG(VALUE_TOO_LARGE, "value must have a maximum value of %lld", max),
                                        (long long) spec->max);
         return 0;
 }
@@ -264,8 +272,10 @@ static int check_word(const ParamSpec *spec, const char *word, struct storaged_e
                         return 0;
                 strbuf_addf(&known, "%s%s", i > 0 ? ", " : "", spec->values[i]);
         }
-        return error_set_param(err, -EINVAL, spec->name, "value '%s' does not have a value in the enumeration '%s'",
-                               word, known.data ? known.data : "");
+        return error_set_param(
+                err, -EINVAL, spec->name,
+                MSG(VALUE_NOT_HAVE_ENUMERATION, "value '%s' does not have a value in the enumeration '%s'"), word,
+                known.data ? known.data : "");
 }
 
 static int check_enum(const ParamSpec *spec, const char *value, struct storaged_error *err)
@@ -277,7 +287,7 @@ static int check_enum(const ParamSpec *spec, const char *value, struct storaged_
                 return check_word(spec, value, err);
         r = strlist_split(&words, value, ",; ");
         if (r >= 0 && words.n == 0)
-                return error_set_param(err, -EINVAL, spec->name, "the list is empty");
+                return error_set_param(err, -EINVAL, spec->name, MSG(LIST_EMPTY, "the list is empty"));
         for (size_t i = 0; r >= 0 && i < words.n; i++)
                 r = check_word(spec, words.items[i], err);
         return r;
@@ -290,10 +300,12 @@ static int check_size(const ParamSpec *spec, const char *value, struct storaged_
         int r = parse_alloc_size(value + is_relative, &bytes);
 
         if (r == -ERANGE)
-                return error_set_param(err, -EINVAL, spec->name, "size '%s' is too large", value);
+                return error_set_param(err, -EINVAL, spec->name, MSG(SIZE_TOO_LARGE, "size '%s' is too large"), value);
         if (r < 0)
-                return error_set_param(err, -EINVAL, spec->name,
-                                       "invalid size '%s': use KiB, or a number with M, G or T", value);
+                return error_set_param(
+                        err, -EINVAL, spec->name,
+                        PUBLIC_MSG(SIZE_INVALID, "invalid size '%s': use KiB, or a number with M, G or T", value),
+                        value);
         return 0;
 }
 
@@ -308,9 +320,11 @@ static int check_name(const ParamSpec *spec, const char *value, struct storaged_
         /* Existing snapshots may have any such name, but the advice must also hold for a new one. */
         if (str_eq(spec->name, "snapname"))
                 return volume_check_snapshot_name(value, err);
-        return error_set_param(err, -EINVAL, spec->name,
-                               "invalid name '%s': use letters, digits, '_', '-' and '.', but not '-' or '.' first",
-                               value);
+        return error_set_param(
+                err, -EINVAL, spec->name,
+                PUBLIC_MSG(NAME_INVALID,
+                           "invalid name '%s': use letters, digits, '_', '-' and '.', but not '-' or '.' first", value),
+                value);
 }
 
 int param_check(const ParamSpec *spec, const char *value, struct storaged_error *err)
@@ -319,22 +333,27 @@ int param_check(const ParamSpec *spec, const char *value, struct storaged_error 
         bool flag;
 
         if (strlen(value) > max_length)
-                return error_set_param(err, -EINVAL, spec->name, "value may only be %u bytes long", max_length);
+                return error_set_param(err, -EINVAL, spec->name,
+                                       PUBLIC_MSG(VALUE_TOO_LONG, "value may only be %u bytes long", max), max_length);
         if (has_bad_control(value, spec->flags & PARAM_MULTILINE))
-                return error_set_param(err, -EINVAL, spec->name, "line breaks and control characters are not allowed");
+                return error_set_param(
+                        err, -EINVAL, spec->name,
+                        MSG(LINE_BREAKS_CONTROL_CHARACTERS, "line breaks and control characters are not allowed"));
         if (!*value)
                 return spec->flags & PARAM_EMPTY ? 0
-                                                 : error_set_param(err, -EINVAL, spec->name, "value must not be empty");
+                                                 : error_set_param(err, -EINVAL, spec->name,
+                                                                   PUBLIC_MSG(VALUE_EMPTY, "value must not be empty"));
         switch (spec->type) {
         case PARAM_STRING:
                 break;
         case PARAM_INTEGER:
                 return check_integer(spec, value, err);
         case PARAM_BOOLEAN:
-                return parse_bool(value, &flag) >= 0
-                               ? 0
-                               : error_set_param(err, -EINVAL, spec->name, "type check ('boolean') failed - got '%s'",
-                                                 value);
+                return parse_bool(value, &flag) >= 0 ? 0
+                                                     : error_set_param(err, -EINVAL, spec->name,
+                                                                       MSG(TYPE_CHECK_BOOLEAN_FAILED_GOT,
+                                                                           "type check ('boolean') failed - got '%s'"),
+                                                                       value);
         case PARAM_ENUM:
                 return check_enum(spec, value, err);
         case PARAM_SIZE:
@@ -344,8 +363,10 @@ int param_check(const ParamSpec *spec, const char *value, struct storaged_error 
         case PARAM_VMID:
                 return parse_vmid(value, strlen(value), &vmid) >= 0
                                ? 0
-                               : error_set_param(err, -EINVAL, spec->name, "invalid VMID '%s': use 100 to 999999999",
-                                                 value);
+                               : error_set_param(
+                                         err, -EINVAL, spec->name,
+                                         PUBLIC_MSG(VMID_INVALID, "invalid VMID '%s': use 100 to 999999999", value),
+                                         value);
         }
         return 0;
 }
@@ -368,21 +389,24 @@ int params_check(const Params *p, const ParamSpec *specs, bool any_other, struct
                 int r;
 
                 if (!spec && !any_other)
-                        return error_set_param(
-                                err, -EINVAL, param->name,
-                                "property is not defined in schema and the schema does not allow additional "
-                                "properties");
+                        return error_set_param(err, -EINVAL, param->name,
+                                               MSG(PROPERTY_NOT_DEFINED_SCHEMA_ALLOW,
+                                                   "property is not defined in schema and the "
+                                                   "schema does not allow additional properties"));
                 if (!spec)
                         spec = &other;
                 if (param->is_array && !(spec->flags & PARAM_LIST))
-                        return error_set_param(err, -EINVAL, param->name, "must be one value, not a list");
+                        return error_set_param(err, -EINVAL, param->name,
+                                               MSG(MUST_ONE_VALUE_NOT_LIST, "must be one value, not a list"));
                 r = param_check(spec, param->value, err);
                 if (r < 0)
                         return r;
         }
         for (const ParamSpec *s = specs; s && s->name; s++)
                 if ((s->flags & PARAM_REQUIRED) && !params_find(p, s->name))
-                        return error_set_param(err, -EINVAL, s->name, "property is missing and it is not optional");
+                        return error_set_param(
+                                err, -EINVAL, s->name,
+                                PUBLIC_MSG(PARAMETER_MISSING, "property is missing and it is not optional"));
         return 0;
 }
 

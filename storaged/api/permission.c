@@ -40,7 +40,9 @@ static int check_path(const Request *r, struct storaged_error *err)
         if (str_eq(r->user, ROOT_USER))
                 return 0;
         if ((r->route->flags & ROUTE_NO_TOKEN) && r->user && token_id_get_name(r->user))
-                return error_set(err, -EACCES, FAILED ": this is not available with an API token; log in as a user");
+                return error_set(err, -EACCES,
+                                 FAILED ": " MSG(NOT_AVAILABLE_API_TOKEN,
+                                                 "this is not available with an API token; log in as a user"));
         if (p->kind == PERMISSION_PUBLIC)
                 return 0;
         n = access_check_caller(r->core, r->user, err);
@@ -90,7 +92,8 @@ static int check_all(const Request *r, struct storaged_error *err)
                 return 0;
         for (const ParamSpec *s = r->route->params; s && s->name; s++)
                 if ((s->flags & PARAM_ROOT) && request_get(r, s->name))
-                        return error_set_param(err, -EACCES, s->name, FAILED ": only " ROOT_USER " may set '%s'",
+                        return error_set_param(err, -EACCES, s->name,
+                                               FAILED ": " MSG(ONLY_MAY_SET, "only " ROOT_USER " may set '%s'"),
                                                s->name);
         TRY(check_named_storage(r, err));
         return p->check ? p->check(r, err) : 0;

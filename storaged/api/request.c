@@ -204,7 +204,7 @@ void request_fail(Request *r, int code, const struct storaged_error *err)
 
         if (!err || err->code == 0 || !err->text[0]) {
                 code = err && err->code ? err->code : code;
-                (void) error_set(&plain, code, "%s failed: %s", r->method, strerror(-code));
+                (void) error_set(&plain, code, MSG(STEP_FAILED, "%s failed: %s"), r->method, strerror(-code));
                 err = &plain;
         }
         fail(r, request_status_of(err->code), err);
@@ -267,7 +267,8 @@ static void reply_text(Request *r, const char *text, size_t len, const uint64_t 
         if (n < 0)
                 request_fail(r, n == -EINVAL ? -EPROTO : n, NULL);
         else if (n == HIDDEN_E_ALL && is_read)
-                request_fail_status(r, 403, NULL, "Permission check failed: " HIDDEN_TEXT);
+                request_fail_status(r, 403, NULL,
+                                    MSG(PERMISSION_CHECK_FAILED, "Permission check failed: " HIDDEN_TEXT));
         else
                 reply_buffer(r, &b, total);
 }
@@ -379,7 +380,8 @@ int request_check_node(const Request *r, const char *param, const char *node, st
         if (n != NODE_E_OTHER)
                 return n;
         return error_set_param(err, -EOPNOTSUPP, param,
-                               "this is node '%s' and does not forward this request: send it to node '%s'",
+                               MSG(NODE_NOT_FORWARD_REQUEST,
+                                   "this is node '%s' and does not forward this request: send it to node '%s'"),
                                r->core->node, node);
 }
 
@@ -404,19 +406,24 @@ const char *request_get_volname(const Request *r, struct storaged_error *err)
         /* A colon may also be part of the name (a time): it only counts after a valid storage id. */
         if (colon && storage_id_is_valid(volume, (size_t) (colon - volume))) {
                 if (strlen(storage) != (size_t) (colon - volume) || strncmp(volume, storage, strlen(storage)) != 0) {
-                        (void) error_set_param(err, -EINVAL, "volume", "'%s' is not on storage '%s'", volume, storage);
+                        (void) error_set_param(err, -EINVAL, "volume", MSG(NOT_STORAGE, "'%s' is not on storage '%s'"),
+                                               volume, storage);
                         return NULL;
                 }
                 volname = colon + 1;
         }
         if (strlen(volname) >= STORAGED_VOLNAME_MAX) {
-                (void) error_set_param(err, -EINVAL, "volume", "the name of a volume may only be %d bytes long",
-                                       STORAGED_VOLNAME_MAX - 1);
+                (void) error_set_param(
+                        err, -EINVAL, "volume",
+                        MSG(NAME_VOLUME_MAY_ONLY_BYTES_LONG, "the name of a volume may only be %d bytes long"),
+                        STORAGED_VOLNAME_MAX - 1);
                 return NULL;
         }
         if (climbs(volname)) {
-                (void) error_set_param(err, -EINVAL, "volume",
-                                       "invalid volume name '%s': it has an empty part, '.' or '..'", volname);
+                (void) error_set_param(
+                        err, -EINVAL, "volume",
+                        MSG(INVALID_VOLUME_NAME_EMPTY, "invalid volume name '%s': it has an empty part, '.' or '..'"),
+                        volname);
                 return NULL;
         }
         return volname;
@@ -731,7 +738,7 @@ static void request_bridge(Request *r, const char *content_type)
         if (n >= 0)
                 n = connect_client(r, key, &err);
         if (n >= 0 && rewrite_stream(r, key, &form) < 0)
-                n = error_set(&err, -ENOMEM, "out of memory");
+                n = error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (n < 0) {
                 request_fail(r, n, &err);
                 return;

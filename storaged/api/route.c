@@ -177,10 +177,13 @@ static int check_part(const char *name, const char *value, struct storaged_error
         if (r < 0)
                 return r;
         if (str_eq(name, "storage") && !storage_id_is_valid(value, strlen(value)))
-                return error_set_param(err, -EINVAL, name, "invalid storage id '%s': " STORAGE_ID_RULE, value);
+                return error_set_param(
+                        err, -EINVAL, name,
+                        PUBLIC_MSG(STORAGE_ID_INVALID, "invalid storage id '%s': " STORAGE_ID_RULE, value, reason),
+                        value);
         /* A LUN may be given by its path in /dev/disk/by-id; core converts it. */
         if (!str_eq(name, "volume") && !str_eq(name, "wwid") && strchr(value, '/'))
-                return error_set_param(err, -EINVAL, name, "'%s' contains a slash", value);
+                return error_set_param(err, -EINVAL, name, MSG(CONTAINS_SLASH, "'%s' contains a slash"), value);
         return 0;
 }
 
@@ -258,8 +261,8 @@ int route_find(const char *method, Slice path, Params *params, RouteMatch *ret, 
                 return take_parts(match.route->path, path, params, err);
         }
         if (!match.allow[0])
-                return error_set(err, -ENOENT, "Path '%.*s' not found", path.len < 512 ? (int) path.len : 512,
-                                 path.data);
+                return error_set(err, -ENOENT, MSG(PATH_NOT_FOUND, "Path '%.*s' not found"),
+                                 path.len < 512 ? (int) path.len : 512, path.data);
         *ret = match;
         return error_set(err, -EOPNOTSUPP, "Method '%s' is not available for '%.*s': use %s", method,
                          path.len < 512 ? (int) path.len : 512, path.data, match.allow);

@@ -76,10 +76,12 @@ static int permit_path(const Request *r, const char *key, const char *path, stru
 {
         if (!path || !is_system_directory(&r->core->paths, path))
                 return 0;
-        return error_set_param(err, -EACCES, key,
-                               "Permission check failed: only root@pam may use the system directory "
-                               "'%s' for a storage; choose one below /mnt or /srv",
-                               path);
+        return error_set_param(
+                err, -EACCES, key,
+                "Permission check failed: " MSG(
+                        ONLY_ROOT_PAM_MAY_USE_SYSTEM,
+                        "only root@pam may use the system directory '%s' for a storage; choose one below /mnt or /srv"),
+                path);
 }
 
 int storage_permit_paths(const Request *r, struct storaged_error *err)
@@ -100,7 +102,9 @@ static int permit_target(Job *j, const Request *r, const char *key, const char *
         int n = job_login_resolve_path(j, path, &target, &why);
 
         if (n < 0)
-                return error_set_param(err, n, key, "can't follow the symbolic links in '%s': %s", path, why.text);
+                return error_set_param(err, n, key,
+                                       MSG(CANNOT_FOLLOW_SYMBOLIC_LINKS, "can't follow the symbolic links in '%s': %s"),
+                                       path, why.text);
         return permit_path(r, key, json_object_get_string(target), err);
 }
 
@@ -114,7 +118,7 @@ static int permit_targets(Job *j, const Request *r, const char *key, struct stor
         if (!borrowed)
                 return 0;
         if (!path || strlist_split(&entries, dirs ?: "", ",; ") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         n = permit_target(j, r, key, path, err);
         for (size_t i = 0; n >= 0 && i < entries.n; i++) {
                 const char *equals = strchr(entries.items[i], '=');
@@ -180,9 +184,11 @@ static int run_forget(Job *j, void *request, json_object **ret, struct storaged_
 
         (void) ret;
         if (n < 0)
-                return error_set(err, n,
-                                 "storage '%s' was removed, but its ACLs remain; remove them with pvesm acl remove: %s",
-                                 request_get(request, "storage"), why.text);
+                return error_set(
+                        err, n,
+                        MSG(STORAGE_REMOVED_BUT_ACLS_REMAIN,
+                            "storage '%s' was removed, but its ACLs remain; remove them with pvesm acl remove: %s"),
+                        request_get(request, "storage"), why.text);
         return 0;
 }
 

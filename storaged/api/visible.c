@@ -157,10 +157,14 @@ static json_object *hide_names(json_object *row)
 
         if (storage)
                 (void) snprintf(summary, sizeof(summary),
-                                "a guest has trouble with its disk on storage '%s': ask an administrator", storage);
+                                MSG(GUEST_TROUBLE_DISK_STORAGE,
+                                    "a guest has trouble with its disk on storage '%s': ask an administrator"),
+                                storage);
         else
-                (void) snprintf(summary, sizeof(summary),
-                                "node '%s' is partly fenced, and starts no guest on a shared storage", member ?: "");
+                (void) snprintf(
+                        summary, sizeof(summary),
+                        MSG(NODE_PARTLY_FENCED, "node '%s' is partly fenced, and starts no guest on a shared storage"),
+                        member ?: "");
         return problem_to_json(&p, json_get_string(row, "node"));
 }
 

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/fault.h"
+#include "base/message.h"
 #include "base/str.h"
 
 static char temporary_tag[128];
@@ -204,11 +205,12 @@ int fs_plain_list_dir(const char *path, StrList *ret)
 const char *fs_strerror(int r)
 {
         if (r == -ESTALE)
-                return "the cluster lock for it was lost meanwhile; nothing was changed";
+                return MSG(CLUSTER_LOCK_LOST_MEANWHILE,
+                           "the cluster lock for it was lost meanwhile; nothing was changed");
         if (r == -ETIMEDOUT)
-                return "the cluster file system does not answer";
+                return MSG(CLUSTER_FS_NOT_ANSWER, "the cluster file system does not answer");
         if (r == -ENOTCONN)
-                return "the cluster file system is not running here";
+                return MSG(CLUSTER_FS_NOT_RUNNING, "the cluster file system is not running here");
         return strerror(-r);
 }
 

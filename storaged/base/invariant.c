@@ -14,7 +14,7 @@ int invariant_refuse(const char *object, const char *rule, struct storaged_error
         if (getenv("STORAGED_ABORT_ON_BUG"))
                 abort();
         return error_set(err, -ENOTRECOVERABLE,
-                         "the record of '%s' was not written because of a bug in storaged (%s): please report it, with "
-                         "this node's log",
+                         MSG(RECORD_NOT_WRITTEN_BECAUSE_BUG, "the record of '%s' was not written because of a bug in "
+                                                             "storaged (%s): please report it, with this node's log"),
                          object, rule);
 }

@@ -5,6 +5,8 @@
 #include <dlfcn.h>
 #include <errno.h>
 
+#include "base/message.h"
+
 #define LIBRARY "libnbd.so.0"
 
 Libnbd nbd;
@@ -21,14 +23,16 @@ int libnbd_load(struct storaged_error *err)
 
         if (!library)
                 return error_set(err, -ENOPKG,
-                                 "can't read images without " LIBRARY
-                                 ", and loading it failed (%s): is the package libnbd0 installed?",
+                                 MSG(CANNOT_READ_IMAGES_LOADING,
+                                     "can't read images without " LIBRARY
+                                     ", and loading it failed (%s): is the package libnbd0 installed?"),
                                  dlerror());
         for (size_t i = 0; !nbd.library && i < sizeof(functions) / sizeof(functions[0]); i++) {
                 *functions[i].to = dlsym(library, functions[i].name);
                 if (!*functions[i].to) {
                         (void) dlclose(library);
-                        return error_set(err, -ENOPKG, LIBRARY " has no function %s: is it too old?",
+                        return error_set(err, -ENOPKG,
+                                         MSG(HAS_NO_FUNCTION, LIBRARY " has no function %s: is it too old?"),
                                          functions[i].name);
                 }
         }

@@ -7,12 +7,14 @@
 
 #include <storaged/error.h>
 
+#include "base/message.h"
+
 #define ELEMENTSOF(array) (sizeof(array) / sizeof((array)[0]))
 
 /* Says "out of memory" in `err`, and returns -ENOMEM. */
 static inline int error_oom(struct storaged_error *err)
 {
-        (void) error_set(err, -ENOMEM, "out of memory");
+        (void) error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return -ENOMEM;
 }
 

@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/str.h"
 
 #define CANCEL_EVERY_USEC (200 * USEC_PER_MSEC)
@@ -405,9 +406,11 @@ static int run_reap(Run *run, int *ret_status)
 static int error_of_start(const ProcSpec *spec, int r, struct storaged_error *err)
 {
         if (r == -ENOENT)
-                return error_set(err, r, "can't run %s: there is no such program; install the package that has it",
+                return error_set(err, r,
+                                 MSG(CANNOT_RUN_NO_SUCH_PROGRAM,
+                                     "can't run %s: there is no such program; install the package that has it"),
                                  spec->argv[0]);
-        return error_set(err, r, "can't run %s: %s", spec->argv[0], strerror(-r));
+        return error_set(err, r, MSG(CANNOT_RUN, "can't run %s: %s"), spec->argv[0], strerror(-r));
 }
 
 static int error_of_verdict(const Run *run, struct storaged_error *err)
@@ -416,16 +419,24 @@ static int error_of_verdict(const Run *run, struct storaged_error *err)
 
         switch (run->verdict) {
         case -ETIMEDOUT:
-                return error_set(err, -ETIMEDOUT, "%s timed out after %llu ms and was terminated%s%s", name,
-                                 (unsigned long long) run->spec->deadline_ms, *run->last_error ? "; it said: " : "",
-                                 run->last_error);
+                return error_set(
+                        err, -ETIMEDOUT,
+                        MSG(TIMED_OUT_AFTER_MS_TERMINATED, "%s timed out after %llu ms and was terminated%s%s"), name,
+                        (unsigned long long) run->spec->deadline_ms, *run->last_error ? "; it said: " : "",
+                        run->last_error);
         case -ECANCELED:
-                return error_set(err, -ECANCELED, "%s was terminated because the call was cancelled", name);
+                return error_set(
+                        err, -ECANCELED,
+                        MSG(TERMINATED_BECAUSE_CALL_CANCELLED, "%s was terminated because the call was cancelled"),
+                        name);
         case -EFBIG:
-                return error_set(err, -EFBIG, "%s printed more than %u bytes and was terminated", name,
-                                 PROC_OUTPUT_MAX);
+                return error_set(
+                        err, -EFBIG,
+                        MSG(PRINTED_MORE_THAN_BYTES_TERMINATED, "%s printed more than %u bytes and was terminated"),
+                        name, PROC_OUTPUT_MAX);
         default:
-                return error_set(err, run->verdict, "%s was terminated: %s", name, strerror(-run->verdict));
+                return error_set(err, run->verdict, MSG(WAS_TERMINATED, "%s was terminated: %s"), name,
+                                 strerror(-run->verdict));
         }
 }
 
@@ -440,11 +451,12 @@ static void run_deinit(Run *run)
 static int spec_check(const ProcSpec *spec, struct storaged_error *err)
 {
         if (!spec->argv || !spec->argv[0])
-                return error_set(err, -EINVAL, "no program was given");
+                return error_set(err, -EINVAL, MSG(NO_PROGRAM_GIVEN, "no program was given"));
         for (const int *fd = spec->keep_fds; fd && *fd >= 0; fd++)
                 if (*fd < 3)
                         return error_set(err, -EINVAL,
-                                         "%s can't inherit descriptor %d in addition to its standard ones",
+                                         MSG(CANNOT_INHERIT_DESCRIPTOR_ADDITION,
+                                             "%s can't inherit descriptor %d in addition to its standard ones"),
                                          spec->argv[0], *fd);
         return 0;
 }
@@ -486,7 +498,7 @@ int proc_run(const ProcSpec *spec, ProcResult *ret, struct storaged_error *err)
         else
                 (void) run_reap(&run, &status);
         if (r < 0)
-                return error_set(err, r, "lost track of %s: %s", spec->argv[0], strerror(-r));
+                return error_set(err, r, MSG(LOST_TRACK, "lost track of %s: %s"), spec->argv[0], strerror(-r));
         if (run.verdict) {
                 ret->timed_out = run.verdict == -ETIMEDOUT;
                 return error_of_verdict(&run, err);

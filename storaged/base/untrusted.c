@@ -12,6 +12,8 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
+
 /* A user id that Debian reserves. `nobody` is not used, because its other services could trace the program. */
 #define UNTRUSTED_ID 65533
 #define ARGS_MAX 24
@@ -37,11 +39,11 @@ static int launch(const Launch *l, bool is_unprivileged, const char *const *argv
         (void) snprintf(group, sizeof(group), "--regid=%u", (unsigned) l->group);
         for (size_t i = 0; argv[i]; i++) {
                 if (N_PREFIX + i == ARGS_MAX - 1)
-                        return error_set(err, -E2BIG, "too many arguments for %s", argv[0]);
+                        return error_set(err, -E2BIG, MSG(TOO_MANY_ARGUMENTS, "too many arguments for %s"), argv[0]);
                 all[N_PREFIX + i] = argv[i];
         }
         if (lseek(l->fd, 0, SEEK_SET) < 0)
-                return error_set(err, -errno, "can't pass a file to %s: %m", argv[0]);
+                return error_set(err, -errno, MSG(CANNOT_PASS_FILE, "can't pass a file to %s: %m"), argv[0]);
         return l->host->proc_run(l->host->handle, &proc, ret, err);
 }
 
@@ -75,7 +77,7 @@ int untrusted_run(const struct storaged_host *host, const char *const *argv, int
         for (size_t i = 0; argv[i]; i++)
                 opens_file |= strcmp(argv[i], UNTRUSTED_PATH) == 0;
         if (fstat(fd, &st) < 0)
-                return error_set(err, -errno, "can't pass a file to %s: %m", argv[0]);
+                return error_set(err, -errno, MSG(CANNOT_PASS_FILE, "can't pass a file to %s: %m"), argv[0]);
         has_changed_group = opens_file && geteuid() == 0 && fchown(fd, (uid_t) -1, UNTRUSTED_ID) == 0;
         /*
          * If the file's group can't be changed, run the program in the file's present group, unless that is root's.
@@ -85,6 +87,8 @@ int untrusted_run(const struct storaged_host *host, const char *const *argv, int
                 l.group = st.st_gid;
         r = launch(&l, can_be_unprivileged(&l, opens_file, argv[0]), argv, out, ret, err);
         if (has_changed_group && fchown(fd, (uid_t) -1, st.st_gid) < 0 && r >= 0)
-                return error_set(err, -errno, "can't restore the group of a file after %s: %m", argv[0]);
+                return error_set(err, -errno,
+                                 MSG(CANNOT_RESTORE_GROUP_FILE, "can't restore the group of a file after %s: %m"),
+                                 argv[0]);
         return r;
 }

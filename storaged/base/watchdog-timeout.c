@@ -11,6 +11,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/message.h"
+
 static int get_pretimeout(int fd)
 {
         int seconds = 0;
@@ -24,11 +26,15 @@ int watchdog_timeout_set(int fd, const char *path, unsigned *timeout_s, struct s
 
         if (get_pretimeout(fd) > 0 && (ioctl(fd, WDIOC_SETPRETIMEOUT, &none) < 0 || get_pretimeout(fd) > 0))
                 return error_set(err, -EOPNOTSUPP,
-                                 "can't turn off the pretimeout of %d s of the watchdog %s: load its driver without "
-                                 "one, or name another watchdog in cluster.cfg",
+                                 MSG(CANNOT_TURN_OFF_PRETIMEOUT_OF,
+                                     "can't turn off the pretimeout of %d s of the watchdog %s: load its driver "
+                                     "without one, or name another watchdog in cluster.cfg"),
                                  get_pretimeout(fd), path);
         if (ioctl(fd, WDIOC_SETTIMEOUT, &timeout) < 0)
-                return error_set(err, -errno, "can't set the timeout of the watchdog %s to %u s: %m", path, *timeout_s);
+                return error_set(
+                        err, -errno,
+                        MSG(CANNOT_SET_TIMEOUT_OF_WATCHDOG, "can't set the timeout of the watchdog %s to %u s: %m"),
+                        path, *timeout_s);
         *timeout_s = (unsigned) timeout;
         return 0;
 }

@@ -22,6 +22,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/message.h"
 #include "cluster/file-cache.h"
 #include "cluster/x509.h"
 
@@ -87,7 +88,7 @@ static int files_init(Files *f, const CertsPlace *p, struct storaged_error *err)
             str_printf(&f->next_key, "%s.new", p->key) < 0 ||
             str_printf(&f->both, "%s/%s.keys", f->nodes, p->node) < 0 ||
             str_printf(&f->shared_key, "%s/%s.key", f->nodes, p->node) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 
@@ -98,7 +99,7 @@ static int read_pem(const char *path, char **ret, struct storaged_error *err)
 
         if (r == -ENOENT)
                 return CERTS_E_MISSING;
-        return r < 0 ? error_set(err, r, "can't read %s: %s", path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, fs_strerror(r)) : 0;
 }
 
 static int write_pem(const char *path, gnutls_datum_t *pem, const Fence *fence, struct storaged_error *err)
@@ -107,7 +108,7 @@ static int write_pem(const char *path, gnutls_datum_t *pem, const Fence *fence, 
 
         explicit_bzero(pem->data, pem->size);
         gnutls_free(pem->data);
-        return r < 0 ? error_set(err, r, "can't write %s: %s", path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), path, fs_strerror(r)) : 0;
 }
 
 static int write_key(const char *path, gnutls_x509_privkey_t key, const Fence *fence, struct storaged_error *err)
@@ -179,7 +180,9 @@ static int survey(Survey *s, const Files *f, const CertsPlace *p, struct storage
                 return 0;
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = status_batch_add(s, f, p, names.items[i]);
-        return r < 0 ? error_set(err, r, "can't read the directory %s: %s", f->nodes, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANT_READ_DIRECTORY, "can't read the directory %s: %s"), f->nodes,
+                                 fs_strerror(r))
+                     : 0;
 }
 
 /* True if another member has published the same key. A certificate that can't be read is that member's problem. */
@@ -217,7 +220,7 @@ static int look_for_work(Certs *c, const Files *f, const CertsPlace *p, const X5
                     gnutls_x509_crt_get_expiration_time(own->cert) < time(NULL) + RENEW_DAYS * DAY_SEC;
         strlist_sort(&s.previous);
         c->previous = strlist_join(&s.previous, ", ");
-        return c->previous ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return c->previous ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 /* 0, CERTS_E_MISSING if there is no key that belongs to the certificate, or negative. */
@@ -242,14 +245,14 @@ int certs_load(Certs **ret, const CertsPlace *p, struct storaged_error *err)
         AUTO(x509_pair_deinit) X509Pair own = { 0 };
         AUTO(files_deinit) Files f = { 0 };
         AUTO(certs_freep) Certs *c = calloc(1, sizeof(*c));
-        int r = c ? files_init(&f, p, err) : error_set(err, -ENOMEM, "out of memory");
+        int r = c ? files_init(&f, p, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         if (r == 0) {
                 /* Looks before it reads, so that a change in between is noticed. */
                 c->published = strdup(f.cert);
                 r = c->published ? fs_look(f.cert, &c->seen) : -ENOMEM;
                 if (r < 0)
-                        return error_set(err, r, "can't read %s: %s", f.cert, fs_strerror(r));
+                        return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), f.cert, fs_strerror(r));
         }
         if (r == 0)
                 r = read_pem(f.ca, &c->ca, err);
@@ -328,7 +331,7 @@ static int remove_file(const char *path, const Fence *fence, struct storaged_err
 {
         int r = fs_unlink_fenced(path, fence);
 
-        return r < 0 ? error_set(err, r, "can't remove %s: %s", path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_REMOVE, "can't remove %s: %s"), path, fs_strerror(r)) : 0;
 }
 
 int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *err)
@@ -343,7 +346,8 @@ int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *e
                 return r;
         r = fs_mkdir_p(f.nodes, 0700);
         if (r < 0)
-                return error_set(err, r, "can't create the directory %s: %s", f.nodes, fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_CREATE_DIRECTORY, "can't create the directory %s: %s"), f.nodes,
+                                 fs_strerror(r));
         r = survey(&s, &f, p, err);
         if (r >= 0)
                 r = read_pair(p->key, f.cert, &own, err);
@@ -378,7 +382,8 @@ int certs_replace_authority(const CertsPlace *p, const Fence *fence, struct stor
         if (r >= 0)
                 r = survey(&s, &f, p, err);
         if (r >= 0 && s.previous.n > 0)
-                return error_set(err, -EBUSY, "node '%s' runs release 0.1.0: upgrade storaged there",
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_RUNS_RELEASE, "node '%s' runs release 0.1.0: upgrade storaged there"),
                                  s.previous.items[0]);
         if (r >= 0)
                 r = remove_file(f.ca_key, fence, err);
@@ -407,7 +412,7 @@ int certs_announce_key(const CertsPlace *p, const Fence *fence, struct storaged_
         if (r >= 0)
                 r = fs_write_fenced(f.both, ids, sizeof(ids), 0600, fence);
         if (r < 0)
-                return error_set(err, r, "can't write %s: %s", f.both, fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), f.both, fs_strerror(r));
         return write_key(f.next_key, next.key, FENCE_NONE, err);
 }
 
@@ -419,7 +424,8 @@ int certs_switch_key(const CertsPlace *p, const Fence *fence, struct storaged_er
         if (r < 0)
                 return r;
         r = rename(f.next_key, p->key) < 0 ? -errno : fs_fsync_dir_of(p->key);
-        return r < 0 ? error_set(err, r, "can't replace %s: %s", p->key, strerror(-r)) : certs_make(p, fence, err);
+        return r < 0 ? error_set(err, r, MSG(CANNOT_REPLACE, "can't replace %s: %s"), p->key, strerror(-r))
+                     : certs_make(p, fence, err);
 }
 
 int certs_retire_key(const CertsPlace *p, const Fence *fence, struct storaged_error *err)

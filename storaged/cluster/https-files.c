@@ -18,6 +18,7 @@
 #include "base/alloc.h"
 #include "base/fs.h"
 #include "base/hostname.h"
+#include "base/message.h"
 #include "base/try.h"
 
 #define OWN_CA "authority.pem"
@@ -99,9 +100,11 @@ static int check_chain(const char *pem, struct storaged_error *err)
                                                     GNUTLS_X509_CRT_LIST_FAIL_IF_UNSORTED);
 
         if (r < 0)
-                return error_set_param(err, -EINVAL, "certificates",
-                                       "expected up to %u certificates in PEM format, each followed by its issuer: %s",
-                                       HTTPS_CHAIN_MAX, gnutls_strerror(r));
+                return error_set_param(
+                        err, -EINVAL, "certificates",
+                        MSG(EXPECTED_UP_CERTIFICATES_PEM,
+                            "expected up to %u certificates in PEM format, each followed by its issuer: %s"),
+                        HTTPS_CHAIN_MAX, gnutls_strerror(r));
         for (unsigned i = 0; i < n; i++)
                 gnutls_x509_crt_deinit(chain[i]);
         return 0;
@@ -118,18 +121,23 @@ int https_files_set_custom(const char *dir, const char *chain, const char *key, 
         TRY(check_chain(f.pem, err));
         if (file_parse(&f) < 0 || !f.pair.key)
                 return error_set_param(err, -EINVAL, "key",
-                                       "expected a private key in PEM format, without a passphrase");
+                                       MSG(EXPECTED_PRIVATE_KEY_PEM_FORMAT,
+                                           "expected a private key in PEM format, without a passphrase"));
         if (!x509_is_pair(&f.pair))
-                return error_set_param(err, -EINVAL, "key", "the key does not belong to the first certificate");
+                return error_set_param(
+                        err, -EINVAL, "key",
+                        MSG(KEY_NOT_BELONG_FIRST_CERTIFICATE, "the key does not belong to the first certificate"));
         r = gnutls_x509_crt_get_pk_algorithm(f.pair.cert, &bits);
         if (r == GNUTLS_PK_DSA || (r == GNUTLS_PK_RSA && bits < RSA_BITS_MIN))
                 return error_set_param(err, -EINVAL, "key",
-                                       "clients would refuse this key: use ECDSA, or RSA with at least %u bits",
+                                       MSG(CLIENTS_REFUSE_KEY,
+                                           "clients would refuse this key: use ECDSA, or RSA with at least %u bits"),
                                        RSA_BITS_MIN);
         if (!is_valid_for(f.pair.cert, 0))
                 return error_set_param(
                         err, -EINVAL, "certificates",
-                        "the certificate has expired or is not valid yet: check it and this node's clock");
+                        MSG(CERTIFICATE_EXPIRED_NOT_VALID_YET,
+                            "the certificate has expired or is not valid yet: check it and this node's clock"));
         return write_text(dir, HTTPS_CUSTOM, f.pem, err);
 }
 
@@ -150,7 +158,7 @@ static int write_pair(const char *dir, const char *name, const X509Pair *p, stru
                 explicit_bzero(key.data, key.size);
         gnutls_free(key.data);
         gnutls_free(cert.data);
-        return r < 0 ? error_set(err, -ENOMEM, "out of memory") : write_text(dir, name, text, err);
+        return r < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : write_text(dir, name, text, err);
 }
 
 static bool read_shared_ca(HttpsFile *ca, const char *shared)
@@ -173,7 +181,8 @@ static int get_own_ca(HttpsFile *ca, const char *dir, struct storaged_error *err
                 return 0;
         r = x509_make_ca(&ca->pair);
         if (r < 0)
-                return error_set(err, -EIO, "can't create a certificate authority: %s", gnutls_strerror(r));
+                return error_set(err, -EIO, MSG(CANNOT_CREATE_CERTIFICATE, "can't create a certificate authority: %s"),
+                                 gnutls_strerror(r));
         return write_pair(dir, OWN_CA, &ca->pair, err);
 }
 
@@ -216,12 +225,14 @@ static int make_own(const char *dir, const X509Pair *ca, const StrList *required
         for (size_t i = 0; r >= 0 && i < required->n; i++)
                 r = add_name(&names, required->items[i]);
         if (r < 0 || add_machine_names(&names) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = x509_make_key(&own.key);
         if (r >= 0)
                 r = x509_make_server(&own, ca, &names);
         if (r < 0)
-                return error_set(err, -EIO, "can't create a certificate for HTTPS: %s", gnutls_strerror(r));
+                return error_set(err, -EIO,
+                                 MSG(CANNOT_CREATE_CERTIFICATE_HTTPS, "can't create a certificate for HTTPS: %s"),
+                                 gnutls_strerror(r));
         TRY(write_pair(dir, HTTPS_CA, &(X509Pair) { .cert = ca->cert }, err));
         return write_pair(dir, HTTPS_OWN, &own, err);
 }

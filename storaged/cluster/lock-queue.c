@@ -24,6 +24,7 @@
 #include "base/fs.h"
 #include "base/guard.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "cluster/membership.h"
 
@@ -121,18 +122,20 @@ static void queue_fail_all(LockQueue *q, int error)
                 ClusterLock *lock = TAILQ_FIRST(&q->waiting);
 
                 if (q->file)
-                        (void) error_set(&lock->error, error, "can't take lock '%s' in %s: %s", q->name, q->file,
-                                         strerror(-error));
+                        (void) error_set(&lock->error, error, MSG(CANNOT_TAKE_LOCK, "can't take lock '%s' in %s: %s"),
+                                         q->name, q->file, strerror(-error));
                 else if (error == -EROFS && !lock_queue_is_quorate(q, &lock->error))
                         ; /* it has set the error */
                 else if (error == -EROFS)
-                        (void) error_set(&lock->error, -EROFS,
-                                         "no quorum: can't take cluster lock '%s', %s is read-only; "
-                                         "nothing was changed",
-                                         q->name, q->dir.parent);
+                        (void) error_set(
+                                &lock->error, -EROFS,
+                                MSG(NO_QUORUM_CANNOT_TAKE_CLUSTER_LOCK,
+                                    "no quorum: can't take cluster lock '%s', %s is read-only; nothing was changed"),
+                                q->name, q->dir.parent);
                 else
-                        (void) error_set(&lock->error, error, "can't take cluster lock '%s' in %s: %s", q->name,
-                                         q->dir.parent, fs_strerror(error));
+                        (void) error_set(&lock->error, error,
+                                         MSG(CANNOT_TAKE_CLUSTER_LOCK, "can't take cluster lock '%s' in %s: %s"),
+                                         q->name, q->dir.parent, fs_strerror(error));
                 lock_fail(lock);
         }
         lock_queue_tidy(q);
@@ -350,11 +353,12 @@ int lock_queue_check_known(const LockQueue *q, struct storaged_error *err)
 
 int lock_error_lost(const char *name, bool is_alive, struct storaged_error *err)
 {
-        return error_set(
-                err, -ESTALE,
-                "cluster lock '%s' was lost (%s), so this step changed nothing: check what was done before it, and "
-                "try again",
-                name, is_alive ? "somebody removed it or took it over" : "this node did not renew it in time");
+        return error_set(err, -ESTALE,
+                         MSG(CLUSTER_LOCK_LOST_STEP, "cluster lock '%s' was lost (%s), so this step changed nothing: "
+                                                     "check what was done before it, and try again"),
+                         name,
+                         is_alive ? MSG(SOMEBODY_REMOVED_TOOK_OVER, "somebody removed it or took it over")
+                                  : MSG(NODE_NOT_RENEW_TIME, "this node did not renew it in time"));
 }
 
 /* --- the line */
@@ -446,28 +450,31 @@ static void error_set_timeout(const LockQueue *q, ClusterLock *lock)
         int64_t age = q->is_local || q->work != LOCK_WORK_NONE ? -1 : lock_dir_get_age(&q->dir);
 
         if (q->holder)
-                (void) error_set(&lock->error, -ETIMEDOUT,
-                                 "lock '%s' was not free within %llu s: held on this node for %llu s%s%s; try again "
-                                 "later",
-                                 q->name, waited,
-                                 (unsigned long long) (now_usec() - q->holder->held_usec) / USEC_PER_SEC,
-                                 q->holder->reason ? " for: " : "", q->holder->reason ? q->holder->reason : "");
+                (void) error_set(
+                        &lock->error, -ETIMEDOUT,
+                        MSG(LOCK_NOT_FREE_NODE,
+                            "lock '%s' was not free within %llu s: held on this node for %llu s%s%s; try again later"),
+                        q->name, waited, (unsigned long long) (now_usec() - q->holder->held_usec) / USEC_PER_SEC,
+                        q->holder->reason ? " for: " : "", q->holder->reason ? q->holder->reason : "");
         else if (q->file)
                 (void) error_set(&lock->error, -ETIMEDOUT,
-                                 "lock '%s' was not free within %llu s: held by Proxmox VE (%s); try again later",
+                                 MSG(LOCK_NOT_FREE_PVE,
+                                     "lock '%s' was not free within %llu s: held by Proxmox VE (%s); try again later"),
                                  q->name, waited, q->file);
         else if (is_hanging)
                 (void) error_set(&lock->error, -ETIMEDOUT,
-                                 "lock '%s' was not taken within %llu s: the cluster file system does not answer (%s); "
-                                 "try again when it does",
+                                 MSG(LOCK_NOT_TAKEN, "lock '%s' was not taken within %llu s: the cluster file system "
+                                                     "does not answer (%s); try again when it does"),
                                  q->name, waited, q->dir.parent);
         else if (age >= 0)
                 (void) error_set(&lock->error, -ETIMEDOUT,
-                                 "lock '%s' was not free within %llu s: held by another node or program (%s, last "
-                                 "renewed %lld s ago); try again, the lock of a dead holder expires after %d s",
+                                 MSG(LOCK_NOT_FREE_PROGRAM,
+                                     "lock '%s' was not free within %llu s: held by another node or program (%s, last "
+                                     "renewed %lld s ago); try again, the lock of a dead holder expires after %d s"),
                                  q->name, waited, q->dir.path, (long long) age, (int) q->locks->life_sec);
         else
-                (void) error_set(&lock->error, -ETIMEDOUT, "lock '%s' was not free within %llu s; try again", q->name,
+                (void) error_set(&lock->error, -ETIMEDOUT,
+                                 MSG(LOCK_NOT_FREE, "lock '%s' was not free within %llu s; try again"), q->name,
                                  waited);
 }
 

@@ -16,6 +16,7 @@
 #include "base/fs.h"
 #include "base/guard.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "base/timer.h"
 #include "cluster/lock-queue.h"
@@ -90,7 +91,7 @@ int cluster_locks_new(ClusterLocks **ret, const char *cluster_dir, const char *s
         int r;
 
         if (!l)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TAILQ_INIT(&l->queues);
         TAILQ_INIT(&l->failed);
         l->event = sd_event_ref(event);
@@ -99,21 +100,24 @@ int cluster_locks_new(ClusterLocks **ret, const char *cluster_dir, const char *s
         l->node = strdup(node);
         l->life_sec = LOCK_LIFE_SEC;
         if (!l->cluster_dir || !l->state_dir || !l->node)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = sd_event_add_defer(event, &l->tell_failed, lock_on_tell_failed, l);
         if (r >= 0)
                 r = sd_event_source_set_enabled(l->tell_failed, SD_EVENT_OFF);
         if (r >= 0)
                 r = offload_new(&l->offload, event);
         if (r < 0)
-                return error_set(err, r, "can't set up the cluster locks: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_SET_UP_CLUSTER_LOCKS, "can't set up the cluster locks: %s"),
+                                 strerror(-r));
         l->recovery = (OffloadJob) { .run = recovery_run, .done = recovery_done, .userdata = l };
         l->may_block = guard_covers(cluster_dir);
         if (!l->may_block || recovery_begin(l) < 0) {
                 recovery_run(&l->recovery);
                 if (l->n_recovered < 0)
-                        return error_set(err, l->n_recovered, "can't read the notes of held locks in %s/locks: %s",
-                                         state_dir, strerror(-l->n_recovered));
+                        return error_set(
+                                err, l->n_recovered,
+                                MSG(CANNOT_READ_NOTES_HELD_LOCKS, "can't read the notes of held locks in %s/locks: %s"),
+                                state_dir, strerror(-l->n_recovered));
                 recovery_done(&l->recovery);
         }
         *ret = TAKE(l);
@@ -160,7 +164,8 @@ void cluster_locks_stop(ClusterLocks *l)
                 next = TAILQ_NEXT(q, entry);
                 while ((lock = TAILQ_FIRST(&q->waiting))) {
                         (void) error_set(&lock->error, -ECANCELED,
-                                         "storaged is stopping, so lock '%s' was not taken; nothing was changed",
+                                         MSG(STORAGED_STOPPING_LOCK_NOT_TAKEN,
+                                             "storaged is stopping, so lock '%s' was not taken; nothing was changed"),
                                          q->name);
                         lock_fail(lock);
                 }
@@ -323,7 +328,7 @@ int cluster_lock_check(const ClusterLock *lock, struct storaged_error *err)
         const LockQueue *q = lock->queue;
 
         if (!q || q->holder != lock)
-                return error_set(err, -ESTALE, "the lock is not held any more");
+                return error_set(err, -ESTALE, MSG(LOCK_NOT_HELD, "the lock is not held any more"));
         return lock_queue_check(q, err) ?: lock->second ? cluster_lock_check(lock->second, err) : 0;
 }
 
@@ -342,7 +347,7 @@ int cluster_lock_prove(const ClusterLock *lock, Fence *ret, struct storaged_erro
                 int r;
 
                 if (!l->queue || l->queue->holder != l)
-                        return error_set(err, -ESTALE, "the lock is not held any more");
+                        return error_set(err, -ESTALE, MSG(LOCK_NOT_HELD, "the lock is not held any more"));
                 r = lock_queue_check_known(l->queue, err);
                 if (r < 0)
                         return r;
@@ -352,7 +357,7 @@ int cluster_lock_prove(const ClusterLock *lock, Fence *ret, struct storaged_erro
         if (q && !q->is_local) {
                 p = (Fence) { strdup(q->dir.path), q->id, end };
                 if (!p.path)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         fence_deinit(ret);
         *ret = p;
@@ -369,7 +374,9 @@ int cluster_lock_check_fence(const Fence *f, struct storaged_error *err)
         if (!f->path || (is_same && is_alive))
                 return 0;
         if (r == -ETIMEDOUT)
-                return error_set(err, r, "can't confirm cluster lock '%s', so this step changed nothing: %s",
+                return error_set(err, r,
+                                 MSG(CANNOT_CONFIRM_CLUSTER_LOCK,
+                                     "can't confirm cluster lock '%s', so this step changed nothing: %s"),
                                  strrchr(f->path, '/') + 1, fs_strerror(r));
         return lock_error_lost(strrchr(f->path, '/') + 1, is_alive, err);
 }

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "cluster/member-source.h"
 #include "cluster/quorum-check.h"
@@ -441,13 +442,17 @@ int membership_check_quorum(const Membership *m, struct storaged_error *err)
                 n_online += m->list.nodes.items[i].is_online;
         if (!m->has_quorum || m->n_online == 0 || m->is_silent)
                 return error_set(err, -EROFS,
-                                 "no quorum: Corosync does not answer on node '%s'; nothing was changed, see "
-                                 "systemctl status corosync",
+                                 PUBLIC_MSG(NO_COROSYNC,
+                                            "no quorum: Corosync does not answer on node '%s'; nothing was changed, "
+                                            "see systemctl status corosync",
+                                            node),
                                  m->node);
         return error_set(err, -EROFS,
-                         "no quorum: node '%s' reaches %zu of %zu nodes of the cluster, itself included; nothing was "
-                         "changed, it works again when the majority is back. If the missing nodes are off, run `pvecm "
-                         "expected %u`",
+                         PUBLIC_MSG(NO_QUORUM,
+                                    "no quorum: node '%s' reaches %zu of %zu nodes of the cluster, itself included; "
+                                    "nothing was changed, it works again when the majority is back. If the missing "
+                                    "nodes are off, run `pvecm expected %u`",
+                                    node, count, total, votes),
                          m->node, n_online, m->list.nodes.n, (unsigned) membership_count_votes(m, true));
 }
 

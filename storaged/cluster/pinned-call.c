@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "wire/protocol/http-answer.h"
 
@@ -136,22 +137,25 @@ int pinned_call(void *call, atomic_bool *is_ending, struct storaged_error *err)
         int r = getaddrinfo(p->host, p->port, &(struct addrinfo) { .ai_socktype = SOCK_STREAM }, &found);
 
         if (r != 0)
-                return error_set(err, -EHOSTDOWN, "can't resolve '%s': %s", p->host, gai_strerror(r));
+                return error_set(err, -EHOSTDOWN, MSG(CANNOT_RESOLVE, "can't resolve '%s': %s"), p->host,
+                                 gai_strerror(r));
         for (const struct addrinfo *a = found; a && c.fd < 0; a = a->ai_next)
                 c.fd = connect_to(a);
         freeaddrinfo(found);
         if (c.fd < 0)
-                return error_set(err, -EHOSTDOWN, "can't connect to %s port %s: %s", p->host, p->port, strerror(-c.fd));
+                return error_set(err, -EHOSTDOWN, MSG(CANNOT_CONNECT_PORT, "can't connect to %s port %s: %s"), p->host,
+                                 p->port, strerror(-c.fd));
         r = shake_hands(&c, p);
         if (r >= 0 && p->fingerprint && strcasecmp(p->fingerprint, p->found) != 0)
                 return error_set(err, -EPERM,
-                                 "%s has a certificate with another fingerprint, %s: nothing was sent. Compare it with "
-                                 "pvesm cert show there, or make a new token",
+                                 MSG(HAS_CERTIFICATE,
+                                     "%s has a certificate with another fingerprint, %s: nothing was sent. "
+                                     "Compare it with pvesm cert show there, or make a new token"),
                                  p->host, p->found);
         if (r >= 0 && p->fingerprint)
                 r = exchange(&c, p);
         if (r < 0)
-                return error_set(err, -EHOSTDOWN, "no answer from %s port %s: %s", p->host, p->port,
-                                 gnutls_strerror(r == GNUTLS_E_AGAIN ? GNUTLS_E_TIMEDOUT : r));
+                return error_set(err, -EHOSTDOWN, MSG(NO_ANSWER_PORT, "no answer from %s port %s: %s"), p->host,
+                                 p->port, gnutls_strerror(r == GNUTLS_E_AGAIN ? GNUTLS_E_TIMEDOUT : r));
         return 0;
 }

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "cluster/message.h"
 #include "cluster/transfer.h"
 
@@ -120,9 +121,11 @@ void remote_give_up(Remote *r, const char *node)
         struct storaged_error why = STORAGED_ERROR_INIT;
         Transfer *t;
 
-        (void) error_set(&why, -EHOSTDOWN,
-                         "node '%s' left the cluster before it answered: it may have carried out the request or not",
-                         node);
+        (void) error_set(
+                &why, -EHOSTDOWN,
+                MSG(NODE_LEFT_CLUSTER_BEFORE_ANSWERED,
+                    "node '%s' left the cluster before it answered: it may have carried out the request or not"),
+                node);
         TAILQ_FOREACH (t, &r->transfers, entry)
                 if (str_eq(t->node, node))
                         transfer_sentence(t, &why);
@@ -136,8 +139,10 @@ static void transfer_time_out(Transfer *t)
 
         (void) error_set(
                 &why, -ETIMEDOUT,
-                "node '%s' does not answer: check that storaged runs there and that its port %u is reachable%s",
-                t->node, t->port, t->is_agreed ? "; it may have carried out the request or not" : "");
+                MSG(NODE_NOT_ANSWER_CHECK,
+                    "node '%s' does not answer: check that storaged runs there and that its port %u is reachable%s"),
+                t->node, t->port,
+                t->is_agreed ? MSG(MAY_CARRIED_OUT_REQUEST, "; it may have carried out the request or not") : "");
         transfer_sentence(t, &why);
 }
 
@@ -249,7 +254,10 @@ int remote_call(Remote *r, const RemoteCall *call, remote_fn fn, void *userdata,
         int n;
 
         if (r->n_transfers >= TRANSFERS_MAX)
-                return error_set(err, -EAGAIN, "%u requests to other nodes are under way: try again", TRANSFERS_MAX);
+                return error_set(
+                        err, -EAGAIN,
+                        MSG(REQUESTS_OTHER_NODES_UNDER_WAY, "%u requests to other nodes are under way: try again"),
+                        TRANSFERS_MAX);
         n = transfer_new(&t, r->event, &r->self, call, on_ended, err);
         if (n < 0)
                 return n;
@@ -296,7 +304,10 @@ Remote *remote_free(Remote *r)
         if (!r)
                 return NULL;
         while ((t = TAILQ_FIRST(&r->transfers))) {
-                (void) error_set(&why, -ECANCELED, "storaged is stopping before node '%s' has answered", t->node);
+                (void) error_set(
+                        &why, -ECANCELED,
+                        MSG(STOPPING_BEFORE_NODE_ANSWERED, "storaged is stopping before node '%s' has answered"),
+                        t->node);
                 t->is_ping = false; /* its end says nothing about the node */
                 on_ended(t, &why);
         }

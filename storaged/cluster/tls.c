@@ -17,6 +17,8 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include "base/message.h"
+
 #define PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
 struct Tls {
@@ -126,22 +128,25 @@ int tls_new(Tls **ret, const TlsSelf *self, const char *node, const char *ip, un
         int r;
 
         if (!t)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         t->fd = -EBADF;
         t->events = EPOLLOUT;
         t->trust = self->trust;
         if (strlen(node) >= sizeof(t->node))
-                return error_set(err, -ENAMETOOLONG, "the node name '%.64s…' is too long", node);
+                return error_set(err, -ENAMETOOLONG, MSG(NODE_NAME_TOO_LONG, "the node name '%.64s…' is too long"),
+                                 node);
         (void) memcpy(t->node, node, strlen(node) + 1);
         r = tls_connect(t, self->ip, ip, port);
         if (r < 0)
-                return error_set(err, r == -EINVAL ? r : -EHOSTDOWN, "can't connect to node '%s' at %s port %u: %s",
-                                 node, ip, port, strerror(-r));
+                return error_set(err, r == -EINVAL ? r : -EHOSTDOWN,
+                                 MSG(CANNOT_CONNECT_NODE_PORT, "can't connect to node '%s' at %s port %u: %s"), node,
+                                 ip, port, strerror(-r));
         r = tls_load(t, self->certs);
         if (r >= 0)
                 r = tls_begin(t);
         if (r < 0)
-                return error_set(err, -EIO, "can't connect to node '%s': %s", node, gnutls_strerror(r));
+                return error_set(err, -EIO, MSG(CANNOT_CONNECT_TO_NODE, "can't connect to node '%s': %s"), node,
+                                 gnutls_strerror(r));
         *ret = TAKE(t);
         return 0;
 }
@@ -174,8 +179,10 @@ static int tls_finish_connect(Tls *t, struct storaged_error *err)
         if (getsockopt(t->fd, SOL_SOCKET, SO_ERROR, &e, &len) < 0)
                 e = errno;
         if (e != 0)
-                return error_set(err, -EHOSTDOWN, "can't connect to node '%s': %s; is storaged running there?", t->node,
-                                 strerror(e));
+                return error_set(
+                        err, -EHOSTDOWN,
+                        MSG(CANNOT_CONNECT_NODE_STORAGED, "can't connect to node '%s': %s; is storaged running there?"),
+                        t->node, strerror(e));
         t->is_connected = true;
         return 0;
 }
@@ -193,14 +200,14 @@ int tls_handshake(Tls *t, struct storaged_error *err)
                 return 0;
         if (r == GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR || r == GNUTLS_E_CERTIFICATE_ERROR ||
             r == GNUTLS_E_NO_CERTIFICATE_FOUND)
-                return error_set(
-                        err, -EACCES,
-                        "node '%s' did not prove its identity: its certificate is not from this cluster, or has "
-                        "another name",
-                        t->node);
+                return error_set(err, -EACCES,
+                                 MSG(NODE_NOT_PROVE_IDENTITY, "node '%s' did not prove its identity: its certificate "
+                                                              "is not from this cluster, or has another name"),
+                                 t->node);
         if (tls_failed(t, r) == -EAGAIN)
                 return -EAGAIN;
-        return error_set(err, -EHOSTDOWN, "can't connect to node '%s': %s", t->node, gnutls_strerror(r));
+        return error_set(err, -EHOSTDOWN, MSG(CANNOT_CONNECT_TO_NODE, "can't connect to node '%s': %s"), t->node,
+                         gnutls_strerror(r));
 }
 
 ssize_t tls_send(Tls *t, const void *data, size_t len)

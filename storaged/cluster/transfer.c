@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "base/message.h"
 #include "cluster/message.h"
 
 #define PIECE (16u << 10)
@@ -46,7 +47,8 @@ static int broken(Transfer *t, struct storaged_error *err)
 {
         return error_set(
                 err, -EHOSTDOWN,
-                "node '%s' closed the connection before it answered: it may have carried out the request or not",
+                MSG(CLOSED_CONNECTION_BEFORE_ANSWERED,
+                    "node '%s' closed the connection before it answered: it may have carried out the request or not"),
                 t->node);
 }
 
@@ -64,7 +66,8 @@ static int refill(Transfer *t, struct storaged_error *err)
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
                 return 1;
         if (n < 0)
-                return error_set(err, -errno, "can't read the data for node '%s': %s", t->node, strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_READ_DATA_NODE, "can't read the data for node '%s': %s"),
+                                 t->node, strerror(errno));
         t->out.len = t->out_sent = 0;
         strbuf_addf(&t->out, "%zx\r\n", (size_t) n);
         strbuf_add(&t->out, piece, (size_t) n);
@@ -74,7 +77,7 @@ static int refill(Transfer *t, struct storaged_error *err)
                 closep(&t->body_fd);
                 t->body_fd = -EBADF;
         }
-        return strbuf_error(&t->out) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        return strbuf_error(&t->out) < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static int send_out(Transfer *t, struct storaged_error *err)
@@ -109,8 +112,9 @@ static int drain_sink(Transfer *t, struct storaged_error *err)
                 if (n < 0 && (errno == EAGAIN || errno == EINTR))
                         return 0;
                 if (n < 0)
-                        return error_set(err, -EPIPE, "can't pass on the data from node '%s': %s", t->node,
-                                         strerror(errno));
+                        return error_set(err, -EPIPE,
+                                         MSG(CANNOT_PASS_DATA_NODE, "can't pass on the data from node '%s': %s"),
+                                         t->node, strerror(errno));
                 t->pending_sent += (size_t) n;
         }
         t->pending.len = t->pending_sent = 0;
@@ -122,11 +126,13 @@ static int take_body(Transfer *t, const char *data, size_t len, struct storaged_
         StrBuf *b = t->sink_fd >= 0 && t->answer.status == 200 ? &t->pending : &t->body;
 
         if (b->len + len > ANSWER_MAX)
-                return error_set(err, -EMSGSIZE, "the answer of node '%s' is larger than %u MiB", t->node,
-                                 ANSWER_MAX >> 20);
+                return error_set(err, -EMSGSIZE,
+                                 MSG(ANSWER_NODE_LARGER_THAN_MIB, "the answer of node '%s' is larger than %u MiB"),
+                                 t->node, ANSWER_MAX >> 20);
         strbuf_add(b, data, len);
         if (strbuf_error(b) < 0)
-                return error_set(err, -ENOMEM, "out of memory for the answer of node '%s'", t->node);
+                return error_set(err, -ENOMEM,
+                                 MSG(OUT_OF_MEMORY_ANSWER_NODE, "out of memory for the answer of node '%s'"), t->node);
         return b == &t->pending ? drain_sink(t, err) : 0;
 }
 
@@ -138,7 +144,10 @@ static int take_bytes(Transfer *t, const char *data, size_t len, struct storaged
                 int r = http_answer_feed(&t->answer, data, len, &used, &body, &n);
 
                 if (r < 0)
-                        return error_set(err, -EHOSTDOWN, "node '%s' sent an invalid HTTP response", t->node);
+                        return error_set(
+                                err, -EHOSTDOWN,
+                                MSG(NODE_SENT_INVALID_HTTP_RESPONSE, "node '%s' sent an invalid HTTP response"),
+                                t->node);
                 if (n > 0)
                         r = take_body(t, body, n, err);
                 if (r < 0)
@@ -289,7 +298,7 @@ int transfer_new(Transfer **ret, sd_event *event, const TlsSelf *self, const Rem
         int r;
 
         if (!t)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         t->body_fd = t->sink_fd = -EBADF;
         t->ended = ended;
         t->begun_usec = now_usec();
@@ -299,7 +308,7 @@ int transfer_new(Transfer **ret, sd_event *event, const TlsSelf *self, const Rem
         t->node = strdup(call->node);
         t->ip = strdup(call->ip);
         if (!t->node || !t->ip)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = tls_new(&t->tls, self, call->node, call->ip, call->port, err);
         if (r < 0)
                 return r;
@@ -312,7 +321,8 @@ int transfer_new(Transfer **ret, sd_event *event, const TlsSelf *self, const Rem
                 r = watch(t, event);
         if (r < 0) {
                 t->body_fd = t->sink_fd = -EBADF; /* still the caller's */
-                return error_set(err, r, "can't send the request to node '%s': %s", call->node, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_SEND_REQUEST_NODE, "can't send the request to node '%s': %s"),
+                                 call->node, strerror(-r));
         }
         *ret = TAKE(t);
         return 0;

@@ -16,15 +16,21 @@ const StorageConfig *core_find_usable(Core *c, const char *id, struct storaged_e
         const StorageConfig *s = config_find(c->config, id);
 
         if (!s)
-                (void) error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", id);
+                (void) error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), id);
         else if (!s->type || !s->type->has_plugin)
                 (void) storage_refuse_unserved(c->schema, s, c->node, err);
         else if (s->broken)
-                (void) error_set(err, -EINVAL, "storage '%s' can't be used: %s", id, s->broken);
+                (void) error_set(err, -EINVAL,
+                                 PUBLIC_MSG(STORAGE_BROKEN, "storage '%s' can't be used: %s", storage, reason), id,
+                                 s->broken);
         else if (s->is_disabled)
-                (void) error_set(err, -EINVAL, "storage '%s' is disabled", id);
+                (void) error_set(err, -EINVAL, PUBLIC_MSG(STORAGE_DISABLED, "storage '%s' is disabled", storage), id);
         else if (!storage_config_is_enabled_on(s, c->node))
-                (void) error_set(err, -EINVAL, "storage '%s' is not available on node '%s'", id, c->node);
+                (void) error_set(
+                        err, -EINVAL,
+                        PUBLIC_MSG(STORAGE_NOT_ON_NODE, "storage '%s' is not available on node '%s'", storage, node),
+                        id, c->node);
         else
                 return s;
         return NULL;

@@ -75,10 +75,13 @@ static int describe(const char *worker_path, char *const *paths, size_t n, StrLi
         TRY(proc_run(&spec, &result, err));
         if (result.status != 0)
                 return error_set(err, -EINVAL, "%s",
-                                 result.last_error[0] ? result.last_error : "it exited without a message");
+                                 result.last_error[0] ? result.last_error
+                                                      : MSG(EXITED_WITHOUT_MESSAGE, "it exited without a message"));
         if (result.out && strlist_split(ret, result.out, "\n") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return ret->n == n ? 0 : error_set(err, -EINVAL, "its description is not valid JSON");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        return ret->n == n
+                       ? 0
+                       : error_set(err, -EINVAL, MSG(DESCRIPTION_NOT_VALID_JSON, "its description is not valid JSON"));
 }
 
 /* Adds a plugin to the schema. If its description `text` is NULL, a worker is started to get the description. */
@@ -93,7 +96,7 @@ static int add_plugin(Core *c, const char *worker_path, char *path, const char *
         text = text ?: own.items[0];
         r = json_parse(text, strlen(text), &description);
         if (r < 0)
-                return error_set(err, r, "its description is not valid JSON");
+                return error_set(err, r, MSG(DESCRIPTION_NOT_VALID_JSON, "its description is not valid JSON"));
         TRY(schema_add_plugin(c->schema, path, description, err));
         return worker_pool_learn(c->workers, path, description);
 }
@@ -109,7 +112,8 @@ static int list_plugins(const char *dir, StrList *ret, struct storaged_error *er
         int n = scandir(dir, &entries, is_plugin, alphasort);
 
         if (n < 0)
-                return error_set(err, -errno, "can't read the plugin directory %s: %m", dir);
+                return error_set(err, -errno,
+                                 MSG(CANNOT_READ_PLUGIN_DIRECTORY, "can't read the plugin directory %s: %m"), dir);
         for (int i = 0; i < n; i++) {
                 AUTO(freep) char *path = xasprintf("%s/%s", dir, entries[i]->d_name);
 
@@ -133,7 +137,7 @@ static int load_plugins(Core *c, const DaemonOptions *o, struct storaged_error *
 
         r = schema_set_plugin_dir(c->schema, o->plugin_dir);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(list_plugins(o->plugin_dir, &paths, err));
         if (paths.n == 0)
                 return 0;
@@ -333,7 +337,8 @@ static int make_directories(Core *c, struct storaged_error *err)
                 if (is_refused && guard_covers(rows[i].path))
                         continue;
                 if (r < 0)
-                        return error_set(err, r, "can't create the directory %s: %s", rows[i].path, strerror(-r));
+                        return error_set(err, r, MSG(CANNOT_CREATE_DIRECTORY, "can't create the directory %s: %s"),
+                                         rows[i].path, strerror(-r));
         }
         return 0;
 }
@@ -377,7 +382,7 @@ static int take_root(Core *c, struct storaged_error *err)
 
         c->root_lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (c->root_lock < 0)
-                return error_set(err, -errno, "can't open %s: %m", path);
+                return error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), path);
         /* Use fcntl(2), not flock(2): a worker would share a flock between fork and exec. */
         if (fcntl(c->root_lock, F_SETLK, &lock) < 0)
                 return error_set(err, -errno, "another storaged uses this root directory: %s is locked", path);
@@ -416,7 +421,7 @@ static int open_all(Core *c, const DaemonOptions *o, struct storaged_error *err)
 
         r = open_workers_and_logins(c, o);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         MODULE_EACH (module)
                 if (module->init)
                         module->init(c);
@@ -430,7 +435,7 @@ static int open_all(Core *c, const DaemonOptions *o, struct storaged_error *err)
                 return 0;
         TRY(cluster_locks_new(&c->locks, c->paths.cluster, c->paths.lib, c->node, c->event, err));
         if (schema_is_beside_pve(c->schema) && cluster_locks_share_with_pve(c->locks, c->paths.root) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         cluster_locks_set_membership(c->locks, c->members);
         cluster_locks_set_breakable(c->locks, volume_lock_is_breakable, c);
         if (o->lock_life_s > 0)
@@ -439,7 +444,7 @@ static int open_all(Core *c, const DaemonOptions *o, struct storaged_error *err)
         TRY(task_store_new(&c->tasks, &c->paths, c->node, c->event, err));
         r = open_storages_and_modules(c);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(links_new(&c->links, c, o->listen, o->port, err));
         r = recovery_new(&c->recovery, c);
         if (r < 0)
@@ -488,7 +493,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         }
         r = watch_cluster_directory(c);
         if (r < 0)
-                return error_set(err, r, "can't watch %s: %s", c->paths.cluster, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_WATCH, "can't watch %s: %s"), c->paths.cluster, strerror(-r));
         background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_START });
         if (c->is_late)
                 config_read_later(c);

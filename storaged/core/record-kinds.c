@@ -69,7 +69,7 @@ static int work_of_leaving(json_object *record, Work w, WorkList *list)
 /* The RecordKind fields that leases have in common, whether they are stored in the cluster directory or on the node. */
 #define LEASE                                                      \
         .flags = RECORD_NEWLINE | RECORD_NESTED | RECORD_ANY_NAME, \
-        .remedy = "make sure that no node uses the volume, then remove it"
+        .remedy = MSG(MAKE_SURE_NO_NODE_USES_VOLUME, "make sure that no node uses the volume, then remove it")
 
 /*
  * The RecordKind fields that move states have in common, whether they are stored in the cluster directory or on the
@@ -77,7 +77,8 @@ static int work_of_leaving(json_object *record, Work w, WorkList *list)
  */
 #define MARK                                                                                                   \
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME, .required = KEYS("volume", "state", "from", "node", "id"), \
-        .damage = "the mark {path} is damaged", .remedy = "remove it if its volume is the live copy"
+        .damage = "the mark {path} is damaged",                                                                \
+        .remedy = MSG(REMOVE_IF_VOLUME_LIVE_COPY, "remove it if its volume is the live copy")
 
 const RecordKind lease_record_kind = {
         .path = OURS "leases/*",
@@ -101,7 +102,7 @@ const RecordKind ticket_record_kind = {
                        "volume's lock."),
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_ANY_NAME,
-        .remedy = "make sure that only one node uses the volume, then remove it",
+        .remedy = MSG(MAKE_SURE_ONLY_ONE_NODE_USES, "make sure that only one node uses the volume, then remove it"),
         WORK("migration", work_of_ticket, 10),
         SETTLED(BY_OTHERS, "The node that is left commits a migration that has switched, and aborts any other."),
 };
@@ -113,7 +114,7 @@ const RecordKind shared_disk_record_kind = {
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME,
         .restore = RESTORE_WITH_STORAGE,
-        .remedy = "share the volume again; it still counts as a shared disk",
+        .remedy = MSG(SHARE_VOLUME_AGAIN, "share the volume again; it still counts as a shared disk"),
 };
 
 const RecordKind op_lock_record_kind = {

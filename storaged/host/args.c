@@ -22,7 +22,8 @@ int args_string(json_object *args, const char *key, const char **ret, struct sto
         const char *s = json_get_string(args, key);
 
         if (!s)
-                return error_set_param(err, -EINVAL, key, "%s is missing or not a string", key);
+                return error_set_param(err, -EINVAL, key, MSG(MISSING_NOT_STRING, "%s is missing or not a string"),
+                                       key);
         *ret = s;
         return 0;
 }
@@ -65,11 +66,11 @@ int args_snapshot(json_object *args, bool is_required, const char **ret, struct 
         if (r < 0)
                 return r;
         if (!args_is_snapshot(s))
-                return error_set_param(
-                        err, -EINVAL, "snapshot",
-                        "invalid snapshot name '%.140s': use up to %d letters, digits, '_', '-' and '.', "
-                        "but not '-' or '.' first",
-                        s, SNAPSHOT_BYTES_MAX);
+                return error_set_param(err, -EINVAL, "snapshot",
+                                       MSG(INVALID_SNAPSHOT_NAME_UP,
+                                           "invalid snapshot name '%.140s': use up to %d letters, digits, "
+                                           "'_', '-' and '.', but not '-' or '.' first"),
+                                       s, SNAPSHOT_BYTES_MAX);
         *ret = s;
         return 0;
 }
@@ -79,7 +80,8 @@ int args_vmid(json_object *args, uint32_t *ret, struct storaged_error *err)
         uint64_t v = json_get_uint(args, "vmid", 0);
 
         if (v < 100 || v > 999999999)
-                return error_set_param(err, -EINVAL, "vmid", "a VMID from 100 to 999999999 is required");
+                return error_set_param(err, -EINVAL, "vmid",
+                                       MSG(VMID_REQUIRED, "a VMID from 100 to 999999999 is required"));
         *ret = (uint32_t) v;
         return 0;
 }
@@ -89,11 +91,13 @@ int args_size(json_object *args, bool may_be_zero, unsigned unit, uint64_t *ret,
         uint64_t v = json_get_uint(args, "size", UINT64_MAX);
 
         if (v > INT64_MAX)
-                return error_set_param(err, -EINVAL, "size", "a size from 0 to 2^63 - 1 bytes is required");
+                return error_set_param(err, -EINVAL, "size",
+                                       MSG(SIZE_BYTES_REQUIRED, "a size from 0 to 2^63 - 1 bytes is required"));
         if (v == 0 && !may_be_zero)
-                return error_set_param(err, -EINVAL, "size", "size must be greater than 0");
+                return error_set_param(err, -EINVAL, "size", MSG(SIZE_MUST_GREATER, "size must be greater than 0"));
         if (v % unit != 0)
-                return error_set_param(err, -EINVAL, "size", "size %llu is not a multiple of %u bytes",
+                return error_set_param(err, -EINVAL, "size",
+                                       MSG(SIZE_NOT_MULTIPLE_BYTES, "size %llu is not a multiple of %u bytes"),
                                        (unsigned long long) v, unit);
         *ret = v;
         return 0;
@@ -114,8 +118,9 @@ int args_name(json_object *args, const char *key, const char **ret, struct stora
                 return r;
         if (!*s || strlen(s) > NAME_BYTES_MAX || strchr(s, '/') || s[0] == '.' || s[0] == '-' || str_has_control(s))
                 return error_set_param(err, -EINVAL, key,
-                                       "invalid %s '%s': use 1 to %d bytes without '/' and control characters, but "
-                                       "not '.' or '-' first",
+                                       MSG(INVALID_USE_BYTES_WITHOUT_CONTROL,
+                                           "invalid %s '%s': use 1 to %d bytes without '/' and "
+                                           "control characters, but not '.' or '-' first"),
                                        key, str_show(s, strlen(s), shown, sizeof(shown)), NAME_BYTES_MAX);
         *ret = s;
         return 0;
@@ -129,8 +134,9 @@ int args_stream_format(json_object *args, const char **ret, struct storaged_erro
         if (r < 0)
                 return r;
         if (!*s || strlen(s) > 32 || strspn(s, "abcdefghijklmnopqrstuvwxyz0123456789+") != strlen(s))
-                return error_set_param(err, -EINVAL, "format", "invalid stream format '%.40s': raw+size is an example",
-                                       s);
+                return error_set_param(
+                        err, -EINVAL, "format",
+                        MSG(INVALID_STREAM_FORMAT, "invalid stream format '%.40s': raw+size is an example"), s);
         *ret = s;
         return 0;
 }
@@ -143,7 +149,8 @@ int args_absolute_path(json_object *args, const char *key, const char **ret, str
         if (r < 0)
                 return r;
         if (s[0] != '/')
-                return error_set_param(err, -EINVAL, key, "%s must be an absolute path, not '%.200s'", key, s);
+                return error_set_param(err, -EINVAL, key,
+                                       MSG(MUST_ABSOLUTE_PATH, "%s must be an absolute path, not '%.200s'"), key, s);
         *ret = s;
         return 0;
 }
@@ -162,7 +169,8 @@ static int value_to_text(const char *key, json_object *value, const char **ret, 
                 return 0;
         case json_type_string:
                 if (strlen(json_object_get_string(value)) != (size_t) json_object_get_string_len(value))
-                        return error_set_param(err, -EINVAL, key, "%s contains a NUL byte", key);
+                        return error_set_param(err, -EINVAL, key, MSG(CONTAINS_NUL_BYTE, "%s contains a NUL byte"),
+                                               key);
                 *ret = json_object_get_string(value);
                 return 0;
         case json_type_int:
@@ -170,7 +178,9 @@ static int value_to_text(const char *key, json_object *value, const char **ret, 
                 *ret = json_object_get_string(value);
                 return *ret ? 0 : -ENOMEM;
         default:
-                return error_set_param(err, -EINVAL, key, "%s must be a string, a number or a boolean", key);
+                return error_set_param(err, -EINVAL, key,
+                                       MSG(MUST_STRING_NUMBER_BOOLEAN, "%s must be a string, a number or a boolean"),
+                                       key);
         }
 }
 
@@ -181,7 +191,7 @@ static int config_add(ArgsConfig *c, const char *what, json_object *o, struct st
         if (!o)
                 return 0;
         if (!json_object_is_type(o, json_type_object))
-                return error_set_param(err, -EINVAL, what, "%s is not an object", what);
+                return error_set_param(err, -EINVAL, what, MSG(IS_NOT_OBJECT, "%s is not an object"), what);
         p = reallocarray(c->pairs, c->config.n_pairs + (size_t) json_object_object_length(o) + 1, sizeof(*p));
         if (!p)
                 return -ENOMEM;

@@ -15,6 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "wire/json.h"
 
@@ -95,7 +96,9 @@ int capabilities_parse(const char *words, uint64_t *ret, struct storaged_error *
                 int n = find(p, len);
 
                 if (n < 0)
-                        return error_set(err, -EINVAL, "unknown capability '%.*s': use names such as CAP_CHOWN",
+                        return error_set(err, -EINVAL,
+                                         MSG(UNKNOWN_CAPABILITY_USE_NAMES,
+                                             "unknown capability '%.*s': use names such as CAP_CHOWN"),
                                          len > 64 ? 64 : (int) len, p);
                 mask |= UINT64_C(1) << n;
                 p += len;

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/str.h"
 
 #define POOL_SIZE 8u
@@ -185,9 +186,11 @@ static int find_worker(PoolClient *b, struct storaged_error *err)
         bool is_background_retry = b->is_pooled && !shares && !(b->flags & POOL_CLIENT_URGENT);
 
         if (is_background_retry && is_share_used(b->group, true))
-                return error_set(err, -EAGAIN,
-                                 "%s: too many unresponsive storages are being retried; this one is retried later",
-                                 b->spec.label);
+                return error_set(
+                        err, -EAGAIN,
+                        "%s: " MSG(TOO_MANY_UNRESPONSIVE_STORAGES,
+                                   "too many unresponsive storages are being retried; this one is retried later"),
+                        b->spec.label);
         if (is_complete || !worker_pool_has_room(l->pool)) {
                 if (shares && take_over_idle(b))
                         return 0;
@@ -277,7 +280,7 @@ int pool_client_acquire(PoolClient *b, SharedPool *l, unsigned flags, struct sto
         int r;
 
         if (!g)
-                return error_set(err, -ENOMEM, "%s: out of memory", b->spec.label);
+                return error_set(err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), b->spec.label);
         b->group = g;
         b->flags = flags | (b->list ? b->flags & POOL_CLIENT_URGENT : 0);
         if (b->worker) {

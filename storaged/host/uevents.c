@@ -13,6 +13,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/message.h"
+
 #define GROUP_KERNEL 1u
 #define MESSAGE_MAX 8192u
 #define BUFFER_BYTES (8 << 20)
@@ -63,19 +65,25 @@ int uevents_new(Uevents **ret, sd_event *event, uevent_fn fn, void *userdata, st
         int size = BUFFER_BYTES, r;
 
         if (!u)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         u->fn = fn;
         u->userdata = userdata;
         u->fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_KOBJECT_UEVENT);
         if (u->fd < 0)
-                return error_set(err, -errno, "can't listen to the kernel's device events: %m");
+                return error_set(
+                        err, -errno,
+                        MSG(CANNOT_LISTEN_KERNEL_DEVICE_EVENTS, "can't listen to the kernel's device events: %m"));
         if (setsockopt(u->fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)) < 0)
                 (void) setsockopt(u->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
         if (bind(u->fd, (struct sockaddr *) &address, sizeof(address)) < 0)
-                return error_set(err, -errno, "can't listen to the kernel's device events: %m");
+                return error_set(
+                        err, -errno,
+                        MSG(CANNOT_LISTEN_KERNEL_DEVICE_EVENTS, "can't listen to the kernel's device events: %m"));
         r = sd_event_add_io(event, &u->source, u->fd, EPOLLIN, on_readable, u);
         if (r < 0)
-                return error_set(err, r, "can't watch the kernel's device events: %s", strerror(-r));
+                return error_set(err, r,
+                                 MSG(CANNOT_WATCH_KERNEL_DEVICE_EVENTS, "can't watch the kernel's device events: %s"),
+                                 strerror(-r));
         *ret = TAKE(u);
         return 0;
 }

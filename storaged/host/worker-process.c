@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "host/capabilities.h"
 #include "host/pinned.h"
@@ -368,18 +369,18 @@ int worker_pool_check_limits(const WorkerPool *p, const WorkerSpec *spec, struct
         const char *label = spec->label;
 
         if (p->n_abandoned >= p->limits.max_abandoned && !spec->is_essential)
-                return error_set(
-                        err, -EAGAIN,
-                        "%s: can't start a worker, because %u workers hang in the kernel (limit %u): find the dead "
-                        "storage with 'pvesm status', or raise --max-abandoned",
-                        label, p->n_abandoned, p->limits.max_abandoned);
+                return error_set(err, -EAGAIN,
+                                 "%s: " MSG(CANNOT_START_WORKER_HANG,
+                                            "can't start a worker, because %u workers hang in the kernel (limit %u): "
+                                            "find the dead storage with 'pvesm status', or raise --max-abandoned"),
+                                 label, p->n_abandoned, p->limits.max_abandoned);
         if (worker_pool_count(p) >= limit_for(p, spec->is_lasting))
-                return error_set(
-                        err, -EAGAIN,
-                        "%s: can't start a worker, because %u are running (limit %u%s): wait for tasks to end, or "
-                        "raise --max-workers",
-                        label, worker_pool_count(p), p->limits.max_workers,
-                        spec->is_lasting ? ", a part of it reserved for tasks" : "");
+                return error_set(err, -EAGAIN,
+                                 "%s: " MSG(CANNOT_START_WORKER,
+                                            "can't start a worker, because %u are running (limit %u%s): "
+                                            "wait for tasks to end, or raise --max-workers"),
+                                 label, worker_pool_count(p), p->limits.max_workers,
+                                 spec->is_lasting ? ", a part of it reserved for tasks" : "");
         return 0;
 }
 

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "wire/json.h"
 #include "wire/protocol/frame.h"
@@ -110,12 +111,14 @@ void worker_on_exit(Worker *w, const siginfo_t *si)
 
         w->process = NULL;
         if (si->si_code == CLD_EXITED)
-                (void) error_set(&err, -ECONNRESET, "%s: the worker exited with status %d (running call: %s)", w->label,
-                                 si->si_status, w->has_call ? w->op : "none");
+                (void) error_set(
+                        &err, -ECONNRESET,
+                        "%s: " MSG(WORKER_EXITED_STATUS, "the worker exited with status %d (running call: %s)"),
+                        w->label, si->si_status, w->has_call ? w->op : "none");
         else
                 (void) error_set(&err, -ECONNRESET,
-                                 "%s: the worker was killed by signal %d (running call: %s); the next worker undoes "
-                                 "what it had begun",
+                                 "%s: " MSG(WORKER_KILLED_SIGNAL, "the worker was killed by signal %d (running call: "
+                                                                  "%s); the next worker undoes what it had begun"),
                                  w->label, si->si_status, w->has_call ? w->op : "none");
         worker_fail(w, &err);
 }
@@ -150,11 +153,16 @@ static int on_deadline(sd_event_source *source, uint64_t usec, void *userdata)
                 return 0;
         }
         if (w->is_cancelled)
-                (void) error_set(&err, -ECANCELED, "%s: '%s' was cancelled", w->label, w->op);
+                (void) error_set(&err, -ECANCELED, "%s: " MSG(WAS_CANCELLED, "'%s' was cancelled"), w->label, w->op);
         else if (!w->is_ready)
-                (void) error_set(&err, -ETIMEDOUT, "%s: its worker was not ready after %.1f s", w->label, waited);
+                (void) error_set(&err, -ETIMEDOUT,
+                                 "%s: " MSG(WORKER_NOT_READY, "its worker was not ready after %.1f s"), w->label,
+                                 waited);
         else
-                (void) error_set(&err, -ETIMEDOUT, "%s: no answer to '%s' for %.1f s; the worker was written off",
+                (void) error_set(&err, -ETIMEDOUT,
+                                 "%s: " PUBLIC_MSG(WORKER_TIMEOUT,
+                                                   "no answer to '%s' for %.1f s; the worker was written off", call,
+                                                   seconds),
                                  w->label, w->has_call ? w->op : "", waited);
         worker_fail(w, &err);
         return 0;
@@ -177,12 +185,15 @@ static bool error_from_frame(const Frame *f, const char *label, struct storaged_
         const char *text;
 
         if (json_parse(f->body.data ? f->body.data : "", f->body.len, &o) < 0) {
-                (void) error_set(ret, -EPROTO, "%s: its worker sent an error that is not valid JSON", label);
+                (void) error_set(
+                        ret, -EPROTO,
+                        "%s: " MSG(WORKER_SENT_ERROR_NOT_VALID_JSON, "its worker sent an error that is not valid JSON"),
+                        label);
                 return false;
         }
         text = json_get_string(o, "text");
         (void) error_set_param(ret, (int) json_get_int(o, "code", -EIO), json_get_string(o, "param"), "%s",
-                               text ? text : "unknown error");
+                               text ? text : MSG(UNKNOWN_ERROR, "unknown error"));
         if (ret->code >= 0)
                 ret->code = -EIO;
         return json_get_bool(o, "ends", false);
@@ -201,7 +212,8 @@ static void call_send(Worker *w)
         if (r == -EPIPE || r == -ECONNRESET)
                 return; /* the process has ended: worker_on_exit() follows and knows the reason */
         if (r < 0) {
-                (void) error_set(&err, r, "%s: can't reach its worker: %s", w->label, strerror(-r));
+                (void) error_set(&err, r, "%s: " MSG(CANNOT_REACH_WORKER, "can't reach its worker: %s"), w->label,
+                                 strerror(-r));
                 worker_fail(w, &err);
         }
 }
@@ -252,9 +264,9 @@ static int answer_question(Worker *w, const Frame *f, json_object *answer, struc
         const char *group;
 
         if (!w->has_call || f->call != w->call_number)
-                return error_set(err, -ECANCELED, "this call was cancelled");
+                return error_set(err, -ECANCELED, MSG(CALL_CANCELLED, "this call was cancelled"));
         if (json_parse(f->body.data ? f->body.data : "", f->body.len, &body) == -ENOMEM)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         group = json_get_string(body, "group");
         if (group)
                 return pool->check_group ? pool->check_group(pool->check_group_userdata, group, err) : 0;
@@ -302,7 +314,7 @@ static bool worker_handle(Worker *w, const Frame *f)
                         struct storaged_error end = STORAGED_ERROR_INIT;
 
                         (void) error_set(&end, err.code == -ETIMEDOUT ? -ETIME : -ECONNRESET,
-                                         "%s: the worker gave up (running call: %s)", w->label,
+                                         "%s: " MSG(WORKER_GAVE_UP, "the worker gave up (running call: %s)"), w->label,
                                          w->has_call ? w->op : "none");
                         worker_end(w, &end, &err);
                         return false;
@@ -346,7 +358,8 @@ static int worker_read(Worker *w)
         }
         r = frame_assembler_feed(&w->assembler, buf, (size_t) n, fd, &f);
         if (r < 0) {
-                (void) error_set(&err, -EPROTO, "%s: its worker sent an invalid frame", w->label);
+                (void) error_set(&err, -EPROTO,
+                                 "%s: " MSG(WORKER_SENT_INVALID_FRAME, "its worker sent an invalid frame"), w->label);
                 worker_fail(w, &err);
                 return 0;
         }
@@ -436,7 +449,7 @@ int worker_new(WorkerPool *p, const WorkerSpec *spec, Worker **ret, struct stora
                 return r;
         w = calloc(1, sizeof(*w));
         if (!w)
-                return error_set(err, -ENOMEM, "%s: out of memory", spec->label);
+                return error_set(err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), spec->label);
         w->pool = p;
         w->fd = -EBADF;
         w->held_fd = -EBADF;
@@ -447,7 +460,8 @@ int worker_new(WorkerPool *p, const WorkerSpec *spec, Worker **ret, struct stora
         w->label = strdup(spec->label);
         r = w->label ? worker_begin(w, spec) : -ENOMEM;
         if (r < 0)
-                return error_set(err, r, "%s: can't start %s: %s", spec->label, p->worker_path, strerror(-r));
+                return error_set(err, r, "%s: " MSG(CANNOT_START, "can't start %s: %s"), spec->label, p->worker_path,
+                                 strerror(-r));
 
         *ret = TAKE(w);
         return 0;
@@ -533,9 +547,9 @@ int worker_call(Worker *w, const WorkerCall *call, struct storaged_error *err)
         int r = 0;
 
         if (w->is_gone)
-                return error_set(err, -EPIPE, "%s: its worker is gone", w->label);
+                return error_set(err, -EPIPE, "%s: " MSG(WORKER_GONE, "its worker is gone"), w->label);
         if (w->has_call)
-                return error_set(err, -EBUSY, "%s: its worker is busy with '%s'", w->label, w->op);
+                return error_set(err, -EBUSY, "%s: " MSG(WORKER_BUSY, "its worker is busy with '%s'"), w->label, w->op);
         if (call->fd >= 0) {
                 fd = fcntl(call->fd, F_DUPFD_CLOEXEC, 3);
                 if (fd < 0)
@@ -544,10 +558,11 @@ int worker_call(Worker *w, const WorkerCall *call, struct storaged_error *err)
         if (r >= 0)
                 r = call_text(call, &text);
         if (r < 0)
-                return error_set(err, r, "%s: can't call '%s': %s", w->label, call->op, strerror(-r));
+                return error_set(err, r, "%s: " MSG(CANNOT_CALL, "can't call '%s': %s"), w->label, call->op,
+                                 strerror(-r));
         w->op = strdup(call->op);
         if (!w->op)
-                return error_set(err, -ENOMEM, "%s: out of memory", w->label);
+                return error_set(err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), w->label);
         w->has_call = true;
         w->call_number = w->call_number == UINT32_MAX ? 1 : w->call_number + 1;
         w->held_body = TAKE(text);

@@ -3,6 +3,7 @@
 /* A guest and its disk references, with their JSON form (modules/guest/guests.answers). Pure. */
 #include <stdint.h>
 
+#include "base/message.h"
 #include "base/vec.h"
 #include "wire/json.h"
 
@@ -13,7 +14,8 @@
 #define GUEST_ATTACHED_TWICE "it is attached twice, and a mirror would switch only one path: stop the guest first"
 #define GUEST_MERGE_JOB "storaged-merge" /* QEMU's id of a merge job; a guest has one at a time */
 #define GUEST_LINKED "it is a symbolic link: give the guest the file itself"
-#define GUEST_IN_BACKUP "a backup is running: wait for its end, or run `virsh domjobabort`"
+#define GUEST_IN_BACKUP \
+        MSG(BACKUP_RUNNING_WAIT_END_RUN_VIRSH, "a backup is running: wait for its end, or run `virsh domjobabort`")
 #define GUEST_SAVED "its saved state refers to the volume: start the guest first"
 #define GUEST_LEAVE_SNAPSHOT                                                                                   \
         "stop the guest, and give it the volume itself again; before it starts, roll the volume back to that " \

@@ -170,14 +170,14 @@ static int read_field(const JsonField *f, json_object *o, void *data, struct sto
         int r;
 
         if (!value)
-                return f->is_required ? error_set(err, -EBADMSG, "'%s' is missing", f->key) : 0;
+                return f->is_required ? error_set(err, -EBADMSG, MSG(MEMBER_MISSING, "'%s' is missing"), f->key) : 0;
         r = read_value(f, value, data);
         if (r == -EBADMSG && f->is_lenient && !f->is_required) {
                 field_deinit(f, data);
                 return 0;
         }
         if (r < 0)
-                return r == -EBADMSG ? error_set(err, r, "'%s' is invalid", f->key) : error_oom(err);
+                return r == -EBADMSG ? error_set(err, r, MSG(IS_INVALID, "'%s' is invalid"), f->key) : error_oom(err);
         if (f->presence)
                 *PRESENCE(data, f) = true;
         return 1;
@@ -199,7 +199,7 @@ int json_struct_read(const JsonField *fields, json_object *o, void *ret, struct 
         int r = 0;
 
         if (!json_object_is_type(o, json_type_object))
-                return error_set(err, -EBADMSG, "it is not an object");
+                return error_set(err, -EBADMSG, MSG(NOT_OBJECT, "it is not an object"));
         while (last->type && last->type != JSON_FIELD_REST)
                 last++;
         if (last->type) {

@@ -141,8 +141,11 @@ json_object *message_codes_to_json(void)
         AUTO_JSON *rows = json_object_new_array();
 
         for (const MessageCode *e = message_codes; e->code; e++) {
-                json_object *row = json_push_object(rows);
+                json_object *row;
 
+                if (e > message_codes && str_eq(e->code, e[-1].code))
+                        continue;
+                row = json_push_object(rows);
                 if (json_add_string(row, "code", e->code) < 0 || json_add_string(row, "text", e->text) < 0)
                         return NULL;
         }

@@ -177,9 +177,13 @@ int tar_parse(const char *data, size_t len, size_t max, Tar *ret, struct storage
         if (r >= 0)
                 r = parse_members(ret);
         if (r == -EFBIG)
-                return error_set(err, r, "the archive has more than %zu MiB or %u files", max >> 20, TAR_MEMBERS_MAX);
+                return error_set(err, r,
+                                 MSG(ARCHIVE_MORE_THAN_MIB_FILES, "the archive has more than %zu MiB or %u files"),
+                                 max >> 20, TAR_MEMBERS_MAX);
         if (r == -EBADMSG)
-                return error_set(err, r, "the archive is incomplete or damaged, or is not a tar or tar.gz file");
+                return error_set(err, r,
+                                 MSG(ARCHIVE_INCOMPLETE_DAMAGED_NOT_TAR,
+                                     "the archive is incomplete or damaged, or is not a tar or tar.gz file"));
         return r < 0 ? error_oom(err) : 0;
 }
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "wire/json-rows.h"
 
 #define VERSION 1
@@ -169,7 +170,7 @@ static const char *describe_pv(const VgRecordPv *pv)
 {
         if (pv->lun[0])
                 return pv->lun;
-        return pv->device[0] ? pv->device : "a disk without a WWID";
+        return pv->device[0] ? pv->device : MSG(DISK_WITHOUT_WWID, "a disk without a WWID");
 }
 
 void vg_record_list_luns(const VgRecord *r, StrBuf *b)
@@ -181,7 +182,8 @@ void vg_record_list_luns(const VgRecord *r, StrBuf *b)
 int vg_record_refuse_stray(const char *vg, const char *node, struct storaged_error *err)
 {
         return error_set(err, -EUCLEAN,
-                         "nothing is allocated in volume group %s while a disk on node '%s' uses space that is not its "
-                         "own, as after pvmove or vgcfgrestore; run `pvesm doctor` there",
+                         MSG(NOTHING_ALLOCATED_VG_WHILE_DISK,
+                             "nothing is allocated in volume group %s while a disk on node '%s' uses space that is not "
+                             "its own, as after pvmove or vgcfgrestore; run `pvesm doctor` there"),
                          vg, node);
 }

@@ -50,10 +50,10 @@ static const char *parse_block(struct storaged_volname *v, const BlockPrefix *pr
 
         for (const char *s = v->volname; *s; s++)
                 if (is_blank(*s) || *s == '@' || *s == '#')
-                        return "blanks, '@' and '#' are not allowed";
+                        return MSG(BLANKS_AND_NOT_ALLOWED, "blanks, '@' and '#' are not allowed");
         if (slash) {
                 if (!has_clones || strchr(slash + 1, '/'))
-                        return "it has too many parts";
+                        return MSG(HAS_TOO_MANY_PARTS, "it has too many parts");
                 p = parse_block_name(prefixes, name, (size_t) (slash - name), &v->basevmid);
                 if (!p || !p->is_base)
                         return expected;
@@ -76,12 +76,15 @@ static const char *check_lv_name(const char *s)
         size_t len = strlen(s);
 
         if (len > 127)
-                return "the name of a logical volume can have at most 127 characters";
+                return MSG(NAME_LOGICAL_VOLUME_CAN_MOST,
+                           "the name of a logical volume can have at most 127 characters");
         for (size_t i = 0; i < len; i++)
                 if (!is_alnum(s[i]) && !strchr("-_.", s[i]))
-                        return "the name of a logical volume can only have letters, digits, '-', '_' and '.'";
+                        return MSG(NAME_LOGICAL_VOLUME,
+                                   "the name of a logical volume can only have letters, digits, '-', '_' and '.'");
         if (len == 0 || !is_alnum(s[0]) || !is_alnum(s[len - 1]))
-                return "the name of a logical volume must begin and end with a letter or digit";
+                return MSG(NAME_LOGICAL_VOLUME_MUST_BEGIN_END,
+                           "the name of a logical volume must begin and end with a letter or digit");
         return NULL;
 }
 
@@ -90,11 +93,14 @@ const char *volname_parse_lvm(struct storaged_volname *v)
         bool is_qcow2 = str_ends_with(v->volname, ".qcow2"), has_base = is_qcow2 && str_skip(v->volname, "base-");
         const char *wrong = has_base ? NULL : check_lv_name(v->volname);
 
-        wrong = wrong ?: parse_block(v, has_base ? base_prefixes : lvm_prefixes, has_base, "expected vm-VMID-NAME");
+        wrong = wrong
+                        ?: parse_block(v, has_base ? base_prefixes : lvm_prefixes, has_base,
+                                       MSG(EXPECTED_VM_VMID_NAME, "expected vm-VMID-NAME"));
         if (!wrong && has_base)
                 wrong = check_lv_name(v->name);
         if (!wrong && v->basename[0])
-                wrong = v->is_base ? "a template can't be a linked clone" : check_lv_name(v->basename);
+                wrong = v->is_base ? MSG(TEMPLATE_CANNOT_LINKED_CLONE, "a template can't be a linked clone")
+                                   : check_lv_name(v->basename);
         if (!wrong && is_qcow2)
                 set_format(v, "", "qcow2");
         return wrong;
@@ -104,27 +110,30 @@ const char *volname_parse_lvmthin(struct storaged_volname *v)
 {
         const char *wrong = check_lv_name(v->volname);
 
-        return wrong ? wrong : parse_block(v, base_prefixes, false, "expected vm-VMID-NAME or base-VMID-NAME");
+        return wrong ? wrong
+                     : parse_block(v, base_prefixes, false,
+                                   MSG(EXPECTED_VM_VMID_NAME_BASE, "expected vm-VMID-NAME or base-VMID-NAME"));
 }
 
 const char *volname_parse_rbd(struct storaged_volname *v)
 {
         return parse_block(v, base_prefixes, true,
-                           "expected vm-VMID-NAME, base-VMID-NAME or base-VMID-NAME/vm-VMID-NAME");
+                           MSG(EXPECTED_VM_VMID_NAME_BASE_OR,
+                               "expected vm-VMID-NAME, base-VMID-NAME or base-VMID-NAME/vm-VMID-NAME"));
 }
 
 const char *volname_parse_zfs(struct storaged_volname *v)
 {
-        return parse_block(
-                v, zfs_prefixes, true,
-                "expected vm-, base-, subvol- or basevol-VMID-NAME, with the base and a slash in front for a clone");
+        return parse_block(v, zfs_prefixes, true,
+                           MSG(EXPECTED_VM_BASE_SUBVOL_BASEVOL, "expected vm-, base-, subvol- or basevol-VMID-NAME, "
+                                                                "with the base and a slash in front for a clone"));
 }
 
 /* --- names given by a server */
 
 const char *volname_parse_iscsi(struct storaged_volname *v)
 {
-        static const char expected[] = "expected CHANNEL.ID.LUN.NAME";
+        static const char expected[] = MSG(EXPECTED_CHANNEL_ID_LUN_NAME, "expected CHANNEL.ID.LUN.NAME");
         const char *s = v->volname;
 
         for (unsigned i = 0; i < 3; i++) {
@@ -138,7 +147,7 @@ const char *volname_parse_iscsi(struct storaged_volname *v)
                 return expected;
         for (; *s; s++)
                 if (is_blank(*s) || *s == '/')
-                        return "blanks and '/' are not allowed";
+                        return MSG(BLANKS_NOT_ALLOWED, "blanks and '/' are not allowed");
         v->content = STORAGED_CONTENT_IMAGES;
         set_name(v->name, v->volname, strlen(v->volname));
         set_format(v, "", "raw");
@@ -176,7 +185,8 @@ static bool is_wwid(const char *s)
  */
 const char *volname_parse_lun(struct storaged_volname *v)
 {
-        static const char expected[] = "expected a WWID as `pvesm lun list` shows it";
+        static const char expected[] =
+                MSG(EXPECTED_WWID_LUN_LIST_SHOWS, "expected a WWID as `pvesm lun list` shows it");
         size_t n = strlen(v->volname);
 
         if (!is_wwid(v->volname))

@@ -48,14 +48,17 @@ static const struct {
         bool ignore_case;
         const char *wrong;
 } file_contents[] = {
-        { "iso", STORAGED_CONTENT_ISO, iso_extensions, NULL, true, "an ISO image must end in .iso or .img" },
+        { "iso", STORAGED_CONTENT_ISO, iso_extensions, NULL, true,
+          MSG(ISO_IMAGE_MUST_END_IMG, "an ISO image must end in .iso or .img") },
         { "vztmpl", STORAGED_CONTENT_VZTMPL, template_extensions, NULL, false,
-          "a container template must end in .tar, .tar.gz, .tar.xz, .tar.zst or .tar.bz2" },
+          MSG(CONTAINER_TEMPLATE_MUST_END_TAR_GZ,
+              "a container template must end in .tar, .tar.gz, .tar.xz, .tar.zst or .tar.bz2") },
         { "backup", STORAGED_CONTENT_BACKUP, backup_extensions, NULL, false,
-          "a backup must end in .tgz, .tar or .vma; .gz, .lzo, .zst or .bz2 can follow .tar and .vma" },
+          MSG(BACKUP_MUST_END_TGZ_TAR_VMA,
+              "a backup must end in .tgz, .tar or .vma; .gz, .lzo, .zst or .bz2 can follow .tar and .vma") },
         { "snippets", STORAGED_CONTENT_SNIPPETS, NULL, "snippet", false, NULL },
         { "import", STORAGED_CONTENT_IMPORT, import_extensions, NULL, false,
-          "a file to import must end in .ova, .ovf, .qcow2, .raw or .vmdk" },
+          MSG(FILE_IMPORT_MUST_END_OVA_OVF, "a file to import must end in .ova, .ovf, .qcow2, .raw or .vmdk") },
 };
 
 /* The format for the extension of a file; NULL if it is unknown, or if nothing is before it. */
@@ -77,12 +80,13 @@ static const char *parse_image_file(const Component *c, const char **ret_format,
 
         for (size_t i = 0; i < c->len; i++)
                 if (is_blank(c->s[i]))
-                        return "the name of an image can't have blanks";
+                        return MSG(NAME_IMAGE_CANNOT_BLANKS, "the name of an image can't have blanks");
         format = find_extension(image_extensions, c->s, c->len, false);
         if (!format)
-                return "the name of an image must end in .raw, .qcow2, .vmdk or .subvol";
+                return MSG(NAME_IMAGE_MUST_END_RAW_QCOW2,
+                           "the name of an image must end in .raw, .qcow2, .vmdk or .subvol");
         if (strncmp(c->s, "snap-", 5) == 0 && strcmp(format, "qcow2") == 0)
-                return "snap-….qcow2 is the file of a snapshot, not a volume";
+                return MSG(SNAP_QCOW2_FILE_SNAPSHOT, "snap-….qcow2 is the file of a snapshot, not a volume");
 
         *ret_format = format;
         *ret_is_base = strncmp(c->s, "base-", 5) == 0;
@@ -96,12 +100,12 @@ static const char *parse_image_path(struct storaged_volname *v, const Component 
         bool is_base;
 
         if (n != 2 && n != 4)
-                return "expected VMID/FILE or BASEVMID/BASEFILE/VMID/FILE";
+                return MSG(EXPECTED_VMID_FILE_BASEVMID, "expected VMID/FILE or BASEVMID/BASEFILE/VMID/FILE");
         if (parse_vmid(file[-1].s, file[-1].len, &v->vmid) < 0)
-                return "the part before the file is not a VMID (100 to 999999999)";
+                return MSG(PART_BEFORE_FILE_NOT_VMID, "the part before the file is not a VMID (100 to 999999999)");
         if (n == 4) {
                 if (parse_vmid(c[0].s, c[0].len, &v->basevmid) < 0)
-                        return "the first part is not a VMID (100 to 999999999)";
+                        return MSG(FIRST_PART_NOT_VMID, "the first part is not a VMID (100 to 999999999)");
                 wrong = parse_image_file(&c[1], &format, &is_base);
                 if (wrong)
                         return wrong;
@@ -138,9 +142,9 @@ static const char *parse_packed_file(struct storaged_volname *v, const Component
         const char *format = find_extension(packed_extensions, c[2].s, c[2].len, false);
 
         if (c[1].len <= 4 || strncmp(c[1].s + c[1].len - 4, ".ova", 4) != 0)
-                return "only an .ova file can have files inside";
+                return MSG(ONLY_OVA_FILE_CAN_FILES_INSIDE, "only an .ova file can have files inside");
         if (!format)
-                return "a file inside an OVA must end in .qcow2, .raw or .vmdk";
+                return MSG(FILE_INSIDE_OVA_MUST_END_QCOW2, "a file inside an OVA must end in .qcow2, .raw or .vmdk");
         v->content = STORAGED_CONTENT_IMPORT;
         set_name(v->name, c[1].s, c[1].len + 1 + c[2].len);
         set_format(v, "", format);
@@ -166,7 +170,7 @@ const char *volname_parse_file(struct storaged_volname *v)
                 if (n == 3 && file_contents[i].content == STORAGED_CONTENT_IMPORT)
                         return parse_packed_file(v, c);
                 if (n != 2)
-                        return "expected one file name after the content type";
+                        return MSG(EXPECTED_ONE_FILE_NAME, "expected one file name after the content type");
                 if (file_contents[i].extensions)
                         format = find_extension(file_contents[i].extensions, c[1].s, c[1].len,
                                                 file_contents[i].ignore_case);
@@ -179,5 +183,6 @@ const char *volname_parse_file(struct storaged_volname *v)
                         v->vmid = backup_owner(v->name);
                 return NULL;
         }
-        return "it must begin with a VMID, iso, vztmpl, backup, snippets or import";
+        return MSG(MUST_BEGIN_VMID_ISO_VZTMPL_BACKUP,
+                   "it must begin with a VMID, iso, vztmpl, backup, snippets or import");
 }

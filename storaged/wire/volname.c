@@ -45,11 +45,13 @@ int volid_split(const char *volid, char *ret_id, const char **ret_volname, struc
         const char *colon = strchr(volid, ':');
 
         if (!colon || !storage_id_is_valid(volid, (size_t) (colon - volid)))
-                return error_set_param(err, -EINVAL, "volume", "invalid volume id '%s': expected STORAGE:NAME",
+                return error_set_param(err, -EINVAL, "volume",
+                                       MSG(INVALID_VOLUME_ID, "invalid volume id '%s': expected STORAGE:NAME"),
                                        show(volid).text);
         if (colon[1] == '\0')
                 return error_set_param(err, -EINVAL, "volume",
-                                       "invalid volume id '%s': the volume name after the colon is missing",
+                                       MSG(INVALID_VOLUME_ID_COLON,
+                                           "invalid volume id '%s': the volume name after the colon is missing"),
                                        show(volid).text);
 
         memcpy(ret_id, volid, (size_t) (colon - volid));
@@ -66,11 +68,11 @@ const char *volname_split(const char *s, Component *ret, size_t *ret_n)
                 size_t len = strcspn(s, "/");
 
                 if (n == COMPONENTS_MAX)
-                        return "it has too many parts";
+                        return MSG(HAS_TOO_MANY_PARTS, "it has too many parts");
                 if (len == 0)
-                        return "it has an empty part";
+                        return MSG(HAS_EMPTY_PART, "it has an empty part");
                 if (s[0] == '.' && (len == 1 || (len == 2 && s[1] == '.')))
-                        return "'.' and '..' are not allowed as a part";
+                        return MSG(NOT_ALLOWED_PART, "'.' and '..' are not allowed as a part");
                 ret[n].s = s;
                 ret[n++].len = len;
                 if (s[len] == '\0')
@@ -115,27 +117,28 @@ int volname_parse(enum storaged_naming naming, const char *volname, struct stora
 
         if ((size_t) naming >= N_ELEMENTS(parsers) || !parsers[naming])
                 return error_set_param(err, -EINVAL, "volume",
-                                       "can't read volume name '%s': the naming scheme of its storage is unknown",
+                                       MSG(CANNOT_READ_VOLUME_NAME,
+                                           "can't read volume name '%s': the naming scheme of its storage is unknown"),
                                        show(volname).text);
         memset(&v, 0, sizeof(v));
         v.size = (uint32_t) sizeof(v);
         if (len == 0)
-                wrong = "it is empty";
+                wrong = MSG(IT_IS_EMPTY, "it is empty");
         else if (len == STORAGED_VOLNAME_MAX)
                 wrong = "it is longer than 1023 bytes";
         else if (str_has_control(volname))
-                wrong = "it has a control character";
+                wrong = MSG(HAS_CONTROL_CHARACTER, "it has a control character");
         else if (has_long_component(volname))
-                wrong = "a part of it is longer than 255 bytes";
+                wrong = MSG(PART_LONGER_BYTES, "a part of it is longer than 255 bytes");
         else if (naming == STORAGED_NAMING_FILE && str_skip(volname, VOLNAME_LOOSE))
-                wrong = "make a volume of this file first, with `pvesm move`";
+                wrong = MSG(MAKE_VOLUME_FILE_FIRST_MOVE, "make a volume of this file first, with `pvesm move`");
         else {
                 set_name(v.volname, volname, len);
                 wrong = parsers[naming](&v);
         }
         if (wrong)
-                return error_set_param(err, -EINVAL, "volume", "invalid volume name '%s': %s", show(volname).text,
-                                       wrong);
+                return error_set_param(err, -EINVAL, "volume", MSG(INVALID_VOLUME_NAME, "invalid volume name '%s': %s"),
+                                       show(volname).text, wrong);
 
         *ret = v;
         return 0;
@@ -252,14 +255,17 @@ int volname_next_disk(uint32_t vmid, const char *prefix, const char *suffix, con
         for (n = 0; n <= DISK_NUMBER_MAX && taken[n]; n++)
                 ;
         if (n > DISK_NUMBER_MAX)
-                return error_set_param(
-                        err, -ENOSPC, "vmid",
-                        "guest %u has used up all disk names (0 to %u) on this storage: remove a volume or give a name",
-                        vmid, DISK_NUMBER_MAX);
+                return error_set_param(err, -ENOSPC, "vmid",
+                                       MSG(GUEST_USED_UP_ALL_DISK_NAMES,
+                                           "guest %u has used up all disk names (0 to %u) on this "
+                                           "storage: remove a volume or give a name"),
+                                       vmid, DISK_NUMBER_MAX);
         len = snprintf(name, sizeof(name), "%s-%s%u%s", prefix, owner, n, suffix);
         if (len < 0 || (size_t) len >= sizeof(name) || (size_t) len >= ret_size)
-                return error_set(err, -ENAMETOOLONG, "the disk name of guest %u with '%s' and '%s' is too long", vmid,
-                                 show(prefix).text, show(suffix).text);
+                return error_set(
+                        err, -ENAMETOOLONG,
+                        MSG(DISK_NAME_GUEST_TOO_LONG, "the disk name of guest %u with '%s' and '%s' is too long"), vmid,
+                        show(prefix).text, show(suffix).text);
 
         memcpy(ret, name, (size_t) len + 1);
         return 0;

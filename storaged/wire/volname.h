@@ -8,12 +8,14 @@
 #include <storaged/error.h>
 #include <storaged/types.h>
 
+#include "base/message.h"
+
 #define STORAGE_ID_MAX 256 /* including the NUL */
 #define DISK_NUMBER_MAX 1023u
 
 #define STORAGE_ID_RULE                                                                                              \
-        "use at least two characters: letters, digits, '-', '_' and '.', with a letter first and a letter or digit " \
-        "last"
+        PUBLIC_MSG(STORAGE_ID_RULE, "use at least two characters: letters, digits, '-', '_' and '.', with a letter " \
+                                    "first and a letter or digit last")
 /* True if the id follows STORAGE_ID_RULE, which is meant for error messages. */
 bool storage_id_is_valid(const char *id, size_t len);
 

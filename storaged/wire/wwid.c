@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "base/str.h"
 
 enum { NAA = '3', EUI = '2' };
@@ -112,12 +113,15 @@ static int check_device(const char *text, const char *name, struct storaged_erro
         const char *part = strstr(name, "-part");
 
         if (part && part[5] && part[5 + strspn(part + 5, "0123456789")] == '\0')
-                return error_set_param(err, -EINVAL, "wwid", "'%.200s' is a partition: use the LUN that contains it",
-                                       text);
+                return error_set_param(
+                        err, -EINVAL, "wwid",
+                        MSG(PARTITION_USE_LUN_CONTAINS, "'%.200s' is a partition: use the LUN that contains it"), text);
         if (str_skip(text, "/dev/") && is_local_device_name(name))
                 return error_set_param(
                         err, -EINVAL, "wwid",
-                        "'%.200s' is a device name of this node: use the LUN's WWID (see pvesm lun list)", text);
+                        MSG(DEVICE_NAME_NODE,
+                            "'%.200s' is a device name of this node: use the LUN's WWID (see pvesm lun list)"),
+                        text);
         return 0;
 }
 
@@ -160,8 +164,9 @@ static int convert(const char *text, char ret[static WWID_SIZE], struct storaged
         }
         type = type_of(digits, is_naa);
         if (type == 0)
-                return error_set_param(err, -EINVAL, "wwid", "'%.200s' is ambiguous: write naa.%s or eui.%s", text,
-                                       digits, digits);
+                return error_set_param(err, -EINVAL, "wwid",
+                                       MSG(AMBIGUOUS_WRITE_NAA_EUI, "'%.200s' is ambiguous: write naa.%s or eui.%s"),
+                                       text, digits, digits);
         if (type > 0)
                 (void) snprintf(ret, WWID_SIZE, "%c%.200s", type, digits);
         else if (strlen(digits) == 17 || strlen(digits) == 33)
@@ -183,7 +188,7 @@ int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_erro
          * stored, it would later be read as another WWID.
          */
         if (!wwid_is_valid(ret) || (convert(ret, again, &ignored) == 0 && !str_eq(ret, again)))
-                return error_set_param(err, -EINVAL, "wwid", "invalid WWID '%.200s'", text);
+                return error_set_param(err, -EINVAL, "wwid", MSG(INVALID_WWID, "invalid WWID '%.200s'"), text);
         return 0;
 }
 

@@ -42,6 +42,7 @@ COMMANDS = {  # parts that are no file
     "random/lab-shapes": "tests/random/run --shapes --lab",
     "random/year": "tests/random/run --year 13",
     "table": "tests/run --verify",
+    "translations": "make check-translations",
     "unit-optimized": "make check-unit",
 }
 

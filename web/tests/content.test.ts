@@ -1,9 +1,7 @@
 // Disks, backups, settings and alarms, by keyboard. The scene is in tests/web/test_content.py.
 import type { Page } from 'playwright-core';
 import type { StorageType, Volume } from '../src/api/types';
-import { reasonTexts } from '../src/i18n/reason-texts';
 import { labels } from '../src/views/add/texts';
-import { codedPhrases } from '../tools/translations';
 import { act } from './forms';
 import { checkThemes, checkView, control, expect, logIn, test } from './harness';
 import { choose, press, type } from './keyboard';
@@ -25,20 +23,7 @@ test('the first login takes one command', async ({ visitor: page }) => {
   await focused(field(page, 'Path'));
 });
 
-test('each reason is translated, and each property has a label', async () => {
-  const built = new Set(codedPhrases().map(([english]) => english));
-  const values = (text = '') => new Set(text.match(/\{\w+\}/g));
-  for (const { code, text } of await control<{ code: string; text: string }[]>('api', 'GET', '/messages')) {
-    expect.soft(built.has(text), code).toBe(true);
-    expect
-      .soft(
-        reasonTexts[code]
-          ?.slice(0, 3)
-          .map((other) => [...values(other)].filter((name) => !values(text).has(name))),
-        code,
-      )
-      .toEqual([[], [], []]);
-  }
+test('each property has a label', async () => {
   const { types } = await control<{ types: StorageType[] }>('api', 'GET', '/schema');
   const names = types
     .filter(({ plugin, type }) => plugin && type !== 'example')

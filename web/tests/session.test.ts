@@ -1,5 +1,4 @@
 // Logins, rights and the connection. The scene is in tests/web/test_one_node.py.
-import { reasonTexts } from '../src/i18n/reason-texts';
 import { setting } from './control';
 import { checkAccessibility, checkView, control, expect, logIn, submitLogin, test } from './harness';
 import { button, field, focused, gone, link, reach, row, see } from './locate';
@@ -208,14 +207,4 @@ test('the chosen language stays, and covers the sentences of the daemon', async 
   await field(page, 'ID').fill('other');
   await field(page, 'Pfad').fill('/srv/a;b');
   await see(page, 'sind im Pfad nicht erlaubt');
-});
-
-test('translated reasons have the same values as the sentences of the daemon', async () => {
-  const messages = await control<{ code: string; text: string }[]>('api', 'GET', '/messages');
-  const names = (text = '{unknown_code}') => new Set(text.match(/\{\w+\}/g));
-  for (const [code, translations] of Object.entries(reasonTexts)) {
-    // The name of a plugin's call is an inner term, which no language shows.
-    const english = messages.find((message) => message.code === code)?.text.replace(" to '{call}' for", '');
-    for (const text of translations) expect.soft(names(text), code).toEqual(names(english));
-  }
 });

@@ -59,7 +59,8 @@ static int each_lun(Walk *w, int (*fn)(Walk *w, Reservation *lun, STORAGED_ERR),
                         r = fn(w, &lun, err);
         }
         if (r >= 0 && w->vg->n_missing > 0)
-                return error_set(err, -ENODEV, "a LUN of the volume group is missing; see `pvesm lun list`");
+                return error_set(err, -ENODEV,
+                                 MSG(LUN_VG_MISSING, "a LUN of the volume group is missing; see `pvesm lun list`"));
         return r;
 }
 
@@ -71,7 +72,8 @@ static int run(const struct storaged_host *host, const char *const *argv, STORAG
 
         free(result.out);
         if (r >= 0 && result.status != 0)
-                return error_set(err, -EIO, "%s failed with status %d: %s", argv[0], result.status, result.last_error);
+                return error_set(err, -EIO, MSG(FAILED_STATUS, "%s failed with status %d: %s"), argv[0], result.status,
+                                 result.last_error);
         return r;
 }
 
@@ -96,13 +98,16 @@ static void tell_multipathd(const Walk *w, const Reservation *lun)
 static int check_not_foreign(const Walk *w, const Reservation *lun, STORAGED_ERR)
 {
         if (lun->type != 0 && lun->type != RESERVATION_TYPE)
-                return error_set(err, -EBUSY, "other software has reserved %s (type %u); fence with that", w->device,
-                                 lun->type);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(OTHER_SOFTWARE_HAS_RESERVED, "other software has reserved %s (type %u); fence with that"),
+                        w->device, lun->type);
         for (size_t i = 0; i < lun->n_keys; i++)
                 if (!reservation_is_lvm_key(lun->keys[i]))
                         return error_set(err, -EBUSY,
-                                         "other software has registered the key " KEY
-                                         " on %s; fence with that, or remove the key",
+                                         MSG(OTHER_SOFTWARE_REGISTERED_KEY,
+                                             "other software has registered the key " KEY
+                                             " on %s; fence with that, or remove the key"),
                                          lun->keys[i], w->device);
         return 0;
 }
@@ -114,7 +119,8 @@ static int register_key(Walk *w, Reservation *lun, STORAGED_ERR)
         if (!reservation_has_key(lun, w->key)) {
                 TRY(check_not_foreign(w, lun, err));
                 if (lun->type != 0 && !is_admitted)
-                        return error_set(err, -ESHUTDOWN, "%s is reserved, and this node's key is not on it",
+                        return error_set(err, -ESHUTDOWN,
+                                         MSG(RESERVED_NODE_KEY, "%s is reserved, and this node's key is not on it"),
                                          w->device);
         }
         TRY(fail(w, reservation_register(lun, w->key), "register this node's key on", err));
@@ -196,17 +202,21 @@ static int check_preconditions(Walk *w, Reservation *lun, STORAGED_ERR)
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
 
         if (strlist_split(&words, fencing_get(w->call, "needed-keys"), ",=") < 0 || words.n == 0)
-                return error_set_param(err, -EINVAL, "needed-keys", "the keys of the nodes that stay are missing");
+                return error_set_param(err, -EINVAL, "needed-keys",
+                                       MSG(KEYS_NODES_STAY_MISSING, "the keys of the nodes that stay are missing"));
         TRY(compare_paths(w, lun, err));
         TRY(check_not_foreign(w, lun, err));
         if (lun->lacks_type)
                 return error_set(err, -EPROTONOSUPPORT,
-                                 "%s lacks the reservation type 'write exclusive, all registrants'", w->device);
+                                 MSG(LACKS_RESERVATION_TYPE_WRITE,
+                                     "%s lacks the reservation type 'write exclusive, all registrants'"),
+                                 w->device);
         for (size_t i = 0; lun->type == 0 && i + 1 < words.n; i += 2)
                 if (!reservation_has_key(lun, strtoull(words.items[i + 1], NULL, 16)))
                         return error_set(err, -ENOKEY,
-                                         "a reservation would also lock out node '%s', which has no key on %s: "
-                                         "start that node, or fence it too",
+                                         MSG(RESERVATION_ALSO_LOCK_OUT_NODE_KEY,
+                                             "a reservation would also lock out node '%s', which has no key on %s: "
+                                             "start that node, or fence it too"),
                                          words.items[i], w->device);
         return 0;
 }
@@ -249,8 +259,10 @@ static int confirm(Walk *w, Reservation *lun, STORAGED_ERR)
         TRY(compare_paths(w, lun, err));
         stranger = find_foreign_key(w, lun);
         if (lun->type != RESERVATION_TYPE)
-                return error_set(err, -EBUSY, "%s is not reserved", w->device);
-        return stranger ? error_set(err, -EBUSY, "the key " KEY " is registered on %s", stranger, w->device) : 0;
+                return error_set(err, -EBUSY, MSG(NOT_RESERVED, "%s is not reserved"), w->device);
+        return stranger ? error_set(err, -EBUSY, MSG(KEY_REGISTERED, "the key " KEY " is registered on %s"), stranger,
+                                    w->device)
+                        : 0;
 }
 
 static int release(Walk *w, Reservation *lun, STORAGED_ERR)
@@ -273,9 +285,10 @@ static int try_write(Walk *w, Reservation *lun, STORAGED_ERR)
 static int act_check(Lvm *l, Walk *w, STORAGED_ERR)
 {
         TRY(each_lun(w, confirm, err));
-        return fencing_answer(w->call, true, w->protocol->method,
-                              "%zu of %zu LUNs of volume group %s reserved without its key", w->vg->n_pvs, w->vg->n_pvs,
-                              l->vg);
+        return fencing_answer(
+                w->call, true, w->protocol->method,
+                MSG(LUNS_VG_RESERVED_WITHOUT_KEY, "%zu of %zu LUNs of volume group %s reserved without its key"),
+                w->vg->n_pvs, w->vg->n_pvs, l->vg);
 }
 
 static int act_fence(Lvm *l, Walk *w, STORAGED_ERR)
@@ -288,14 +301,14 @@ static int act_fence(Lvm *l, Walk *w, STORAGED_ERR)
 static int act_probe(Walk *w, STORAGED_ERR)
 {
         TRY(each_lun(w, probe, err));
-        return fencing_answer(w->call, false, w->protocol->method, "nothing was changed");
+        return fencing_answer(w->call, false, w->protocol->method, MSG(NOTHING_CHANGED, "nothing was changed"));
 }
 
 static int act_try(Walk *w, STORAGED_ERR)
 {
         TRY(each_lun(w, try_write, err));
-        return fencing_answer(w->call, w->n_accepted == 0, w->protocol->trial, "%s on %u of %u paths",
-                              w->n_accepted ? "accepted" : "reservation conflict",
+        return fencing_answer(w->call, w->n_accepted == 0, w->protocol->trial, MSG(ON_OF_PATHS, "%s on %u of %u paths"),
+                              w->n_accepted ? "accepted" : MSG(RESERVATION_CONFLICT, "reservation conflict"),
                               w->n_accepted ? w->n_accepted : w->n_refused, w->n_accepted + w->n_refused);
 }
 
@@ -309,10 +322,13 @@ static int free_host_id(Lvm *l, const char *id, STORAGED_ERR)
         DmDevice d = { 0 };
 
         if (!*id)
-                return error_set(err, -ENOENT, "its sanlock host id is unknown");
+                return error_set(err, -ENOENT, MSG(SANLOCK_HOST_ID_UNKNOWN, "its sanlock host id is unknown"));
         TRY(dm_lookup(l->vg, LVMLOCK, &d, err));
         if (!d.exists)
-                return error_set(err, -ENOENT, "the locks of volume group %s are not started on this node", l->vg);
+                return error_set(
+                        err, -ENOENT,
+                        MSG(LOCKS_VG_NOT_STARTED_NODE, "the locks of volume group %s are not started on this node"),
+                        l->vg);
         (void) snprintf(space, sizeof(space), "lvm_%s:%lu:/dev/dm-%u:0", l->vg, strtoul(id, NULL, 10), d.minor);
         return run(l->host, (const char *[]) { "sanlock", "direct", "release_id", "-s", space, NULL }, err);
 }
@@ -346,8 +362,8 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         l->cmd.skips_locks = false;
         if (r == -ENOENT && str_eq(f->action, "fence-try"))
-                return fencing_answer(f, true, "search for the volume group", "no LUN of volume group %s is visible",
-                                      l->vg);
+                return fencing_answer(f, true, MSG(SEARCH_VG, "search for the volume group"),
+                                      MSG(NO_LUN_VG_VISIBLE, "no LUN of volume group %s is visible"), l->vg);
         if (r == -ENOENT && (str_eq(f->action, "fence-withdraw") || str_eq(f->action, "fence-register")))
                 /*
                  * Succeed, because this node sees no LUN of the group. If it does need a key, check_preconditions()
@@ -363,7 +379,9 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
         if (str_eq(f->action, "fence-unlock"))
                 return act_unlock(l, &w, err);
         if (!reservation_is_lvm_key(w.key))
-                return error_set(err, -EINVAL, "node '%s' has no reservation key: it is in no cluster", l->host->node);
+                return error_set(err, -EINVAL,
+                                 MSG(NODE_NO_RESERVATION_KEY, "node '%s' has no reservation key: it is in no cluster"),
+                                 l->host->node);
         if (str_eq(f->action, "fence-register"))
                 return each_lun(&w, register_key, err);
         if (str_eq(f->action, "fence-probe"))

@@ -18,6 +18,7 @@
 #include <libdevmapper.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "lvm/fencing/reservation-protocol.h"
 
@@ -449,19 +450,19 @@ const char *reservation_strerror(int r)
 {
         switch (r) {
         case -EBADE:
-                return "reservation conflict";
+                return MSG(RESERVATION_CONFLICT, "reservation conflict");
         case -EOPNOTSUPP:
-                return "the LUN does not support this reservation command";
+                return MSG(LUN_NOT_SUPPORT_RESERVATION, "the LUN does not support this reservation command");
         case -ENOLINK:
-                return "no path answers";
+                return MSG(NO_PATH_ANSWERS, "no path answers");
         case -EXDEV:
-                return "its paths don't share their reservations";
+                return MSG(PATHS_NOT_SHARE_RESERVATIONS, "its paths don't share their reservations");
         case -ENOSPC:
-                return "the array has no room for more reservation keys";
+                return MSG(ARRAY_NO_ROOM_MORE_RESERVATION, "the array has no room for more reservation keys");
         case -EBUSY:
-                return "the LUN is still reserved";
+                return MSG(LUN_STILL_RESERVED, "the LUN is still reserved");
         case -ENOTBLK:
-                return "it is not on a single SCSI LUN or NVMe namespace";
+                return MSG(NOT_SINGLE_SCSI_LUN_NVME_NAMESPACE, "it is not on a single SCSI LUN or NVMe namespace");
         default:
                 return strerror(-r);
         }

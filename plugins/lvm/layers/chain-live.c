@@ -152,8 +152,9 @@ int chain_reconcile_steps(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_
 
         if (!may_write && is_merge_unfinished)
                 return error_set(err, -EBUSY,
-                                 "volume %s:%s: the deletion of a snapshot was interrupted; activate it on a single "
-                                 "node to finish it",
+                                 "volume %s:%s: " MSG(DELETION_SNAPSHOT_INTERRUPTED,
+                                                      "the deletion of a snapshot was interrupted; activate it on a "
+                                                      "single node to finish it"),
                                  l->storage, vol->name);
         if (may_write && has_merged)
                 TRY(finish_merge(l, vol, &merged, err));
@@ -212,8 +213,11 @@ static int add_header(Lvm *l, STORAGED_VOL, const Links *all, LiveImage *image, 
         const bool is_bottom = !on[0] || str_eq(on, all->base);
         if (is_sound && (is_bottom || chain_is_snapshot_of(on, vol->name, image->on)))
                 return 0;
-        return error_set(err, -EIO, "volume %s:%s: nothing was changed, because its image \"%s\" is damaged: %s",
-                         l->storage, vol->name, image->name, all->why[0] ? all->why : "it is based on another volume");
+        return error_set(err, -EIO,
+                         "volume %s:%s: " MSG(NOTHING_CHANGED_BECAUSE_IMAGE,
+                                              "nothing was changed, because its image \"%s\" is damaged: %s"),
+                         l->storage, vol->name, image->name,
+                         all->why[0] ? all->why : MSG(BASED_ANOTHER_VOLUME, "it is based on another volume"));
 }
 
 /*
@@ -444,7 +448,9 @@ static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_cha
 static int begin(Lvm *l, STORAGED_VOL, struct storaged_error *err)
 {
         if (strcmp(vol->format, "qcow2") != 0)
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" is raw: on lvm only qcow2 volumes have a chain",
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(RAW_LVM_ONLY_QCOW2_VOLUMES_CHAIN,
+                                     "volume \"%s\" is raw: on lvm only qcow2 volumes have a chain"),
                                  vol->name);
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
@@ -491,8 +497,10 @@ int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, struct s
         TRY(open_files_read(&open, err));
         if (places_read_header(l, NULL, vol.name, &top) < 0 || !chain_is_snapshot_of(top.backing, vol.name, snap) ||
             find_holder(l, &open, top.backing, err) != HOLDER_WRITER)
-                return error_set(err, -EBUSY, "volume %s:%s: no guest writes to its newest snapshot", l->storage,
-                                 vol.name);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NO_GUEST_WRITES_NEWEST_SNAPSHOT, "volume %s:%s: no guest writes to its newest snapshot"),
+                        l->storage, vol.name);
         /*
          * Cut off the snapshot's spare space, which is only possible if we know up to which offset the paused guest has
          * written.
@@ -514,9 +522,11 @@ int chain_empty_merged(Lvm *l, const char *volume, const char *snap, struct stor
         TRY(links_need_sound(l, &vol, all, err));
         newest = links_of(all, all->on);
         if (!newest || !newest->is_deleting || !str_eq(newest->snap, snap))
-                return error_set(err, -EBUSY,
-                                 "volume %s:%s: nothing was emptied, because no merge into snapshot \"%s\" has begun",
-                                 l->storage, vol.name, snap);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NOTHING_EMPTIED_BECAUSE_NO_MERGE,
+                            "volume %s:%s: nothing was emptied, because no merge into snapshot \"%s\" has begun"),
+                        l->storage, vol.name, snap);
         return layer_empty(l, vol.name, err);
 }
 

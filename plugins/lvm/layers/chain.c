@@ -46,12 +46,16 @@ int lvm_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_M
         int k;
 
         if (stem_of(vol->name, &n) < 0)
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" is raw: on lvm only qcow2 volumes support snapshots",
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(RAW_LVM_ONLY_QCOW2_VOLUMES_SUPPORT,
+                                     "volume \"%s\" is raw: on lvm only qcow2 volumes support snapshots"),
                                  vol->name);
         k = snprintf(ret, LVM_NAME_MAX, "snap_%.*s_%s" SUFFIX, (int) n, vol->name, snap);
         if (k < 0 || (size_t) k >= LVM_NAME_MAX)
                 return error_set_param(err, -ENAMETOOLONG, "snapshot",
-                                       "the names of volume %s and snapshot %s together are too long", vol->name, snap);
+                                       MSG(NAMES_VOLUME_SNAPSHOT_TOGETHER_TOO,
+                                           "the names of volume %s and snapshot %s together are too long"),
+                                       vol->name, snap);
         return 0;
 }
 
@@ -123,7 +127,9 @@ int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, struct storaged
         if (r == 0)
                 r = lvm_find(l, vol->name, &lv, err);
         if (r == 0 && strcmp(vol->format, "qcow2") != 0)
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" is raw: on lvm only qcow2 volumes support snapshots",
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(RAW_LVM_ONLY_QCOW2_VOLUMES_SUPPORT,
+                                     "volume \"%s\" is raw: on lvm only qcow2 volumes support snapshots"),
                                  vol->name);
         if (r == 0)
                 r = owner_need_certain(l, vol->name, err);
@@ -156,7 +162,8 @@ static int prepare_overlay(Lvm *l, STORAGED_VOL, const char *name, const char *b
         if (r == 0 && !is_live)
                 r = layer_copy_bitmaps(l, vol->name, name, err);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "deactivate a volume", err, "lvchange -y -an %s/%s", l->vg, name);
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_VOLUME, "deactivate a volume"), err,
+                            "lvchange -y -an %s/%s", l->vg, name);
         if (r == 0)
                 r = unfinished_end(l, name, err);
         if (r < 0)
@@ -203,8 +210,9 @@ static int clear_way(Lvm *l, STORAGED_VOL, const char *fresh, struct storaged_er
         if (judge_overlay(l, fresh, vol->name) == OVERLAY_UNUSED)
                 return lvm_remove(l, fresh, err);
         return error_set(err, -EEXIST,
-                         "volume %s:%s: taking a snapshot temporarily needs the name %s/%s, but a volume of that name "
-                         "exists that storaged did not create; rename it",
+                         "volume %s:%s: " MSG(TAKING_SNAPSHOT_TEMPORARILY_NEEDS,
+                                              "taking a snapshot temporarily needs the name %s/%s, but a volume of "
+                                              "that name exists that storaged did not create; rename it"),
                          l->storage, vol->name, l->vg, fresh);
 }
 
@@ -218,11 +226,13 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, bool i
         if (r < 0)
                 return r;
         if (vg_find(&l->state, lv))
-                return error_set_param(err, -EEXIST, "snapshot", "volume %s:%s already has a snapshot \"%s\"",
+                return error_set_param(err, -EEXIST, "snapshot",
+                                       MSG(VOLID_ALREADY_HAS_SNAPSHOT, "volume %s:%s already has a snapshot \"%s\""),
                                        l->storage, vol->name, snap);
         if (all->n >= CHAIN_NEW_MAX)
-                return error_set(err, -EMLINK, "volume %s:%s has %zu snapshots; delete some first", l->storage,
-                                 vol->name, all->n);
+                return error_set(err, -EMLINK,
+                                 MSG(VOLUME_HAS_SNAPSHOTS, "volume %s:%s has %zu snapshots; delete some first"),
+                                 l->storage, vol->name, all->n);
         if (all->has_inner && layer_is_thin(l, vol->name))
                 return links_refuse_inner(l, vol->name, err);
         (void) snprintf(fresh, sizeof(fresh), NEW_PREFIX "%.100s", vol->name);
@@ -236,16 +246,18 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, bool i
         if (r < 0)
                 return r;
         (void) clock_gettime(CLOCK_REALTIME, &now);
-        r = lvm_cmd(&l->cmd, "tag a snapshot", err,
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_TAG_SNAPSHOT, "tag a snapshot"), err,
                     "lvchange -y --addtag " LVM_CHAIN_TAG "%s --addtag " SNAPSHOT_TAG "%lld %s %s/%s", vol->name,
                     (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000,
                     layer_is_thin(l, vol->name) ? "--addtag " LOOSE_TAG : "", l->vg, vol->name);
         if (r == 0)
-                r = lvm_rename_lv(l, "rename the volume to its snapshot", vol->name, lv, err);
+                r = lvm_rename_lv(l, ACTION_MSG(TO_RENAME_VOLUME_SNAPSHOT, "rename the volume to its snapshot"),
+                                  vol->name, lv, err);
         if (r == 0)
                 r = lvm_fault(l, "snapshot.renamed", err);
         if (r == 0)
-                r = lvm_rename_lv(l, "rename the new overlay to the volume", fresh, vol->name, err);
+                r = lvm_rename_lv(l, ACTION_MSG(TO_RENAME_NEW_OVERLAY_VOLUME, "rename the new overlay to the volume"),
+                                  fresh, vol->name, err);
         vg_forget(&l->state);
         /* Another node that has just activated the storage may have done it. */
         if (r == -ENOENT && vg_refresh(&l->state, &l->cmd, l->vg, NULL) == 0 && vg_find(&l->state, vol->name) &&
@@ -318,13 +330,15 @@ static int need_newest(const Lvm *l, STORAGED_VOL, const Links *all, const Link 
 
         if (links_users(all, k->lv, vol->name, &user) == 0)
                 return error_set_param(err, -EBUSY, "snapshot",
-                                       "volume %s:%s is no longer based on snapshot \"%s\", whose deletion was "
-                                       "interrupted; delete it again",
+                                       MSG(NO_LONGER_BASED_SNAPSHOT_DELETION,
+                                           "volume %s:%s is no longer based on snapshot \"%s\", "
+                                           "whose deletion was interrupted; delete it again"),
                                        l->storage, vol->name, k->snap);
         if (k != newest)
                 return error_set_param(err, -EBUSY, "snapshot",
-                                       "volume %s:%s has the snapshot \"%s\", which is newer than \"%s\"; delete newer "
-                                       "snapshots first",
+                                       MSG(VOLUME_HAS_SNAPSHOT_NEWER,
+                                           "volume %s:%s has the snapshot \"%s\", which is newer than "
+                                           "\"%s\"; delete newer snapshots first"),
                                        l->storage, vol->name, newest ? newest->snap : user, k->snap);
         return 0;
 }
@@ -335,7 +349,7 @@ static int begin_rollback(Lvm *l, STORAGED_VOL, const char *snap, Links **all, c
 {
         int r = chain_begin(l, vol, false, all, err);
 
-        r = r ?: lvm_cmd_check_change(&l->cmd, "roll a volume back", err);
+        r = r ?: lvm_cmd_check_change(&l->cmd, ACTION_MSG(TO_ROLL_VOLUME_BACK, "roll a volume back"), err);
         r = r ?: links_find(l, vol, *all, snap, ret, err);
         r = r ?: links_need_own(l, vol, *all, *ret, err);
         r = r ?: links_need_content(l, vol, *ret, err);
@@ -432,7 +446,7 @@ static int repair_one(Lvm *l, const char *name, bool is_rollback, struct storage
         if (!is_rollback && judge_overlay(l, name, volume) != OVERLAY_READY)
                 return 0;
         if (!is_rollback) {
-                r = lvm_rename_lv(l, "finish a snapshot", name, volume, err);
+                r = lvm_rename_lv(l, ACTION_MSG(TO_FINISH_SNAPSHOT, "finish a snapshot"), name, volume, err);
                 vg_forget(&l->state);
                 return r;
         }
@@ -483,7 +497,8 @@ static int settle_overlay(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_
         if (is_rollback && !may_write)
                 return error_set(
                         err, -EBUSY,
-                        "volume %s:%s: its rollback was interrupted; activate it on a single node to finish it",
+                        "volume %s:%s: " MSG(ROLLBACK_INTERRUPTED_ACTIVATE,
+                                             "its rollback was interrupted; activate it on a single node to finish it"),
                         l->storage, vol->name);
         /* The holder of the storage's lock may be doing the same in chain_repair(). */
         r = lvm_cmd_check_lock(&l->cmd, err) ?: repair_one(l, name, is_rollback, err);
@@ -492,8 +507,9 @@ static int settle_overlay(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_
         lv = vg_find(&l->state, vol->name);
         if (r == 0 && lv && vg_has_tag(lv->tags, ROLLBACK_TAG))
                 r = error_set(err, -EIO,
-                              "volume %s:%s: its rollback was interrupted and can't be finished; see the log of "
-                              "storaged for the reason",
+                              "volume %s:%s: " MSG(ROLLBACK_INTERRUPTED,
+                                                   "its rollback was interrupted and can't be "
+                                                   "finished; see the log of storaged for the reason"),
                               l->storage, vol->name);
         return r;
 }

@@ -50,15 +50,18 @@ static int make_link(const Linking *k, const char *lv, char **ret)
         TRY(dm_lookup(l->vg, lv, &d, k->err));
         if (!d.exists || !dm_is_of_vg(&d, l->state.uuid, &uuid) ||
             vg_find_uuid(&l->state, uuid) != vg_find(&l->state, lv))
-                return error_set(k->err, -EBUSY, "%s/%s is not active on node %s: activate its volume", l->vg, lv,
+                return error_set(k->err, -EBUSY,
+                                 MSG(NOT_ACTIVE_NODE, "%s/%s is not active on node %s: activate its volume"), l->vg, lv,
                                  l->host->node);
         (void) snprintf(target, sizeof(target), "/dev/disk/by-id/dm-uuid-%s", d.uuid);
         if (stat(target, &st) < 0 || st.st_rdev != makedev(d.major, d.minor))
-                return error_set(k->err, -ENOENT, "%s/%s has no link %s: check udev's rules for device-mapper", l->vg,
+                return error_set(k->err, -ENOENT,
+                                 MSG(HAS_NO_LINK, "%s/%s has no link %s: check udev's rules for device-mapper"), l->vg,
                                  lv, target);
         *ret = xasprintf(LAYER_LINKS "/%s@%s@%s", l->vg, k->vol.name, uuid);
         if (symlink(target, *ret) < 0 && errno != EEXIST)
-                return error_set(k->err, -errno, "can't create the link %s: %s", *ret, strerror(errno));
+                return error_set(k->err, -errno, MSG(CANNOT_CREATE_LINK, "can't create the link %s: %s"), *ret,
+                                 strerror(errno));
         return 0;
 }
 
@@ -96,7 +99,7 @@ int layer_links_make(Lvm *l, const char *volume, json_object **ret, struct stora
         make_directory(LAYER_LINKS);
         r = lvm_list_chain(l, &k.vol, add_layer, &k, err);
         if (r < 0)
-                return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+                return r == -ENOMEM ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
         JSON_SET(answer, J_BOOL01("thin", layer_is_thin(l, k.vol.name)));
         sweep(l);
         *ret = TAKE(answer);

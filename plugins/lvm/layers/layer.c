@@ -74,13 +74,15 @@ int layer_change(Lvm *l, const char *name, struct storaged_error *err, const cha
         va_start(ap, fmt);
         (void) vsnprintf(options, sizeof(options), fmt, ap);
         va_end(ap);
-        return after_change(l, lvm_cmd(&l->cmd, "tag a volume", err, "lvchange -y %s %s/%s", options, l->vg, name),
+        return after_change(l,
+                            lvm_cmd(&l->cmd, ACTION_MSG(TO_TAG_VOLUME, "tag a volume"), err, "lvchange -y %s %s/%s",
+                                    options, l->vg, name),
                             err);
 }
 
 int layer_rename(Lvm *l, const char *from, const char *to, struct storaged_error *err)
 {
-        return after_change(l, lvm_rename_lv(l, "rename a volume", from, to, err), err);
+        return after_change(l, lvm_rename_lv(l, ACTION_MSG(TO_RENAME_VOLUME, "rename a volume"), from, to, err), err);
 }
 
 int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
@@ -150,11 +152,12 @@ static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storage
                 is_ready = dprintf(commands, "discard -q %" PRIu64 " %" PRIu64 "\n", at,
                                    MIN(bytes - at, SHARE_TABLE_BYTES)) > 0;
         if (!is_ready || dprintf(commands, "flush\n") < 0 || lseek(commands, 0, SEEK_SET) < 0)
-                return error_set(err, -errno, "cannot write the tables of %s: %s", path, strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_WRITE_TABLES, "cannot write the tables of %s: %s"), path,
+                                 strerror(errno));
         r = l->host->proc_run(l->host->handle, &proc, &result, err);
         free(result.out);
         if (r >= 0 && (result.status != 0 || fsync(device) < 0))
-                return error_set(err, -EIO, "cannot write the tables of %s: %s", path,
+                return error_set(err, -EIO, MSG(CANNOT_WRITE_TABLES, "cannot write the tables of %s: %s"), path,
                                  result.last_error[0] ? result.last_error : strerror(EIO));
         return r;
 }
@@ -217,7 +220,9 @@ int layer_empty(Lvm *l, const char *name, struct storaged_error *err)
                 r = write_zeroes(fd, AUTOCLEAR_OFFSET, sizeof(uint64_t));
         if (r == 0)
                 r = write_zeroes(fd, image.l1_offset, (size_t) image.l1_bytes);
-        return r < 0 ? error_set(err, r, "cannot empty the qcow2 image in %s: %s", path, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_EMPTY_QCOW2_IMAGE, "cannot empty the qcow2 image in %s: %s"), path,
+                                 strerror(-r))
+                     : 0;
 }
 
 int layer_set_backing(Lvm *l, const char *name, const char *backing, struct storaged_error *err)

@@ -69,13 +69,16 @@ static bool read_on(Lvm *l, const Places *places, const char *lv, Links *all, ch
 
         *(links_of(all, lv) ? &all->has_old_bitmaps : &all->has_bitmaps) |= r == 0 && info.has_bitmaps;
         if (r == -EBADMSG)
-                complain(all, "%s/%s has no valid qcow2 image", l->vg, lv);
+                complain(all, MSG(NO_VALID_QCOW2_IMAGE, "%s/%s has no valid qcow2 image"), l->vg, lv);
         else if (r < 0)
-                complain(all, "can't read the image on %s/%s: %s", l->vg, lv, why.text[0] ? why.text : strerror(-r));
+                complain(all, MSG(CANNOT_READ_IMAGE, "can't read the image on %s/%s: %s"), l->vg, lv,
+                         why.text[0] ? why.text : strerror(-r));
         else if (info.has_data_file || !name_of(l, info.backing, ret))
-                complain(all,
-                         "the backing file of the image on %s/%s is \"%.200s\", which isn't a volume of this group",
-                         l->vg, lv, info.has_data_file ? "a data file" : info.backing);
+                complain(
+                        all,
+                        MSG(BACKING_FILE_IMAGE,
+                            "the backing file of the image on %s/%s is \"%.200s\", which isn't a volume of this group"),
+                        l->vg, lv, info.has_data_file ? MSG(DATA_FILE, "a data file") : info.backing);
         else {
                 *ret_bytes = info.bytes;
                 *ret_has_inner = info.n_snapshots > 0;
@@ -149,8 +152,10 @@ void links_sort(Links *all)
                 while (i < at && strcmp(all->links[i].lv, on) != 0)
                         i++;
                 if (i == at) {
-                        complain(all, "%s, the backing file of an image in its chain, %s", on,
-                                 links_of(all, on) ? "is based on that image itself" : "is missing");
+                        complain(all,
+                                 MSG(BACKING_FILE_IMAGE_CHAIN, "%s, the backing file of an image in its chain, %s"), on,
+                                 links_of(all, on) ? MSG(BASED_IMAGE_ITSELF, "is based on that image itself")
+                                                   : MSG(IS_MISSING, "is missing"));
                         return;
                 }
                 k = all->links[i];
@@ -173,7 +178,9 @@ static void stand_on_newest(Links *all)
                 if (links_users(all, all->links[i].lv, "", &user) > 0)
                         continue;
                 if (all->on[0])
-                        complain(all, "its rollback was interrupted, and it is unclear whether it was to %s or %s",
+                        complain(all,
+                                 MSG(ROLLBACK_INTERRUPTED_UNCLEAR,
+                                     "its rollback was interrupted, and it is unclear whether it was to %s or %s"),
                                  all->on, all->links[i].lv);
                 (void) snprintf(all->on, sizeof(all->on), "%s", all->links[i].lv);
         }
@@ -217,8 +224,8 @@ int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
         int r = lvm_each_snapshot(l, vol, add_link, all);
 
         if (r < 0)
-                return error_set(err, r, "volume %s:%s: cannot read its snapshots: %s", l->storage, vol->name,
-                                 strerror(-r));
+                return error_set(err, r, "volume %s:%s: " MSG(CANNOT_READ_SNAPSHOTS, "cannot read its snapshots: %s"),
+                                 l->storage, vol->name, strerror(-r));
         /* The header is read even without snapshots, because it may name other files, which QEMU would open. */
         if (strcmp(vol->format, "qcow2") == 0)
                 TRY(read_headers(l, vol, all, err));
@@ -229,8 +236,9 @@ int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
 int links_refuse_inner(const Lvm *l, const char *lv, struct storaged_error *err)
 {
         return error_set(err, -EBUSY,
-                         "volume %s:%s has internal snapshots: delete them with `virsh snapshot-delete`, or stop its "
-                         "guest and use `qemu-img snapshot -d`",
+                         MSG(VOLUME_HAS_INTERNAL_SNAPSHOTS,
+                             "volume %s:%s has internal snapshots: delete them with `virsh snapshot-delete`, or stop "
+                             "its guest and use `qemu-img snapshot -d`"),
                          l->storage, lv);
 }
 
@@ -238,7 +246,9 @@ int links_need_sound(const Lvm *l, STORAGED_VOL, const Links *all, struct storag
 {
         if (!all->why[0])
                 return 0;
-        return error_set(err, -EIO, "volume %s:%s: nothing was changed, because its chain of snapshots is damaged: %s",
+        return error_set(err, -EIO,
+                         "volume %s:%s: " MSG(NOTHING_CHANGED_BECAUSE_CHAIN,
+                                              "nothing was changed, because its chain of snapshots is damaged: %s"),
                          l->storage, vol->name, all->why);
 }
 
@@ -250,8 +260,9 @@ int links_need_own(const Lvm *l, STORAGED_VOL, const Links *all, const Link *fro
                 if (!k->on[0] || str_eq(k->on, all->base))
                         return 0;
         return error_set(err, -EIO,
-                         "volume %s:%s: snapshot \"%s\" needs an image that is damaged, missing or "
-                         "not part of this volume; see `qemu-img info /dev/%s/%s`",
+                         "volume %s:%s: " MSG(SNAPSHOT_NEEDS_IMAGE_DAMAGED,
+                                              "snapshot \"%s\" needs an image that is damaged, missing or not part of "
+                                              "this volume; see `qemu-img info /dev/%s/%s`"),
                          l->storage, vol->name, from->snap, l->vg, from->lv);
 }
 
@@ -261,7 +272,9 @@ int links_need_content(const Lvm *l, STORAGED_VOL, const Link *k, struct storage
                 return 0;
         return error_set_param(
                 err, -EBUSY, "snapshot",
-                "volume %s:%s: the deletion of snapshot \"%s\" has begun, so it has lost its content; delete it again",
+                "volume %s:%s: " MSG(
+                        DELETION_SNAPSHOT_HAS_BEGUN,
+                        "the deletion of snapshot \"%s\" has begun, so it has lost its content; delete it again"),
                 l->storage, vol->name, k->snap);
 }
 
@@ -273,6 +286,7 @@ int links_find(const Lvm *l, STORAGED_VOL, const Links *all, const char *snap, c
                         *ret = &all->links[i];
                         return 0;
                 }
-        return error_set_param(err, -ENOENT, "snapshot", "volume %s:%s has no snapshot \"%s\"", l->storage, vol->name,
+        return error_set_param(err, -ENOENT, "snapshot",
+                               MSG(VOLID_HAS_NO_SNAPSHOT, "volume %s:%s has no snapshot \"%s\""), l->storage, vol->name,
                                snap);
 }

@@ -37,7 +37,8 @@ static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_er
         report = result.out && result.status == 0 ? json_tokener_parse(result.out) : NULL;
         free(result.out);
         if (!json_get(report, "required"))
-                return error_set(err, -EIO, "cannot measure the image in %s/%s: %s", l->vg, k->lv, result.last_error);
+                return error_set(err, -EIO, MSG(CANNOT_MEASURE_IMAGE, "cannot measure the image in %s/%s: %s"), l->vg,
+                                 k->lv, result.last_error);
         bytes = json_get_uint(report, "required", 0) + json_get_uint(report, "bitmaps", 0);
         /*
          * Add space for all L2 tables, because the copy gets them preallocated even if the original layer lacks them.
@@ -135,9 +136,11 @@ int lvm_reclaim(void *self, STORAGED_VOL, uint64_t *ret_bytes, struct storaged_e
 
         r = chain_begin(l, vol, false, &all, err);
         if (r == -EOPNOTSUPP || (r == 0 && !layer_is_thin(l, vol->name)))
-                return error_set_param(err, -EOPNOTSUPP, "volume",
-                                       "volume %s:%s is not thin, so it has no space to return; a move converts it",
-                                       l->storage, vol->name);
+                return error_set_param(
+                        err, -EOPNOTSUPP, "volume",
+                        MSG(VOLUME_NOT_THIN,
+                            "volume %s:%s is not thin, so it has no space to return; a move converts it"),
+                        l->storage, vol->name);
         if (r < 0)
                 return r;
         TRY(chain_hold(l, vol->name, all, &hold, err));

@@ -132,10 +132,12 @@ int replace_reconcile(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_erro
              has_gap = has_replacement && !vg_find(&l->state, h.name);
 
         if (!may_write && has_gap)
-                return error_set(err, -EBUSY,
-                                 "volume %s:%s: a change of its layers was interrupted; activate it on a single node "
-                                 "to finish it",
-                                 l->storage, vol->name);
+                return error_set(
+                        err, -EBUSY,
+                        "volume %s:%s: " MSG(
+                                CHANGE_LAYERS_INTERRUPTED,
+                                "a change of its layers was interrupted; activate it on a single node to finish it"),
+                        l->storage, vol->name);
         /* While a LUN is missing, postpone mere cleanup, but still do a repair that the guest needs. */
         if (!may_write || (l->cmd.lacks_device && !has_gap))
                 return 0;
@@ -143,8 +145,9 @@ int replace_reconcile(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_erro
         replace_name_copy(vol, copy);
         if (has_gap && !vg_find(&l->state, old))
                 return error_set(err, -EIO,
-                                 "volume %s:%s: its layer %s is missing, and %s may be an outdated copy of it; if you "
-                                 "want that copy, rename it with lvrename",
+                                 "volume %s:%s: " MSG(LAYER_MISSING_MAY_OUTDATED_COPY,
+                                                      "its layer %s is missing, and %s may be an outdated copy of it; "
+                                                      "if you want that copy, rename it with lvrename"),
                                  l->storage, vol->name, h.name, h.lv);
         if (has_gap || (has_replacement && str_eq(h.lv, h.name)))
                 TRY(take_name(l, h.lv, h.name, err));

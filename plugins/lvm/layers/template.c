@@ -36,8 +36,10 @@ int template_refuse(const Lvm *l, STORAGED_VOL, struct storaged_error *err)
 {
         if (!vol->is_base)
                 return 0;
-        return error_set_param(err, -EPERM, "volume", "volume %s:%s is a template and can't be changed; clone it",
-                               l->storage, vol->name);
+        return error_set_param(
+                err, -EPERM, "volume",
+                MSG(VOLUME_TEMPLATE_CANNOT_CHANGED_CLONE, "volume %s:%s is a template and can't be changed; clone it"),
+                l->storage, vol->name);
 }
 
 /*
@@ -91,7 +93,9 @@ int template_unseal(Lvm *l, const char *base, struct storaged_error *err)
         int r;
 
         if (clone)
-                return error_set(err, -EBUSY, "template %s:%s has linked clones, such as %s; free or move them first",
+                return error_set(err, -EBUSY,
+                                 MSG(TEMPLATE_LINKED_CLONES,
+                                     "template %s:%s has linked clones, such as %s; free or move them first"),
                                  l->storage, base, clone);
         r = lvm_deactivate(l, base, err);
         return r < 0 || !layer_has_tag(l, base, SEALED_TAG) ? r
@@ -106,15 +110,19 @@ static int check_source(Lvm *l, STORAGED_VOL, const char *base, struct storaged_
         if (r != 0)
                 return r;
         if (all->n > 0)
-                return error_set(err, -EBUSY, "volume %s:%s has snapshots, such as \"%s\"; delete them first",
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_HAS_SNAPSHOTS_FIRST,
+                                     "volume %s:%s has snapshots, such as \"%s\"; delete them first"),
                                  l->storage, vol->name, all->links[0].snap);
         if (all->base[0])
                 return error_set(err, -EBUSY,
-                                 "volume %s:%s is a linked clone of %s; make the template from a copy of it",
+                                 MSG(VOLUME_LINKED_CLONE_MAKE,
+                                     "volume %s:%s is a linked clone of %s; make the template from a copy of it"),
                                  l->storage, vol->name, all->base);
         if (vg_find(&l->state, base))
-                return error_set(err, -EEXIST, "template %s:%s already exists; rename the volume first", l->storage,
-                                 base);
+                return error_set(err, -EEXIST,
+                                 MSG(TEMPLATE_ALREADY_EXISTS, "template %s:%s already exists; rename the volume first"),
+                                 l->storage, base);
         return 0;
 }
 
@@ -187,7 +195,8 @@ int lvm_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, char re
         if (!vol->is_base || snap)
                 return error_set_param(
                         err, -EOPNOTSUPP, snap ? "snapshot" : "volume",
-                        "volume %s:%s: on lvm only a template can be cloned; make one with `pvesm template`",
+                        "volume %s:%s: " MSG(LVM_ONLY_TEMPLATE_CAN_CLONED,
+                                             "on lvm only a template can be cloned; make one with `pvesm template`"),
                         l->storage, vol->name);
         TRY(links_read(l, vol, &all, err));
         TRY(links_need_sound(l, vol, all, err));

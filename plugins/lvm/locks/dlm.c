@@ -17,6 +17,7 @@
 
 #include <libdlmcontrol.h>
 
+#include "base/message.h"
 #include "base/str.h"
 
 #define DLM_LOCKSPACE_PREFIX "/sys/kernel/dlm/lvm_"
@@ -25,16 +26,19 @@
 static void explain(const struct dlmc_change *c, char *ret, size_t size)
 {
         if (c->wait_messages)
-                (void) snprintf(ret, size, "waits for messages from %d of its %d members", c->wait_condition,
-                                c->member_count);
+                (void) snprintf(ret, size, MSG(WAITS_MESSAGES_MEMBERS, "waits for messages from %d of its %d members"),
+                                c->wait_condition, c->member_count);
         else if (c->wait_condition == DLMC_LS_WAIT_QUORUM)
-                (void) snprintf(ret, size, "waits for Corosync's quorum");
+                (void) snprintf(ret, size, MSG(WAITS_COROSYNC_QUORUM, "waits for Corosync's quorum"));
         else if (c->wait_condition == DLMC_LS_WAIT_FENCING)
-                (void) snprintf(ret, size, "waits until the nodes that left it have been fenced");
+                (void) snprintf(
+                        ret, size,
+                        MSG(WAITS_UNTIL_NODES_LEFT_FENCED, "waits until the nodes that left it have been fenced"));
         else if (c->wait_condition == DLMC_LS_WAIT_RINGID)
-                (void) snprintf(ret, size, "waits for a stable membership of Corosync");
+                (void) snprintf(ret, size,
+                                MSG(WAITS_STABLE_MEMBERSHIP_COROSYNC, "waits for a stable membership of Corosync"));
         else
-                (void) snprintf(ret, size, "is changing its members");
+                (void) snprintf(ret, size, MSG(CHANGING_MEMBERS, "is changing its members"));
 }
 
 bool dlm_each_stopped(dlm_fn fn, void *userdata)
@@ -65,7 +69,7 @@ int dlm_check_lockspaces(const char *groups, struct storaged_error *err)
         int n = 0;
 
         if (strlist_split(&fenced, groups, ",") < 0 || strlist_adds(&fenced, "global") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (dlmc_lockspaces(&n, &all) < 0) /* then it does not get the word either */
                 return 0;
         for (int i = 0; i < n; i++) {
@@ -73,7 +77,8 @@ int dlm_check_lockspaces(const char *groups, struct storaged_error *err)
 
                 if (!vg || !strlist_has(&fenced, vg))
                         return error_set(err, -EBUSY,
-                                         "DLM also has the lockspace %s, from which the node is not fenced",
+                                         MSG(DLM_ALSO_LOCKSPACE_NODE_NOT_FENCED,
+                                             "DLM also has the lockspace %s, from which the node is not fenced"),
                                          all[i].name);
         }
         return 0;
@@ -95,5 +100,7 @@ int dlm_report_fenced(const char *node_id, struct storaged_error *err)
         char id[16];
 
         (void) snprintf(id, sizeof(id), "%s", node_id);
-        return dlmc_fence_ack(id) < 0 ? error_set(err, -EHOSTDOWN, "dlm_controld does not answer") : 0;
+        return dlmc_fence_ack(id) < 0
+                       ? error_set(err, -EHOSTDOWN, MSG(DLM_CONTROLD_NOT_ANSWER, "dlm_controld does not answer"))
+                       : 0;
 }

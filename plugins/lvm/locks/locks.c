@@ -18,6 +18,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "common-lvm/lockd.h"
 #include "common-lvm/sanlock.h"
 #include "lvm/locks/cutoff.h"
@@ -40,8 +41,10 @@ static int need_daemon(const struct storaged_host *host, bool is_there, const ch
         if (is_there)
                 return 0;
         return error_set(err, -EHOSTDOWN,
-                         "node %s: %s is not running, but %s locks need it; start it there (systemctl enable --now "
-                         "%s), or use --locking none",
+                         "node %s: " PUBLIC_MSG(NO_LOCK_MANAGER,
+                                                "%s is not running, but %s locks need it; start it there (systemctl "
+                                                "enable --now %s), or use --locking none",
+                                                daemon, locking, text),
                          host->node, what, locking, what);
 }
 
@@ -178,8 +181,8 @@ static int keep_global(const struct storaged_host *host, LvmCmd *c, const char *
         if (*ret_has)
                 return 0;
         (void) lvm_cmd_limit(c, NULL, 0); /* it is on other devices */
-        r = lvm_cmd_report(c, "find another volume group with sanlock", &report, err,
-                           "vgs --reportformat json -o vg_name,vg_lock_type");
+        r = lvm_cmd_report(c, ACTION_MSG(TO_FIND_ANOTHER_VG_SANLOCK, "find another volume group with sanlock"), &report,
+                           err, "vgs --reportformat json -o vg_name,vg_lock_type");
         if (r < 0)
                 return r;
         rows = groups_in(report);
@@ -221,9 +224,10 @@ static int drop_leases(LvmCmd *c, const char *vg, struct storaged_error *err)
         for (int i = 1; (r = lockd_check_alone(vg, err)) == -EBUSY && i < LEAVE_TRIES; i++)
                 (void) poll(NULL, 0, LEAVE_PAUSE_MSEC);
         if (r >= 0)
-                r = lvm_cmd(c, "stop the locks of the volume group", err, "vgchange --lock-stop %s", vg);
+                r = lvm_cmd(c, ACTION_MSG(TO_STOP_LOCKS_VG, "stop the locks of the volume group"), err,
+                            "vgchange --lock-stop %s", vg);
         if (r >= 0)
-                r = lvm_cmd(c, "remove the locks of the volume group", err,
+                r = lvm_cmd(c, ACTION_MSG(TO_REMOVE_LOCKS_VG, "remove the locks of the volume group"), err,
                             "vgchange -y --locktype none --lockopt force %s", vg);
         return r;
 }
@@ -237,7 +241,7 @@ static int remove_without_leases(const struct storaged_host *host, LvmCmd *c, co
         if (r >= 0)
                 r = keep_global(host, c, vg, &has_global, err);
         c->is_unlocked = !has_global;
-        return r < 0 ? r : lvm_cmd(c, "remove the volume group", err, "vgremove -qq %s", vg);
+        return r < 0 ? r : lvm_cmd(c, ACTION_MSG(TO_REMOVE_VG, "remove the volume group"), err, "vgremove -qq %s", vg);
 }
 
 int locks_remove_vg(const struct storaged_host *host, LvmCmd *c, const char *vg, const char *lock_type,
@@ -251,7 +255,7 @@ int locks_remove_vg(const struct storaged_host *host, LvmCmd *c, const char *vg,
         for (int i = 0; r == -EBUSY && i < LEAVE_TRIES; i++) {
                 if (i > 0)
                         (void) poll(NULL, 0, LEAVE_PAUSE_MSEC);
-                r = lvm_cmd(c, "remove the volume group", err, "vgremove -qq %s", vg);
+                r = lvm_cmd(c, ACTION_MSG(TO_REMOVE_VG, "remove the volume group"), err, "vgremove -qq %s", vg);
                 if (r < 0 && !strstr(err->text, "not stopped on other hosts"))
                         break;
         }
@@ -270,7 +274,8 @@ static int leave_sanlock(const struct storaged_host *host, LvmCmd *c, const char
 
         if (r < 0)
                 return r;
-        r = lvm_cmd(c, "remove the locks of the volume group", err, "lvremove -y %s/" LVMLOCK, vg);
+        r = lvm_cmd(c, ACTION_MSG(TO_REMOVE_LOCKS_VG, "remove the locks of the volume group"), err,
+                    "lvremove -y %s/" LVMLOCK, vg);
         return keep_global(host, c, vg, &has_global, err) ?: r;
 }
 
@@ -280,8 +285,8 @@ int locks_convert_vg(const struct storaged_host *host, LvmCmd *c, const char *vg
         if (strcmp(from, "sanlock") == 0 && strcmp(to, "none") == 0)
                 return leave_sanlock(host, c, vg, err);
         /* There is no global lock before the first group with sanlock, which gets it. */
-        return lvm_cmd(c, "convert the volume group", err, "vgchange -y --locktype %s%s %s", to,
-                       strcmp(to, "sanlock") == 0 && !lockd_has_global() && is_only_with_locks(vg) ? " --lockopt skipgl"
-                                                                                                   : "",
-                       vg);
+        return lvm_cmd(
+                c, ACTION_MSG(TO_CONVERT_VG, "convert the volume group"), err, "vgchange -y --locktype %s%s %s", to,
+                strcmp(to, "sanlock") == 0 && !lockd_has_global() && is_only_with_locks(vg) ? " --lockopt skipgl" : "",
+                vg);
 }

@@ -16,8 +16,11 @@
 #include "lvm/locks/dlm.h"
 #include "lvm/locks/lvmlocal.h"
 
-#define ACTION "stop the guests that have them open and deactivate them; then activate them again"
-#define NO_LOCKD "run `systemctl start lvmlockd` (without systemd: see storaged-lvm(7))"
+#define ACTION                           \
+        MSG(STOP_GUESTS_OPEN_DEACTIVATE, \
+            "stop the guests that have them open and deactivate them; then activate them again")
+#define NO_LOCKD \
+        MSG(RUN_SYSTEMCTL_START_LVMLOCKD, "run `systemctl start lvmlockd` (without systemd: see storaged-lvm(7))")
 
 /* Looks for blocked lockspaces of a group: its own, and that of LVM's global lock. */
 typedef struct Stopped {
@@ -55,10 +58,14 @@ void lost_explain(Lvm *l, const char *why, char *ret, size_t size)
         Count c = count(l);
 
         if (c.n_lost > 0)
-                (void) snprintf(ret, size, "%zu of its volumes on this node were cut off, such as %s: %.400s", c.n_lost,
-                                c.first, why);
+                (void) snprintf(
+                        ret, size,
+                        MSG(VOLUMES_NODE_CUT_OFF, "%zu of its volumes on this node were cut off, such as %s: %.400s"),
+                        c.n_lost, c.first, why);
         else if (c.n_active > 0)
-                (void) snprintf(ret, size, "%zu of its volumes are active on this node, which can't reach them: %.400s",
+                (void) snprintf(ret, size,
+                                MSG(VOLUMES_ACTIVE_NODE,
+                                    "%zu of its volumes are active on this node, which can't reach them: %.400s"),
                                 c.n_active, why);
         else
                 (void) snprintf(ret, size, "%.500s", why);
@@ -87,9 +94,11 @@ static void note_stopped(void *userdata, const char *lockspace, const char *why)
         Stopped *s = userdata;
 
         if (strcmp(lockspace, s->own) == 0 || strcmp(lockspace, "lvm_global") == 0)
-                (void) snprintf(s->summary, sizeof(s->summary),
-                                "DLM lockspace %s %s: active volumes keep working, everything else hangs until then",
-                                lockspace, why);
+                (void) snprintf(
+                        s->summary, sizeof(s->summary),
+                        MSG(DLM_LOCKSPACE_ACTIVE_VOLUMES_KEEP,
+                            "DLM lockspace %s %s: active volumes keep working, everything else hangs until then"),
+                        lockspace, why);
 }
 
 /* ret->summary: why no lock can be taken at the moment, or "". */
@@ -107,13 +116,16 @@ void lost_tell(Lvm *l, char *ret, size_t size)
 
         *ret = '\0';
         if (c.n_lost > 0)
-                (void) snprintf(ret, size,
-                                "%zu volumes on this node were cut off when the storage was lost, such as %s; " ACTION,
-                                c.n_lost, c.first);
+                (void) snprintf(
+                        ret, size,
+                        MSG(VOLUMES_NODE_CUT_OFF_WHEN_STORAGE,
+                            "%zu volumes on this node were cut off when the storage was lost, such as %s; " ACTION),
+                        c.n_lost, c.first);
         else if (lacks_lockd(l))
                 (void) snprintf(ret, size,
-                                "lvmlockd is not running on this node: active volumes keep working and stay locked, "
-                                "but nothing can be changed (" NO_LOCKD ")");
+                                MSG(LVMLOCKD_NOT_RUNNING_NODE,
+                                    "lvmlockd is not running on this node: active volumes keep working and stay "
+                                    "locked, but nothing can be changed (" NO_LOCKD ")"));
 }
 
 int lost_find(Lvm *l, storaged_finding_fn fn, void *userdata)
@@ -126,8 +138,9 @@ int lost_find(Lvm *l, storaged_finding_fn fn, void *userdata)
 
         if (c.n_lost > 0) {
                 (void) snprintf(summary, sizeof(summary),
-                                "%zu of %zu volumes of volume group %s that are active on this node were cut off when "
-                                "the storage was lost, such as %s: their I/O fails",
+                                MSG(VOLUMES_VG_ACTIVE_NODE_CUT_OFF,
+                                    "%zu of %zu volumes of volume group %s that are active on this node were cut off "
+                                    "when the storage was lost, such as %s: their I/O fails"),
                                 c.n_lost, c.n_active, l->vg, c.first);
                 f.code = "VOLUMES_CUT_OFF";
                 f.action = ACTION;
@@ -135,8 +148,9 @@ int lost_find(Lvm *l, storaged_finding_fn fn, void *userdata)
         }
         if (r == 0 && lacks_lockd(l)) {
                 (void) snprintf(summary, sizeof(summary),
-                                "lvmlockd is not running on this node: the %zu active volumes of %s keep working, and "
-                                "no other node can activate them, but nothing can be changed",
+                                MSG(LVMLOCKD_NOT_RUNNING_NODE_ACTIVATE,
+                                    "lvmlockd is not running on this node: the %zu active volumes of %s keep working, "
+                                    "and no other node can activate them, but nothing can be changed"),
                                 c.n_active, l->vg);
                 f.code = "NO_LVMLOCKD";
                 f.action = NO_LOCKD;
@@ -152,12 +166,13 @@ int lost_find(Lvm *l, storaged_finding_fn fn, void *userdata)
         }
         if (r == 0 && is_unguarded(l)) {
                 (void) snprintf(summary, sizeof(summary),
-                                "if this node loses its leases on %s, the watchdog resets the node instead of cutting "
-                                "off only the volumes: lvmlockctl_kill_command is not set",
+                                MSG(IF_NODE_LOSES_LEASES_WATCHDOG,
+                                    "if this node loses its leases on %s, the watchdog resets the node instead of "
+                                    "cutting off only the volumes: lvmlockctl_kill_command is not set"),
                                 l->vg);
                 f.code = "LEASES_UNGUARDED";
                 f.severity = "warning";
-                f.action = "run `pvesm vg start` to set it on all nodes";
+                f.action = PUBLIC_MSG(DO_START_VG, "run `pvesm vg start` to set it on all nodes");
                 r = fn(userdata, &f);
         }
         return r;

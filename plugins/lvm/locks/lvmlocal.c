@@ -14,6 +14,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "common-lvm/dm.h"
 #include "base/str.h"
 #include "common/text.h"
@@ -32,10 +33,13 @@ static int parse(const char *path, const char *text, LvmLocal *ret, struct stora
         dm_be_silent();
         t = dm_config_from_string(text);
         if (!t)
-                return error_set(err, -EPROTO, "%s has a syntax error; `lvmconfig --validate` shows where", path);
+                return error_set(err, -EPROTO,
+                                 MSG(HAS_SYNTAX_ERROR, "%s has a syntax error; `lvmconfig --validate` shows where"),
+                                 path);
         id = dm_config_find_int64(t->root, HOST_ID, 0);
         if (id < 0 || id > 2000)
-                return error_set(err, -EPROTO, "%s: invalid host_id %lld: it must be from 1 to 2000", path,
+                return error_set(err, -EPROTO,
+                                 "%s: " MSG(INVALID_HOST_ID, "invalid host_id %lld: it must be from 1 to 2000"), path,
                                  (long long) id);
         ret->host_id = (unsigned) id;
         ret->has_kill = *dm_config_find_str_allow_empty(t->root, KILL, "") != '\0';
@@ -49,7 +53,7 @@ int lvmlocal_read(const char *path, LvmLocal *ret, struct storaged_error *err)
         int r = text_read(path, SIZE_MAX_BYTES, &text);
 
         if (r < 0)
-                return error_set(err, r, "%s can't be read: %s", path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_BE_READ, "%s can't be read: %s"), path, strerror(-r));
         if (text)
                 r = parse(path, text, &l, err);
         if (r == 0)
@@ -67,10 +71,12 @@ int lvmlocal_write(const char *path, unsigned host_id, const char *kill_command,
         if (r < 0)
                 return r;
         if (host_id && now.host_id && now.host_id != host_id)
-                return error_set(err, -EEXIST,
-                                 "%s sets host_id %u, but the cluster uses %u for this node; stop all volume groups "
-                                 "with sanlock on this node (vgchange --lock-stop), then remove it from the file",
-                                 path, now.host_id, host_id);
+                return error_set(
+                        err, -EEXIST,
+                        MSG(SETS_HOST_ID_BUT_CLUSTER_USES_NODE,
+                            "%s sets host_id %u, but the cluster uses %u for this node; stop all volume groups with "
+                            "sanlock on this node (vgchange --lock-stop), then remove it from the file"),
+                        path, now.host_id, host_id);
         if (host_id && !now.host_id)
                 (void) snprintf(id, sizeof(id), "# storaged: this node's number at sanlock.\n" HOST_ID " = %u\n",
                                 host_id);
@@ -81,16 +87,16 @@ int lvmlocal_write(const char *path, unsigned host_id, const char *kill_command,
                         " = \"%s\"\n",
                         kill_command);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!*id && !kill)
                 return 0;
         r = text_read(path, SIZE_MAX_BYTES, &old);
         if (r < 0)
-                return error_set(err, r, "%s can't be read: %s", path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_BE_READ, "%s can't be read: %s"), path, strerror(-r));
         r = str_printf(&next, "%s%s%s%s", old ? old : "", old && *old && old[strlen(old) - 1] != '\n' ? "\n" : "", id,
                        kill ? kill : "");
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         r = text_write(path, next);
-        return r < 0 ? error_set(err, r, "%s can't be written: %s", path, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_WRITTEN, "%s can't be written: %s"), path, strerror(-r)) : 0;
 }

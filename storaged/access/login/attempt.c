@@ -37,9 +37,9 @@ static int refuse(int r, const char *address, const char *user, struct storaged_
         /* For any other user, this answer would reveal that the user exists. */
         if ((r == -ETIMEDOUT || r == -EAGAIN) && str_eq(user, "root@pam"))
                 return error_set(err, -ENOKEY,
-                                 "PAM has not checked the password in time: try again, or look for a slow service in "
-                                 "/etc/pam.d");
-        return error_set(err, -EKEYREJECTED, "authentication failure");
+                                 MSG(PAM_NOT_CHECKED_PASSWORD_TIME, "PAM has not checked the password in time: try "
+                                                                    "again, or look for a slow service in /etc/pam.d"));
+        return error_set(err, -EKEYREJECTED, MSG(AUTHENTICATION_FAILURE, "authentication failure"));
 }
 
 const User *login_find_user(Core *c, const UserConfig *u, const char *userid, struct storaged_error *err)
@@ -55,8 +55,10 @@ const User *login_find_user(Core *c, const UserConfig *u, const char *userid, st
                 if (strcasecmp(user->record.id, userid) != 0 || !str_eq(user_id_get_realm(user->record.id), realm))
                         continue;
                 if (found) {
-                        (void) error_set_param(err, -EEXIST, "userid", "the users '%s' and '%s' differ only in case",
-                                               found->record.id, user->record.id);
+                        (void) error_set_param(
+                                err, -EEXIST, "userid",
+                                MSG(USERS_DIFFER_ONLY_CASE, "the users '%s' and '%s' differ only in case"),
+                                found->record.id, user->record.id);
                         return NULL;
                 }
                 found = user;
@@ -72,7 +74,7 @@ static int check_user(Core *c, char *user, struct storaged_error *err)
         const User *found;
 
         if (!user_id_is_valid(user))
-                return error_set(err, -EKEYREJECTED, "invalid user name: use NAME@REALM");
+                return error_set(err, -EKEYREJECTED, MSG(INVALID_USER_NAME, "invalid user name: use NAME@REALM"));
         realm = realm_find(c, user_id_get_realm(user), err);
         if (!realm || access_check_known(c, err) < 0)
                 return err->code == -ENOENT ? -EKEYREJECTED : err->code;
@@ -221,7 +223,7 @@ int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_
                 return refuse(r, a->address, o.user, err);
         *ret = make_answer(c, &o, !a->path);
         if (!*ret)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!o.challenge)
                 log_full(o.is_renewal ? LOG_DEBUG : LOG_INFO, 0, NULL, "successful auth for user '%s' from %s", o.user,
                          a->address[0] ? a->address : "this node");

@@ -10,6 +10,7 @@
 
 #include "access/names.h"
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/parse.h"
 #include "base/try.h"
 #include "wire/config/section.h"
@@ -105,19 +106,26 @@ static int check_pair(const Check *c, const Section *s, const SectionPair *p)
         /* Quote an unknown key only up to a colon or an equals sign, because the rest may be a secret. */
         if (!has_word(types[find_type(s->type)].keys, p->key))
                 return ignored_add(c->ignored, p->line,
-                                   "a realm of type '%s' has no key '%s'; write 'key value'. This line is ignored",
+                                   MSG(REALM_TYPE_NO_KEY,
+                                       "a realm of type '%s' has no key '%s'; write 'key value'. This line is ignored"),
                                    s->type,
                                    str_show(p->key, strcspn(p->key, ":=") + (strpbrk(p->key, ":=") != NULL), shown,
                                             sizeof(shown)));
         if (str_eq(p->key, "password"))
-                return ignored_add(c->ignored, p->line, "the password is not read from here: use pvesm realm set");
+                return ignored_add(c->ignored, p->line,
+                                   MSG(PASSWORD_NOT_READ, "the password is not read from here: use pvesm realm set"));
         for (const SectionPair *earlier = s->pairs; earlier < p; earlier++)
                 if (str_eq(earlier->key, p->key))
-                        return ignored_add(c->ignored, p->line, "'%s' is already set in line %u; this line is ignored",
-                                           p->key, earlier->line);
+                        return ignored_add(
+                                c->ignored, p->line,
+                                MSG(ALREADY_SET_LINE, "'%s' is already set in line %u; this line is ignored"), p->key,
+                                earlier->line);
         if (str_eq(p->key, "default") && !json_get(json_get(c->realms, s->id), "default") && !str_eq(p->value, "0"))
-                return ignored_add(c->ignored, p->line, "an earlier realm is the default; this line is ignored");
-        return remedy ? ignored_add(c->ignored, p->line, "invalid value of '%s': use %s", p->key, remedy) : 0;
+                return ignored_add(c->ignored, p->line,
+                                   MSG(EARLIER_REALM_DEFAULT, "an earlier realm is the default; this line is ignored"));
+        return remedy ? ignored_add(c->ignored, p->line, MSG(INVALID_VALUE_OF_USE, "invalid value of '%s': use %s"),
+                                    p->key, remedy)
+                      : 0;
 }
 
 static bool is_realm(const Section *s)
@@ -129,12 +137,14 @@ static int check_section(const Check *c, const Section *s)
 {
         if (!is_realm(s))
                 return ignored_add(c->ignored, s->line,
-                                   "unknown type or invalid name of a realm; the section is ignored");
+                                   MSG(UNKNOWN_TYPE_INVALID_NAME_REALM,
+                                       "unknown type or invalid name of a realm; the section is ignored"));
         for (const Section *later = s + 1; later < c->file.sections + c->file.n_sections; later++)
                 if (str_eq(later->id, s->id))
                         return ignored_add(c->ignored, s->line,
-                                           "realm '%s' is defined again in line %u; this section is ignored", s->id,
-                                           later->line);
+                                           MSG(REALM_DEFINED_AGAIN_LINE,
+                                               "realm '%s' is defined again in line %u; this section is ignored"),
+                                           s->id, later->line);
         for (size_t i = 0; i < s->n_pairs; i++)
                 TRY(check_pair(c, s, &s->pairs[i]));
         return 0;
@@ -189,7 +199,8 @@ static int find_unprotected(const Check *c)
                            lacks_protection(json_get(c->realms, realm), copy)) {
                         TRY(json_add_uint(c->unprotected, realm, n));
                         TRY(ignored_add(c->ignored, n,
-                                        "realm '%s' refuses all logins until this line is corrected or removed",
+                                        MSG(REALM_REFUSES_ALL_LOGINS,
+                                            "realm '%s' refuses all logins until this line is corrected or removed"),
                                         realm));
                 }
         }
@@ -209,7 +220,9 @@ int domains_check(const char *text, json_object *realms, IgnoredLines *ignored, 
                 bool is_secret = strcasestr(w->text, "key") || strcasestr(w->text, "password");
 
                 TRY(ignored_add(ignored, w->line, "%s",
-                                is_secret ? "expected 'type: name' after an empty line, or an indented key" : w->text));
+                                is_secret ? MSG(EXPECTED_TYPE_NAME_AFTER_EMPTY,
+                                                "expected 'type: name' after an empty line, or an indented key")
+                                          : w->text));
         }
         for (size_t i = 0; i < c.file.n_sections; i++)
                 TRY(check_section(&c, &c.file.sections[i]));

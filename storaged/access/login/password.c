@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Passwords and token secrets: checking, setting and removing them. */
+#include "base/message.h"
 #include "access/login/crypto.h"
 #include "access/login/domains.h"
 #include "access/login/realm.h"
@@ -19,7 +20,9 @@ static int parse_secrets(SecretFormat format, const char *name, const char *text
         if (strlen(text) == len)
                 TRY(secret_lines_check(format, text, &ignored));
         else
-                TRY(ignored_add(&ignored, 0, "all that follows its first NUL byte is ignored: save it as UTF-8"));
+                TRY(ignored_add(&ignored, 0,
+                                MSG(ALL_FOLLOWS_FIRST_NUL_BYTE_IGNORED,
+                                    "all that follows its first NUL byte is ignored: save it as UTF-8")));
         ignored_report(name, &ignored);
         return secret_index_new(format, text, (SecretIndex **) ret);
 }
@@ -68,7 +71,7 @@ static int make_args(Core *c, const char *userid, const char *password, json_obj
         if (!realm || realm_check_protected(c, user_id_get_realm(userid), err) < 0)
                 return err->code;
         if (!name || json_add_string(args, "user", name) < 0 || json_add_string(args, "password", password) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = TAKE(args);
         return 0;
 }
@@ -82,7 +85,7 @@ static int add_hash(Core *c, json_object *args, struct storaged_error *err)
                 return login_fail_unread(&login_shadow_file, err);
         hash = secret_index_find(shadow, json_get_string(args, "user"));
         if (hash.len == 0)
-                return error_set(err, -EKEYREJECTED, "no password is set");
+                return error_set(err, -EKEYREJECTED, MSG(NO_PASSWORD_SET, "no password is set"));
         return json_add_new(args, "hash", json_object_new_string_len(hash.data, (int) hash.len));
 }
 
@@ -97,7 +100,7 @@ int job_check_password(Job *j, const char *userid, const char *password, const c
         if (r < 0)
                 return r;
         if (!password[0])
-                return error_set(err, -EKEYREJECTED, "empty password");
+                return error_set(err, -EKEYREJECTED, MSG(EMPTY_PASSWORD, "empty password"));
         if (str_eq(call.realm, "pve")) {
                 call.op = "hash-check";
                 call.is_hash = true;
@@ -108,7 +111,7 @@ int job_check_password(Job *j, const char *userid, const char *password, const c
         } else if (domain_is_directory(json_get(args, "config"))) {
                 call.op = "ldap-check";
         } else {
-                r = error_set(err, -EOPNOTSUPP, "realms of type '%s' are not supported",
+                r = error_set(err, -EOPNOTSUPP, MSG(REALMS_TYPE_NOT_SUPPORTED, "realms of type '%s' are not supported"),
                               login_get_realm_type(c, call.realm));
         }
         if (r < 0)
@@ -128,7 +131,8 @@ static int edit_secret(Job *j, const char *text, size_t len, void *data, StrBuf 
 
         (void) j;
         if (strlen(text) != len)
-                return error_set(err, -EBADMSG, "priv/%s.cfg contains a NUL byte: repair it first",
+                return error_set(err, -EBADMSG,
+                                 MSG(PRIV_CFG_CONTAINS_NUL_BYTE, "priv/%s.cfg contains a NUL byte: repair it first"),
                                  change->format == SECRET_SHADOW ? "shadow" : "token");
         if (change->is_all_tokens)
                 return secret_lines_remove_tokens(text, change->name, to);
@@ -140,7 +144,7 @@ static int store_hash(Job *j, const char *userid, const char *hash, struct stora
         AUTO(freep) char *name = name_of(userid);
 
         if (!name)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_edit_file(j, &login_shadow_file, edit_secret, &(Change) { SECRET_SHADOW, name, hash }, err);
 }
 
@@ -153,11 +157,14 @@ int login_check_new_password(Core *c, const char *userid, const char *password, 
                 return err->code;
         if (!str_eq(realm, "pve") && !str_eq(realm, "pam"))
                 return error_set_param(err, -EINVAL, "password",
-                                       "the passwords of realm '%s' are kept by its server: set it there", realm);
+                                       MSG(PASSWORDS_REALM_KEPT_SERVER,
+                                           "the passwords of realm '%s' are kept by its server: set it there"),
+                                       realm);
         for (const char *p = password; *p; p++)
                 n_characters += (*p & 0xc0) != 0x80;
         if (n_characters < PASSWORD_MIN || n_characters > PASSWORD_MAX)
-                return error_set_param(err, -EINVAL, "password", "a password must have %d to %d characters",
+                return error_set_param(err, -EINVAL, "password",
+                                       MSG(PASSWORD_MUST_HAVE_CHARACTERS, "a password must have %d to %d characters"),
                                        PASSWORD_MIN, PASSWORD_MAX);
         return 0;
 }
@@ -196,7 +203,7 @@ int job_login_new_token(Job *j, const char *tokenid, char ret[static LOGIN_SECRE
         int r = crypto_make_uuid(ret);
 
         if (r < 0)
-                return error_set(err, r, "can't generate a secret: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_GENERATE_SECRET, "can't generate a secret: %s"), strerror(-r));
         return job_edit_file(j, &login_token_file, edit_secret, &(Change) { SECRET_TOKEN, tokenid, ret }, err);
 }
 

@@ -250,11 +250,11 @@ static int edit(Job *j, UserConfig *u, void *data, struct storaged_error *err)
         Sync *s = data;
 
         if (domain_ignores_case(realm_find(job_get_core(j), s->realm, NULL)) && adopt_spellings(u, s) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (s->has_users && sync_all(j, u, s, false) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (s->has_groups && sync_all(j, u, s, true) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 
@@ -316,13 +316,16 @@ static int read_options(Sync *s, json_object *options, json_object *realm, struc
         const char *vanished = get_option(options, realm, "remove-vanished", buffers[1]);
 
         if (!domain_is_directory(realm))
-                return error_set_param(err, -EINVAL, "realm",
-                                       "realm '%s' can't be synced: its type is neither ldap nor ad", s->realm);
+                return error_set_param(
+                        err, -EINVAL, "realm",
+                        MSG(REALM_CANNOT_SYNCED, "realm '%s' can't be synced: its type is neither ldap nor ad"),
+                        s->realm);
         s->has_users = str_eq(scope, "users") || str_eq(scope, "both");
         s->has_groups = str_eq(scope, "groups") || str_eq(scope, "both");
         if (!s->has_users && !s->has_groups)
-                return error_set_param(err, -EINVAL, "scope",
-                                       "the realm has no default scope: use users, groups or both");
+                return error_set_param(
+                        err, -EINVAL, "scope",
+                        MSG(REALM_NO_DEFAULT_SCOPE, "the realm has no default scope: use users, groups or both"));
         s->enables_new = get_flag(options, realm, "enable-new", true);
         s->is_dry_run = get_flag(options, NULL, "dry-run", false);
         if (!vanished) {
@@ -331,14 +334,16 @@ static int read_options(Sync *s, json_object *options, json_object *realm, struc
                 return 0;
         }
         if (strlist_split(&words, vanished, ";,") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         s->removes_entries = strlist_has(&words, "entry");
         s->removes_acls = strlist_has(&words, "acl");
         s->removes_properties = strlist_has(&words, "properties");
         if (!str_eq(vanished, "none") &&
             words.n != (size_t) s->removes_entries + s->removes_acls + s->removes_properties)
                 return error_set_param(err, -EINVAL, "remove-vanished",
-                                       "invalid value '%s': use none, or some of acl;entry;properties", vanished);
+                                       MSG(INVALID_VALUE_USE_NONE_SOME_ACL,
+                                           "invalid value '%s': use none, or some of acl;entry;properties"),
+                                       vanished);
         return 0;
 }
 
@@ -353,7 +358,7 @@ void realm_sync_begin(Core *c, const char *name, json_object *options, const cha
         if (s && copy)
                 s->realm = copy;
         else
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!s || err.code < 0 || read_options(s, options, realm, &err) < 0) {
                 fn(userdata, NULL, &err);
                 return;

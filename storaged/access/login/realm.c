@@ -12,6 +12,7 @@
 #include "access/names.h"
 #include "base/alloc.h"
 #include "base/digest.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "wire/json-literal.h"
 
@@ -69,7 +70,7 @@ static json_object *find_in(json_object *all, const char *name, struct storaged_
         json_object *realm = realm_id_is_valid(name) ? json_get(all, name) : NULL;
 
         if (all && !realm)
-                (void) error_set_param(err, -ENOENT, "realm", "realm '%s' does not exist", name);
+                (void) error_set_param(err, -ENOENT, "realm", MSG(REALM_NOT_EXIST, "realm '%s' does not exist"), name);
         return realm;
 }
 
@@ -85,8 +86,9 @@ int realm_check_protected(Core *c, const char *name, struct storaged_error *err)
 
         if (line > 0)
                 return error_set(err, -EAGAIN,
-                                 "realm '%s' is closed, because line %u of domains.cfg looks like a protection but has "
-                                 "no effect: correct or remove it",
+                                 MSG(REALM_CLOSED_BECAUSE_LINE_DOMAINS,
+                                     "realm '%s' is closed, because line %u of domains.cfg looks like a protection but "
+                                     "has no effect: correct or remove it"),
                                  name, (unsigned) line);
         return 0;
 }
@@ -118,11 +120,15 @@ static const struct {
 } forms[] = {
         { { "server1", "server2" },
           "^([A-Za-z0-9_.-]+|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$",
-          "a host name or an IP address, without scheme or port" },
-        { { "user_attr", "group_name_attr" }, "^" ATTRIBUTE "$", "the name of an LDAP attribute" },
-        { { "user_classes", "group_classes" }, LIST_OF(ATTRIBUTE, "[,; ]+"), "a list of object classes" },
+          MSG(HOST_NAME_IP_ADDRESS_SCHEME, "a host name or an IP address, without scheme or port") },
+        { { "user_attr", "group_name_attr" },
+          "^" ATTRIBUTE "$",
+          MSG(NAME_LDAP_ATTRIBUTE, "the name of an LDAP attribute") },
+        { { "user_classes", "group_classes" },
+          LIST_OF(ATTRIBUTE, "[,; ]+"),
+          MSG(LIST_OBJECT_CLASSES, "a list of object classes") },
         { { "capath", "cert", "certkey" }, "^/", "an absolute path" },
-        { { "domain" }, "^[^ ]+$", "a name like example.org" },
+        { { "domain" }, "^[^ ]+$", MSG(NAME_LIKE_EXAMPLE_ORG, "a name like example.org") },
         { { "tfa" },
           "^((digits=[678]|step=[1-9][0-9]{1,3}),)*type=oath(,(digits=[678]|step=[1-9][0-9]{1,3}))*$",
           "type=oath, which requires TOTP" },
@@ -151,7 +157,8 @@ static int check_forms(json_object *options, struct storaged_error *err)
                         is_valid = regexec(&pattern, value, 0, NULL, 0) == 0;
                         regfree(&pattern);
                         if (!is_valid)
-                                return error_set_param(err, -EINVAL, key, "invalid value '%s': use %s", value,
+                                return error_set_param(err, -EINVAL, key,
+                                                       MSG(INVALID_VALUE_USE, "invalid value '%s': use %s"), value,
                                                        forms[i].advice);
                 }
         return 0;
@@ -170,22 +177,27 @@ static int check_options(json_object *realm, const RealmChange *change, struct s
                 bool fits_directory = is_directory && (is_ad || !str_eq(key, "domain"));
 
                 if (value && !is_common && !fits_directory)
-                        return error_set_param(err, -EINVAL, key, "a realm of type '%s' has no such option", type);
+                        return error_set_param(
+                                err, -EINVAL, key,
+                                MSG(REALM_TYPE_NO_SUCH_OPTION, "a realm of type '%s' has no such option"), type);
                 /*
                  * Refuse a no-break space, because it would be read back as a plain space. The option `comment` may
                  * have one, because it is stored percent-encoded.
                  */
                 if (value && !str_eq(key, "comment") && strstr(json_object_get_string(value), "\u00a0"))
                         return error_set_param(err, -EINVAL, key,
-                                               "invalid value '%s': replace its no-break space with a plain one",
+                                               MSG(INVALID_VALUE_REPLACE_NO_BREAK,
+                                                   "invalid value '%s': replace its no-break space with a plain one"),
                                                json_object_get_string(value));
         }
         if (!is_directory && (change->password || change->checks_connection))
                 return error_set_param(err, -EINVAL, change->password ? "password" : "check-connection",
-                                       "a realm of type '%s' has no such option", type);
+                                       MSG(REALM_TYPE_NO_SUCH_OPTION, "a realm of type '%s' has no such option"), type);
         for (const char *const *needed = is_ad ? of_ad : of_ldap; is_directory && *needed; needed++)
                 if (!json_get(realm, *needed))
-                        return error_set_param(err, -EINVAL, *needed, "a realm of type '%s' needs this option", type);
+                        return error_set_param(err, -EINVAL, *needed,
+                                               MSG(REALM_TYPE_NEEDS_OPTION, "a realm of type '%s' needs this option"),
+                                               type);
         return check_forms(change->options, err);
 }
 
@@ -207,7 +219,7 @@ static int store_password(Core *c, void *data, struct storaged_error *err)
                 if (r == 0)
                         r = fs_unlink(old_path);
         }
-        return r < 0 ? error_set(err, r, "can't change %s: %s", path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_CHANGE, "can't change %s: %s"), path, fs_strerror(r)) : 0;
 }
 
 static int probe(Job *j, json_object *realm, const RealmChange *change, struct storaged_error *err)
@@ -233,22 +245,28 @@ static int check_target(const char *bytes, size_t len, const RealmChange *change
         int r = domains_decode(bytes, len, ret_text);
 
         if (r == -EBADMSG)
-                return error_set(err, r, "domains.cfg contains a NUL byte: repair it first");
+                return error_set(
+                        err, r, MSG(DOMAINS_CFG_CONTAINS_NUL_BYTE, "domains.cfg contains a NUL byte: repair it first"));
         if (r >= 0)
                 r = domains_parse(*ret_text, &all);
         if (r < 0)
                 return r;
         digest_sha1_hex(bytes, len, digest);
         if (change->digest && !str_eq(change->digest, digest))
-                return error_set_param(err, -EBUSY, "digest", "domains.cfg was changed meanwhile: read it again");
+                return error_set_param(
+                        err, -EBUSY, "digest",
+                        MSG(DOMAINS_CFG_CHANGED_MEANWHILE, "domains.cfg was changed meanwhile: read it again"));
         if (!change->type)
                 return find_in(all, change->name, err) ? 0 : err->code;
         if (!realm_id_is_valid(change->name))
-                return error_set_param(err, -EINVAL, "realm",
-                                       "invalid name '%s': use a letter, followed by letters, digits, '.', '-' or '_'",
-                                       change->name);
+                return error_set_param(
+                        err, -EINVAL, "realm",
+                        MSG(INVALID_NAME_USE_LETTER_FOLLOWED,
+                            "invalid name '%s': use a letter, followed by letters, digits, '.', '-' or '_'"),
+                        change->name);
         if (json_get(all, change->name))
-                return error_set_param(err, -EEXIST, "realm", "realm '%s' already exists", change->name);
+                return error_set_param(err, -EEXIST, "realm", MSG(REALM_ALREADY_EXISTS, "realm '%s' already exists"),
+                                       change->name);
         return 0;
 }
 
@@ -274,7 +292,9 @@ static int check_password_stays(const char *old_text, json_object *realm, const 
                 if (!str_eq(json_get_string(realm, *key) ?: dflt,
                             json_get_string(json_get(all, change->name), *key) ?: dflt))
                         return error_set_param(err, -EINVAL, "password",
-                                               "a change of '%s' needs the password of bind_dn again", *key);
+                                               MSG(CHANGE_NEEDS_PASSWORD_BIND_DN,
+                                                   "a change of '%s' needs the password of bind_dn again"),
+                                               *key);
         }
         return 0;
 }
@@ -323,6 +343,8 @@ static int remove_realm(Job *j, const char *bytes, size_t len, void *data, StrBu
 int job_realm_remove(Job *j, const char *name, struct storaged_error *err)
 {
         if (str_eq(name, "pam") || str_eq(name, "pve"))
-                return error_set_param(err, -EINVAL, "realm", "realm '%s' is built in and can't be removed", name);
+                return error_set_param(err, -EINVAL, "realm",
+                                       MSG(REALM_BUILT_CANNOT_REMOVED, "realm '%s' is built in and can't be removed"),
+                                       name);
         return job_edit_file(j, &login_domains_file, remove_realm, &(RealmChange) { .name = name }, err);
 }

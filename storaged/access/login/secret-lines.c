@@ -2,6 +2,7 @@
 #include "access/login/secret-lines.h"
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "wire/json.h"
 
 #define BLANKS " \t\r"
@@ -69,11 +70,12 @@ int secret_lines_check(SecretFormat format, const char *text, IgnoredLines *igno
                         continue;
                 if (!*name || str_skip(name, "\xef\xbb\xbf"))
                         r = ignored_add(ignored, number,
-                                        "this line is ignored: write '%s', in UTF-8 without a byte-order mark",
+                                        MSG(LINE_IGNORED_WRITE_UTF,
+                                            "this line is ignored: write '%s', in UTF-8 without a byte-order mark"),
                                         format == SECRET_SHADOW ? "NAME:HASH:" : "USER@REALM!NAME SECRET");
                 else if (json_get(lines, name))
-                        r = ignored_add(ignored, (unsigned) json_get_uint(lines, name, 0), "line %u replaces this one",
-                                        number);
+                        r = ignored_add(ignored, (unsigned) json_get_uint(lines, name, 0),
+                                        MSG(LINE_REPLACES_ONE, "line %u replaces this one"), number);
                 if (r >= 0 && *name)
                         r = json_add_uint(lines, name, number);
         }

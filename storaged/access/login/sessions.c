@@ -123,7 +123,7 @@ static int store_locked(Job *j, const ClusterLock *lock, struct storaged_error *
         TRY(job_read_file(j, &login_sessions_file, &text, NULL, err));
         if (session_table_parse(text, &table) < 0 || merge(unstored, &table) < 0 ||
             session_table_format(&table, time(NULL), &next) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!str_eq(text, next.data))
                 TRY(job_write_file(j, &login_sessions_file, lock, next.data, err));
         (void) cluster_file_refresh(job_get_core(j), &login_sessions_file); /* another node may have written */
@@ -259,7 +259,7 @@ int login_get_valid_since(Core *c, const char *user, int64_t *ret, struct storag
         if (!table)
                 return login_fail_unread(&login_sessions_file, err);
         if (see(c, table, user, users, shadow) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = find(c, table, user)->since;
         return 0;
 }
@@ -271,7 +271,8 @@ int login_check_session(Core *c, const char *user, int64_t issued, struct storag
         TRY(login_get_valid_since(c, user, &since, err));
         if (issued < since)
                 return error_set(err, -EKEYREJECTED,
-                                 "the user was disabled or deleted, or has got a new password, since this login");
+                                 MSG(USER_DISABLED_DELETED_GOT_NEW,
+                                     "the user was disabled or deleted, or has got a new password, since this login"));
         return 0;
 }
 

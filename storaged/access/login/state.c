@@ -12,6 +12,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "wire/json-literal.h"
@@ -161,5 +162,8 @@ void login_log_failure(int code, const char *address, const char *user, const ch
 
 int login_fail_unread(const ClusterFileType *type, struct storaged_error *err)
 {
-        return error_set(err, -EAGAIN, "%s is damaged or could not be read yet: see the log of storaged", type->name);
+        return error_set(
+                err, -EAGAIN,
+                MSG(DAMAGED_CANNOT_READ_YET, "%s is damaged or could not be read yet: see the log of storaged"),
+                type->name);
 }

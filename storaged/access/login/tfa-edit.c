@@ -25,7 +25,7 @@ static int edit_locked(Job *j, const ClusterLock *lock, const char *userid, tfa_
 
         TRY(job_read_file(j, &login_tfa_file, &text, &len, err));
         if (strlen(text) != len || factors_parse(text, &file) < 0)
-                return error_set(err, -EBADMSG, "priv/tfa.cfg is damaged: repair it first");
+                return error_set(err, -EBADMSG, MSG(PRIV_TFA_CFG_DAMAGED, "priv/tfa.cfg is damaged: repair it first"));
         users = json_get(file, "users");
         if (json_object_deep_copy(file, &before, NULL) < 0 ||
             (!json_get(users, userid) && json_add_new(users, userid, json_object_new_object()) < 0))
@@ -37,8 +37,8 @@ static int edit_locked(Job *j, const ClusterLock *lock, const char *userid, tfa_
                 return r;
         if (factors_is_old_format(text))
                 return error_set(err, -EPERM,
-                                 "priv/tfa.cfg has the format of Proxmox VE 6: change any second factor in Proxmox VE "
-                                 "to convert it");
+                                 MSG(PRIV_TFA_CFG_FORMAT_PVE, "priv/tfa.cfg has the format of Proxmox VE 6: change any "
+                                                              "second factor in Proxmox VE to convert it"));
         next = json_text(file);
         return next ? job_write_file(j, &login_tfa_file, lock, next, err) : -ENOMEM;
 }
@@ -50,12 +50,14 @@ int job_tfa_edit(Job *j, const char *userid, uint64_t wait_usec, tfa_edit_fn edi
         int r;
 
         if (!job_get_core(j)->locks)
-                return error_set(err, -EOPNOTSUPP, "changing a second factor needs a running storaged");
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(CHANGING_SECOND_FACTOR_NEEDS, "changing a second factor needs a running storaged"));
         r = job_lock(j, login_tfa_file.lock, false, wait_usec, &lock, err);
         if (r >= 0)
                 r = edit_locked(j, lock, userid, edit, data, err);
         (void) cluster_lock_release(lock);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        return r == -ENOMEM ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
 }
 
 /*
@@ -109,14 +111,19 @@ static int add_totp(json_object *factors, const void *data, struct storaged_erro
         Totp totp;
 
         if (totp_parse(a->change->uri, &totp) < 0)
-                return error_set_param(err, -EINVAL, "totp",
-                                       "invalid URI: use otpauth://totp/LABEL?secret=BASE32, with the secret in upper "
-                                       "case and without padding; digits, period, algorithm and issuer may follow");
+                return error_set_param(
+                        err, -EINVAL, "totp",
+                        MSG(INVALID_URI_USE_OTPAUTH_TOTP_LABEL,
+                            "invalid URI: use otpauth://totp/LABEL?secret=BASE32, with the secret in upper case and "
+                            "without padding; digits, period, algorithm and issuer may follow"));
         if (totp_check(&totp, a->change->code ?: "", time(NULL)) < 0)
-                return error_set_param(err, -EINVAL, "value",
-                                       "this is not the current code of the key: check it, and the clocks");
+                return error_set_param(
+                        err, -EINVAL, "value",
+                        MSG(NOT_CURRENT_CODE_KEY, "this is not the current code of the key: check it, and the clocks"));
         if (count_factors(factors) >= FACTORS_MAX)
-                return error_set(err, -EPERM, "the user has %d second factors: remove one first", FACTORS_MAX);
+                return error_set(err, -EPERM,
+                                 MSG(USER_HAS_SECOND_FACTORS, "the user has %d second factors: remove one first"),
+                                 FACTORS_MAX);
         TRY(crypto_make_uuid(id));
         TRY(factors_add_totp(factors, id, a->change->uri, a->change->description, time(NULL)));
         return json_add_string(a->answer, "id", id);
@@ -128,7 +135,9 @@ static int add_recovery(json_object *factors, const void *data, struct storaged_
         json_object *keys = NULL;
 
         if (json_get(factors, "recovery"))
-                return error_set_param(err, -EEXIST, "type", "the user already has recovery keys: remove them first");
+                return error_set_param(
+                        err, -EEXIST, "type",
+                        MSG(USER_ALREADY_RECOVERY_KEYS, "the user already has recovery keys: remove them first"));
         TRY(factors_add_recovery(factors, time(NULL), &keys));
         TRY(json_add(a->answer, "recovery", keys));
         return json_add_string(a->answer, "id", "recovery");
@@ -146,7 +155,8 @@ int job_tfa_add(Job *j, const char *userid, const TfaChange *change, json_object
 
 static int fail_missing(const char *id, struct storaged_error *err)
 {
-        return error_set_param(err, -ENOENT, "id", "second factor '%s' does not exist", id);
+        return error_set_param(err, -ENOENT, "id", MSG(SECOND_FACTOR_NOT_EXIST, "second factor '%s' does not exist"),
+                               id);
 }
 
 static int update(json_object *factors, const void *data, struct storaged_error *err)
@@ -155,7 +165,9 @@ static int update(json_object *factors, const void *data, struct storaged_error 
         json_object *entry = factors_find(factors, change->id);
 
         if (str_eq(change->id, "recovery"))
-                return error_set_param(err, -EINVAL, "id", "recovery keys can only be added and removed");
+                return error_set_param(
+                        err, -EINVAL, "id",
+                        MSG(RECOVERY_KEYS_CAN_ONLY_ADDED, "recovery keys can only be added and removed"));
         if (!entry)
                 return fail_missing(change->id, err);
         if (change->enable >= 0 && json_add_new(entry, "enable", json_object_new_boolean(change->enable)) < 0)

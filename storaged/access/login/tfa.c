@@ -110,7 +110,8 @@ int tfa_get_challenge(Core *c, const char *userid, json_object **ret, struct sto
                 r = factors_get_challenge(factors, ret);
         if (r == -ENOKEY)
                 return error_set(err, r,
-                                 "a second factor is required, but the user has no usable TOTP or recovery key");
+                                 MSG(SECOND_FACTOR_REQUIRED,
+                                     "a second factor is required, but the user has no usable TOTP or recovery key"));
         return r;
 }
 
@@ -186,9 +187,9 @@ static int use(json_object *factors, json_object *used, const Response *response
                               : factors_use_totp(factors, used, response->code, response->now);
 
         if (r == -EALREADY)
-                return error_set(err, r, "the TOTP code was used before");
+                return error_set(err, r, MSG(TOTP_CODE_USED, "the TOTP code was used before"));
         if (r < 0)
-                return error_set(err, r, "wrong %s", response->key ? "recovery key" : "TOTP code");
+                return error_set(err, r, "wrong %s", response->key ? MSG(RECOVERY_KEY, "recovery key") : "TOTP code");
         if (response->key)
                 json_object_object_del(factors, FACTORS_TOTP_LOCKED);
         return 0;
@@ -213,11 +214,11 @@ int job_tfa_verify(Job *j, const char *userid, const char *text, struct storaged
                 return -ENOMEM;
         TRY(get_factors(c, userid, &factors, err));
         if (!factors)
-                return error_set(err, -ENOKEY, "the user has no second factor");
+                return error_set(err, -ENOKEY, MSG(USER_NO_SECOND_FACTOR, "the user has no second factor"));
         TRY(copy_locks(factors, attempts, err));
         if (json_get_int(factors, FACTORS_LOCKED_UNTIL, 0) > response.now ||
             (!response.key && json_get_bool(factors, FACTORS_TOTP_LOCKED, false)))
-                return error_set(err, -EKEYREJECTED, "the second factor is locked");
+                return error_set(err, -EKEYREJECTED, MSG(SECOND_FACTOR_LOCKED, "the second factor is locked"));
         r = use(factors, json_get(attempts, "used"), &response, err);
         if (r < 0) {
                 count_failure(j, userid, attempts, !response.key);

@@ -12,6 +12,7 @@
 #include <arpa/inet.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "core/job/helper.h"
 
 #define HASHING_MAX 2u /* processes that compute password hashes */
@@ -117,7 +118,8 @@ static unsigned running_max(const Turn *t)
 
 static void turn_away(Turn *t)
 {
-        job_call_fail(TAKE(t->waiter), -EAGAIN, "too many logins are waiting for realm '%s': try again later",
+        job_call_fail(TAKE(t->waiter), -EAGAIN,
+                      MSG(TOO_MANY_LOGINS_WAITING_REALM, "too many logins are waiting for realm '%s': try again later"),
                       t->call->realm);
 }
 
@@ -192,7 +194,7 @@ int job_verify(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret
         advance(v, call);
         r = job_call_wait(waiter, stop_waiting, &turn, NULL, err);
         if (r >= 0 && job_get_core(j)->is_stopping)
-                r = error_set(err, -ECANCELED, "storaged is stopping");
+                r = error_set(err, -ECANCELED, PUBLIC_MSG(STOPPING, "storaged is stopping"));
         if (r >= 0)
                 r = run(j, v, call, ret, err);
         if (r >= 0) {

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 
+#include "base/message.h"
 #include "access/login/domains.h"
 #include "access/names.h"
 #include "access/verifier/directory.h"
@@ -205,13 +206,16 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
          */
         if (json_get(l->groups, name) && group_id_is_valid(name))
                 return error_set(err, -EEXIST,
-                                 "%s has several groups named '%s': choose one with group_dn or group_filter",
+                                 MSG(HAS_SEVERAL_GROUPS_NAMED,
+                                     "%s has several groups named '%s': choose one with group_dn or group_filter"),
                                  l->directory.url, name);
         r = members ? add_all_members(l, entry, s->attributes[0], members) : -ENOMEM;
         if (r >= 0)
                 r = add_all_members(l, entry, s->attributes[1], members);
         if (r == -EPROTO)
-                return error_set(err, -EIO, "%s lists only some members of group '%s': exclude it with group_filter",
+                return error_set(err, -EIO,
+                                 MSG(LISTS_ONLY_SOME_MEMBERS_GROUP,
+                                     "%s lists only some members of group '%s': exclude it with group_filter"),
                                  l->directory.url, name);
         if (r < 0)
                 return r;
@@ -243,7 +247,9 @@ static int search_page(Listing *l, const Search *s, const char *filter, struct b
         if (status == LDAP_SUCCESS && next)
                 status = ldap_parse_pageresponse_control(ldap, next, &total, cookie);
         if (status != LDAP_SUCCESS)
-                return directory_fail(&l->directory, status, s->add == add_user ? "list the users" : "list the groups",
+                return directory_fail(&l->directory, status,
+                                      s->add == add_user ? ACTION_MSG(TO_LIST_USERS, "list the users")
+                                                         : ACTION_MSG(TO_LIST_GROUPS, "list the groups"),
                                       err);
         for (LDAPMessage *entry = ldap_first_entry(ldap, result); r >= 0 && entry; entry = ldap_next_entry(ldap, entry))
                 r = s->add(l, s, entry, err);
@@ -325,7 +331,9 @@ int op_ldap_list(json_object *args, json_object **ret, struct storaged_error *er
                 return r;
         base = find_base(&l.directory);
         if (!base)
-                return error_set(err, -EINVAL, "%s has no default naming context: set base_dn", l.directory.url);
+                return error_set(err, -EINVAL,
+                                 MSG(NO_DEFAULT_NAMING_CONTEXT, "%s has no default naming context: set base_dn"),
+                                 l.directory.url);
         r = list_users(&l, base, err);
         if (r >= 0 && json_get_int(args, "groups", 0))
                 r = list_groups(&l, base, err);

@@ -11,6 +11,7 @@
 
 #include "access/login/domains.h"
 #include "base/fs.h"
+#include "base/message.h"
 
 #define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
 #define FAILOVER_S 3 /* when to try the second server; clients wait only 5 s for a login */
@@ -115,13 +116,16 @@ static int connect_to(Directory *d, const char *server, int timeout_s, struct st
                         json_get_string(d->config, "port") ?: default_port);
         status = ldap_initialize(&d->ldap, d->url);
         if (status != LDAP_SUCCESS)
-                return directory_fail(d, status, "use this address", err);
+                return directory_fail(d, status, ACTION_MSG(TO_USE_ADDRESS, "use this address"), err);
         const bool has_options = ldap_set_option(d->ldap, LDAP_OPT_PROTOCOL_VERSION, &version) == 0 &&
                                  ldap_set_option(d->ldap, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == 0 &&
                                  ldap_set_option(d->ldap, LDAP_OPT_NETWORK_TIMEOUT, &timeout) == 0 &&
                                  ldap_set_option(d->ldap, LDAP_OPT_TIMEOUT, &timeout) == 0;
         if (!has_options || (!is_plain && set_up_tls(d) < 0))
-                return error_set(err, -EIO, "%s: can't set up the connection: check capath, cert and certkey", d->url);
+                return error_set(err, -EIO,
+                                 "%s: " MSG(CANNOT_SET_UP_CONNECTION,
+                                            "can't set up the connection: check capath, cert and certkey"),
+                                 d->url);
         status = ldap_connect(d->ldap);
         if (status == LDAP_SUCCESS && !is_plain && !is_ldaps)
                 status = ldap_extended_operation_s(d->ldap, LDAP_EXOP_START_TLS, NULL, NULL, NULL, NULL, NULL);
@@ -129,7 +133,10 @@ static int connect_to(Directory *d, const char *server, int timeout_s, struct st
                 return directory_fail(d, status, "connect", err);
         status = is_plain ? LDAP_SUCCESS : shake_hands(d, timeout_s);
         return status == LDAP_SUCCESS ? 0
-                                      : directory_fail(d, status, "start TLS, or its certificate is not trusted", err);
+                                      : directory_fail(d, status,
+                                                       ACTION_MSG(TO_START_TLS_CERTIFICATE_NOT_TRUSTED,
+                                                                  "start TLS, or its certificate is not trusted"),
+                                                       err);
 }
 
 /*
@@ -142,7 +149,7 @@ static int open_as(Directory *d, const char *name, const char *password, struct 
         int r = -EINVAL;
 
         if (!servers[0] || !servers[0][0])
-                return error_set(err, r, "the realm has no server1");
+                return error_set(err, r, MSG(REALM_HAS_NO_SERVER1, "the realm has no server1"));
         /* Ignore ldap.conf, which differs between nodes and would add to the trusted authorities. */
         (void) setenv("LDAPNOINIT", "1", 1);
         for (const char **server = servers; *server && **server; server++) {
@@ -162,7 +169,8 @@ static int open_as(Directory *d, const char *name, const char *password, struct 
                                        ? 0
                                        : -ENOMEM;
                 if (status == LDAP_INVALID_CREDENTIALS)
-                        return error_set(err, -EKEYREJECTED, "%s refuses the password of '%s'", d->url, name ?: "");
+                        return error_set(err, -EKEYREJECTED, MSG(REFUSES_PASSWORD, "%s refuses the password of '%s'"),
+                                         d->url, name ?: "");
                 r = directory_fail(d, status, "bind", err);
         }
         return r;
@@ -194,7 +202,9 @@ int directory_open(Directory *d, json_object *args, struct storaged_error *err)
         if (!password) /* older versions of Proxmox VE use priv/ldap */
                 password = stored = read_password(args, "ldap");
         if (!password || (name && !password[0]))
-                return error_set(err, -EINVAL, "the realm has a bind_dn, but no password: set one with --password");
+                return error_set(
+                        err, -EINVAL,
+                        MSG(REALM_HAS_BIND_DN, "the realm has a bind_dn, but no password: set one with --password"));
         r = open_as(d, name, password, err);
         return r == -EKEYREJECTED ? -EIO : r; /* the realm's password is wrong, not the caller's */
 }
@@ -224,10 +234,10 @@ static int find_user(const Directory *d, const char *user, char **ret_dn, struct
         status = ldap_search_ext_s(d->ldap, op_get(d->config, "base_dn"), LDAP_SCOPE_SUBTREE, filter, no_attributes, 0,
                                    NULL, NULL, NULL, 0, &result);
         if (status != LDAP_SUCCESS)
-                return directory_fail(d, status, "search for the user", err);
+                return directory_fail(d, status, ACTION_MSG(TO_SEARCH_USER, "search for the user"), err);
         n = ldap_count_entries(d->ldap, result);
         if (n != 1)
-                return error_set(err, -EKEYREJECTED, "%s has %d entries with %s", d->url, n, filter);
+                return error_set(err, -EKEYREJECTED, MSG(HAS_ENTRIES, "%s has %d entries with %s"), d->url, n, filter);
         *ret_dn = ldap_get_dn(d->ldap, ldap_first_entry(d->ldap, result));
         return *ret_dn && **ret_dn ? 0 : -EPROTO;
 }
@@ -256,6 +266,7 @@ int op_ldap_check(json_object *args, json_object **ret, struct storaged_error *e
                 return r;
         status = bind_as(&d, dn, password);
         if (status == LDAP_INVALID_CREDENTIALS)
-                return error_set(err, -EKEYREJECTED, "wrong password");
-        return status == LDAP_SUCCESS ? 0 : directory_fail(&d, status, "bind as the user", err);
+                return error_set(err, -EKEYREJECTED, MSG(WRONG_PASSWORD, "wrong password"));
+        return status == LDAP_SUCCESS ? 0
+                                      : directory_fail(&d, status, ACTION_MSG(TO_BIND_USER, "bind as the user"), err);
 }

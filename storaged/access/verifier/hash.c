@@ -5,6 +5,7 @@
  */
 #include <crypt.h>
 
+#include "base/message.h"
 #include "access/login/crypto.h"
 #include "access/verifier/ops.h"
 
@@ -17,9 +18,10 @@ int op_hash_check(json_object *args, json_object **ret, struct storaged_error *e
 
         (void) ret;
         if (!hash && errno == EINVAL)
-                return error_set(err, -EKEYREJECTED, "the hash in shadow.cfg is locked or invalid");
+                return error_set(err, -EKEYREJECTED,
+                                 MSG(HASH_SHADOW_CFG_LOCKED_INVALID, "the hash in shadow.cfg is locked or invalid"));
         if (!hash || !crypto_is_equal(hash, strlen(hash), stored))
-                return error_set(err, -EKEYREJECTED, "wrong password");
+                return error_set(err, -EKEYREJECTED, MSG(WRONG_PASSWORD, "wrong password"));
         return 0;
 }
 
@@ -29,7 +31,7 @@ int op_hash_make(json_object *args, json_object **ret, struct storaged_error *er
         const char *hash = salt ? crypt_rn(op_get(args, "password"), salt, &scratch, sizeof(scratch)) : NULL;
 
         if (!hash)
-                return error_set(err, -EIO, "can't hash the password: %m");
+                return error_set(err, -EIO, MSG(CANNOT_HASH_PASSWORD, "can't hash the password: %m"));
         *ret = json_object_new_string(hash);
         return *ret ? 0 : -ENOMEM;
 }

@@ -4,6 +4,7 @@
  * loads them. It is started and called like a storaged-worker (docs/internals/protocol.md), with the socket as
  * descriptor 3.
  */
+#include "base/message.h"
 #include "access/verifier/ops.h"
 #include "host/capabilities.h"
 #include "host/serve.h"
@@ -28,10 +29,12 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
                         continue;
                 r = ops[i].is_privileged ? 0 : capabilities_keep(0);
                 if (r < 0)
-                        return error_set(err, r, "can't give up capabilities: %s", strerror(-r));
+                        return error_set(err, r, MSG(CANNOT_GIVE_UP_CAPABILITIES, "can't give up capabilities: %s"),
+                                         strerror(-r));
                 return ops[i].run(args, ret, err);
         }
-        return error_set(err, -EOPNOTSUPP, "storaged-login has no operation '%s'", op);
+        return error_set(err, -EOPNOTSUPP, MSG(STORAGED_LOGIN_NO_OPERATION, "storaged-login has no operation '%s'"),
+                         op);
 }
 
 int main(void)

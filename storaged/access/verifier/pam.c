@@ -4,6 +4,7 @@
 
 #include "access/verifier/ops.h"
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 
 #define SERVICE "storaged"
@@ -71,11 +72,12 @@ static int transact(json_object *args, const char *service, int (*step)(pam_hand
         is_private = root[0] && access(directory, F_OK) == 0;
         if (is_change && root[0] && !is_private)
                 return error_set(err, -EPERM,
-                                 "with --root, storaged does not change this machine's passwords: use passwd(1)");
+                                 MSG(ROOT_STORAGED_NOT_CHANGE_MACHINE,
+                                     "with --root, storaged does not change this machine's passwords: use passwd(1)"));
         status = pam_start_confdir(service, op_get(args, "user"), &conversation, is_private ? directory : NULL, &pam);
         if (status != PAM_SUCCESS)
-                return error_set(err, -EIO, "can't start the PAM service '%s': %s", service,
-                                 pam_strerror(NULL, status));
+                return error_set(err, -EIO, MSG(CANNOT_START_PAM_SERVICE, "can't start the PAM service '%s': %s"),
+                                 service, pam_strerror(NULL, status));
         status = pam_set_item(pam, PAM_FAIL_DELAY, (const void *) skip_delay);
         if (status == PAM_SUCCESS && address[0])
                 status = pam_set_item(pam, PAM_RHOST, address);

@@ -15,6 +15,7 @@
 #include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/parse.h"
 #include "wire/network.h"
 
@@ -44,7 +45,7 @@ int https_port_parse(HttpsPortOptions *o, const char *text)
 int https_port_get_proxies(const HttpsPortOptions *o, StrList *ret, struct storaged_error *err)
 {
         if (o->trusted_proxies && strlist_split(ret, o->trusted_proxies, ", ") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < ret->n; i++)
                 if (!network_is_valid(ret->items[i]))
                         return error_set(

@@ -17,6 +17,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/str.h"
 
 #define LISTEN_BACKLOG 1024
@@ -48,9 +49,11 @@ static int remove_stale(const char *path, const struct sockaddr_un *sa, struct s
         struct stat st;
 
         if (fd < 0)
-                return error_set(err, -errno, "can't create a socket: %s", strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_CREATE_SOCKET, "can't create a socket: %s"), strerror(errno));
         if (lstat(path, &st) < 0)
-                return errno == ENOENT ? 0 : error_set(err, -errno, "can't access %s: %s", path, strerror(errno));
+                return errno == ENOENT ? 0
+                                       : error_set(err, -errno, MSG(CANNOT_ACCESS, "can't access %s: %s"), path,
+                                                   strerror(errno));
         if (!S_ISSOCK(st.st_mode))
                 return error_set(err, -EEXIST, "%s exists and is not a socket: remove it", path);
         if (connect(fd, (const struct sockaddr *) sa, sizeof(*sa)) == 0 || errno == EAGAIN)
@@ -73,7 +76,7 @@ static int make_socket(Listener *l, const Paths *paths, struct storaged_error *e
 
         r = fs_mkdir_p(paths->run, 0755);
         if (r < 0)
-                return error_set(err, r, "can't create %s: %s", paths->run, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CREATE, "can't create %s: %s"), paths->run, strerror(-r));
         r = make_address(paths->socket, &sa, &dir);
         if (r < 0)
                 return error_set(err, r, "can't use the path %s for a socket: %s", paths->socket, strerror(-r));
@@ -82,7 +85,7 @@ static int make_socket(Listener *l, const Paths *paths, struct storaged_error *e
                 return r;
         fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         if (fd < 0)
-                return error_set(err, -errno, "can't create a socket: %s", strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_CREATE_SOCKET, "can't create a socket: %s"), strerror(errno));
         mask = umask(0117); /* there is only one thread */
         r = bind(fd, (const struct sockaddr *) &sa, sizeof(sa)) < 0 ? -errno : 0;
         (void) umask(mask);

@@ -15,6 +15,7 @@
 #include "api/http/refusal.h"
 #include "base/clock.h"
 #include "base/digest.h"
+#include "base/message.h"
 
 #define GZIP_MIN 1024u
 #define GZIP_MAX (8u << 20)   /* compressing a larger body would hold up the event loop */
@@ -203,7 +204,8 @@ static enum MHD_Result queue_closing(Exchange *x)
         struct storaged_error err = STORAGED_ERROR_INIT;
         Request r = { .method = x->request->method, .status = 503 };
 
-        (void) error_set(&err, -EAGAIN, "storaged is stopping: try again when it runs");
+        (void) error_set(&err, -EAGAIN,
+                         MSG(STOPPING_TRY_AGAIN_WHEN_RUNS, "storaged is stopping: try again when it runs"));
         r.body = request_error_body(x->request->format, r.status, &err, &r.body_len);
         if (!x->request->is_https || !refuse(x, &r))
                 return queue(x, r.status, from_buffer(r.body, r.body_len), false);

@@ -20,6 +20,7 @@
 #include "api/http/upload.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 
@@ -328,14 +329,14 @@ static int node_port_new(ApiServer **ret, Core *core, const char *address, unsig
         int r;
 
         if (!s)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         s->core = core;
         s->kind = &node_port_kind;
         s->listener = LISTENER_INIT;
         s->port = port;
         s->address = strdup(address);
         if (!s->address)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = listener_open_tcp(&s->listener, address, port, err);
         if (r < 0)
                 return r;
@@ -395,7 +396,7 @@ int api_server_open_https_port(ApiServer *server, const HttpsPortOptions *option
         int r;
 
         if (!s)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *s = (ApiServer) {
                 .core = core, .kind = &https_port_kind, .listener = LISTENER_INIT, .web_dir = options->web_dir
         };

@@ -17,6 +17,7 @@
 #include <sys/statvfs.h>
 
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "wire/json.h"
 #include "wire/protocol/http.h"
@@ -77,9 +78,12 @@ int upload_new(Upload **ret, const Paths *paths, uint64_t length, struct storage
         if (r >= 0)
                 r = fs_mkdir_p(directory, 0700);
         if (r < 0)
-                return error_set(err, r, "can't create the spool directory in %s: %s", paths->lib, strerror(-r));
+                return error_set(err, r,
+                                 MSG(CANNOT_CREATE_SPOOL_DIRECTORY, "can't create the spool directory in %s: %s"),
+                                 paths->lib, strerror(-r));
         if (length > 0 && statvfs(directory, &fs) == 0 && (uint64_t) fs.f_bavail * fs.f_frsize < length)
-                return error_set(err, -ENOSPC, "the upload has %llu bytes, but %s has only %llu bytes free",
+                return error_set(err, -ENOSPC,
+                                 MSG(UPLOAD_HAS_BYTES, "the upload has %llu bytes, but %s has only %llu bytes free"),
                                  (unsigned long long) length, directory,
                                  (unsigned long long) fs.f_bavail * fs.f_frsize);
         r = str_printf(&u->path, "%s/spool-XXXXXX", directory);
@@ -89,7 +93,8 @@ int upload_new(Upload **ret, const Paths *paths, uint64_t length, struct storage
         if (u->fd < 0) {
                 r = -errno;
                 free(TAKE(u->path));
-                return error_set(err, r, "can't create a spool file in %s: %s", directory, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CREATE_SPOOL_FILE, "can't create a spool file in %s: %s"),
+                                 directory, strerror(-r));
         }
         *ret = TAKE(u);
         return 0;
@@ -153,7 +158,7 @@ static void end_field(Upload *u)
         if (!u->field_name || u->err.code < 0)
                 return;
         if (strbuf_error(&u->field) < 0)
-                upload_fail(u, -ENOMEM, NULL, "out of memory");
+                upload_fail(u, -ENOMEM, NULL, MSG(OUT_OF_MEMORY, "out of memory"));
         else if (!json_is_utf8(value, u->field.len))
                 upload_fail(u, -EINVAL, u->field_name, "is not UTF-8, or contains a NUL byte");
         r = u->err.code < 0 ? 0 : params_add(&u->fields, u->field_name, value, &err);
@@ -169,10 +174,10 @@ static void take_field(Upload *u, const char *name, const char *data, uint64_t o
                 end_field(u);
                 u->field_name = strdup(name);
                 if (!u->field_name)
-                        upload_fail(u, -ENOMEM, NULL, "out of memory");
+                        upload_fail(u, -ENOMEM, NULL, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         if (u->field.len + len > UPLOAD_FIELD_MAX)
-                upload_fail(u, -EINVAL, name, "is too long");
+                upload_fail(u, -EINVAL, name, MSG(TOO_LONG, "is too long"));
         else
                 strbuf_add(&u->field, data, len);
 }
@@ -186,7 +191,7 @@ static void begin_hash(Upload *u)
                 return;
         u->hash_context = malloc(u->hash->context_size);
         if (!u->hash_context) {
-                upload_fail(u, -ENOMEM, NULL, "out of memory");
+                upload_fail(u, -ENOMEM, NULL, MSG(OUT_OF_MEMORY, "out of memory"));
                 return;
         }
         u->hash->init(u->hash_context);
@@ -223,9 +228,10 @@ static void begin_file(Upload *u, const char *name, const char *file_name)
         u->sent_name = strdup(file_name);
         r = json_is_utf8(file_name, strlen(file_name)) ? http_normalize_filename(file_name, &u->file_name) : -EINVAL;
         if (!u->sent_name || r == -ENOMEM)
-                upload_fail(u, -ENOMEM, NULL, "out of memory");
+                upload_fail(u, -ENOMEM, NULL, MSG(OUT_OF_MEMORY, "out of memory"));
         else if (r < 0)
-                upload_fail(u, -EINVAL, "filename", "is not a valid file name, or too long");
+                upload_fail(u, -EINVAL, "filename",
+                            MSG(NOT_VALID_FILE_NAME_TOO_LONG, "is not a valid file name, or too long"));
         else
                 begin_hash(u);
         if (u->open_pipe && u->err.code >= 0)
@@ -244,9 +250,11 @@ static void take_file(Upload *u, const char *data, size_t len)
         else
                 r = fs_write_all(u->fd, data, len);
         if (r == -ENOSPC || r == -EDQUOT)
-                upload_fail(u, -ENOSPC, NULL, "no space left in the spool directory for uploads");
+                upload_fail(u, -ENOSPC, NULL,
+                            MSG(NO_SPACE_LEFT_SPOOL_DIRECTORY, "no space left in the spool directory for uploads"));
         else if (r < 0)
-                upload_fail(u, r, NULL, "can't write the spool file of the upload");
+                upload_fail(u, r, NULL,
+                            MSG(CANNOT_WRITE_SPOOL_FILE_UPLOAD, "can't write the spool file of the upload"));
         if (u->err.code < 0)
                 return;
         u->size += len;
@@ -299,8 +307,9 @@ int upload_verify(const Upload *u, const char *algorithm, const char *checksum, 
         for (size_t i = 0; i < u->hash->digest_size; i++)
                 (void) snprintf(hex + 2 * i, 3, "%02x", digest[i]);
         if (strcasecmp(hex, checksum) != 0)
-                return error_set_param(err, -EINVAL, "checksum", "the %s of the received file is %s, not %s", algorithm,
-                                       hex, checksum);
+                return error_set_param(err, -EINVAL, "checksum",
+                                       MSG(RECEIVED_FILE, "the %s of the received file is %s, not %s"), algorithm, hex,
+                                       checksum);
         return 0;
 }
 

@@ -57,7 +57,7 @@ void *record_lookup(const Records *records, const char *kind, const char *param,
         void *found = records_find(records, id);
 
         if (!found)
-                (void) error_set_param(err, -ENOENT, param, "%s '%s' does not exist", kind, id);
+                (void) error_set_param(err, -ENOENT, param, MSG(DOES_NOT_EXIST, "%s '%s' does not exist"), kind, id);
         return found;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Shared by the routes for the objects of user.cfg. */
+#include "base/message.h"
 #include "access/access.h"
 #include "api/request.h"
 
@@ -46,7 +47,7 @@ int request_require_user(const Request *r, Privileges any, struct storaged_error
 /* token-api.c: adds the tokens of a user, as an array or as an object by name. */
 void tokens_write(StrBuf *b, const UserConfig *u, const User *user, bool as_array);
 
-#define NAME_RULE "use letters, digits, '.', '-' and '_'"
+#define NAME_RULE MSG(USE_LETTERS_DIGITS, "use letters, digits, '.', '-' and '_'")
 #define COMMENT_PARAM \
         { .name = "comment", .flags = PARAM_EMPTY | PARAM_MULTILINE, .max_length = 2048, .description = "A comment." }
 #define EXPIRE_PARAM             \

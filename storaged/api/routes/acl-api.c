@@ -15,7 +15,8 @@ static int get_path(const Request *r, char ret[ACL_PATH_MAX], struct storaged_er
 {
         if (acl_path_normalize(request_get(r, "path"), ret))
                 return 0;
-        return error_set_param(err, -EINVAL, "path", "invalid ACL path '%s': " NAME_RULE " between slashes",
+        return error_set_param(err, -EINVAL, "path",
+                               MSG(INVALID_ACL_PATH, "invalid ACL path '%s': " NAME_RULE) " between slashes",
                                request_get(r, "path"));
 }
 
@@ -101,8 +102,9 @@ static int permit_change(const Request *r, struct storaged_error *err)
                         return -ENOENT;
                 if (!role->privileges || (role->privileges & ~(propagates ? own.propagated : own.all)))
                         return error_set_param(err, -EACCES, "roles",
-                                               "Permission check failed (%s, Permissions.Modify): role '%s' is not a "
-                                               "part of your own%s privileges there",
+                                               MSG(PERMISSION_CHECK_FAILED_PERMISSIONS,
+                                                   "Permission check failed (%s, Permissions.Modify): role '%s' is not "
+                                                   "a part of your own%s privileges there"),
                                                path, role->record.id, propagates ? " propagated" : "");
         }
         return 0;
@@ -168,17 +170,20 @@ static int change(UsersChange *c, struct storaged_error *err)
         TRY(get_path(c->request, path, err));
         if (!is_removal(c->request) && !acl_path_is_known(path))
                 return error_set_param(err, -EINVAL, "path",
-                                       "invalid ACL path '%s': use /, or a path such as /storage/ID, /nodes/NAME, "
-                                       "/vms/ID, /pool/NAME or /access",
+                                       MSG(INVALID_ACL_PATH_USE,
+                                           "invalid ACL path '%s': use /, or a path such as /storage/ID, "
+                                           "/nodes/NAME, /vms/ID, /pool/NAME or /access"),
                                        path);
         TRY(collect_subjects(c, "users", "user", &c->users->users, &subjects, err));
         TRY(collect_subjects(c, "groups", "group", &c->users->groups, &subjects, err));
         TRY(collect_subjects(c, "tokens", "token", &c->users->tokens, &subjects, err));
         TRY(request_get_words(c->request, "roles", &roles));
         if (subjects.n == 0)
-                return error_set_param(err, -EINVAL, "users", "give at least one of users, groups and tokens");
+                return error_set_param(
+                        err, -EINVAL, "users",
+                        MSG(GIVE_LEAST_ONE_USERS_GROUPS_TOKENS, "give at least one of users, groups and tokens"));
         if (roles.n == 0)
-                return error_set_param(err, -EINVAL, "roles", "give at least one role");
+                return error_set_param(err, -EINVAL, "roles", MSG(GIVE_LEAST_ONE_ROLE, "give at least one role"));
         if (!is_removal(c->request) && str_skip(path, "/vms/"))
                 TRY(MODULE_CALL(bind_rights, 0, c->job, c->users, c->request->user, str_skip(path, "/vms/"), err));
         for (size_t i = 0; i < roles.n; i++)

@@ -90,15 +90,18 @@ static int refuse_extension(const char *content, const char *name, struct storag
                 if (!content || str_eq(extensions[i].content, content))
                         strbuf_addf(&right, "%s%s", right.len > 0 ? ", " : "", extensions[i].ending);
         if (strbuf_error(&right) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (content)
                 return error_set_param(err, -EINVAL, "filename",
-                                       "'%s' does not have a file name extension of content '%s': use %s", name,
-                                       content, right.data);
-        return error_set_param(err, -EINVAL, "filename",
-                               "'%s' does not have the file name extension of an ISO image, a template or a disk "
-                               "image: use %s",
-                               name, right.data);
+                                       PUBLIC_MSG(EXTENSION_WRONG,
+                                                  "'%s' does not have a file name extension of content '%s': use %s",
+                                                  value, content, text),
+                                       name, content, right.data);
+        return error_set_param(
+                err, -EINVAL, "filename",
+                MSG(NOT_FILE_NAME_EXTENSION_ISO_IMAGE,
+                    "'%s' does not have the file name extension of an ISO image, a template or a disk image: use %s"),
+                name, right.data);
 }
 
 int content_check_target(const Request *r, const char *content, const char *name, struct storaged_error *err)
@@ -109,10 +112,13 @@ int content_check_target(const Request *r, const char *content, const char *name
         if (access_require_content(r->core, r->user, id, content, 0, err) < 0)
                 return -EACCES;
         if (!s)
-                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", id);
+                return error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), id);
         if (!(s->contents & content_from_string(content)))
-                return error_set_param(err, -EINVAL, "content", "storage '%s' does not allow content '%s'", id,
-                                       content);
+                return error_set_param(
+                        err, -EINVAL, "content",
+                        PUBLIC_MSG(CONTENT_NOT_ALLOWED, "storage '%s' does not allow content '%s'", storage, content),
+                        id, content);
         return has_extension_of(content, name) ? 0 : refuse_extension(content, name, err);
 }
 
@@ -174,8 +180,9 @@ static int check_upload(const Request *r, struct storaged_error *err)
         if (n < 0)
                 return n;
         if (!checksum != !algorithm)
-                return error_set_param(err, -EINVAL, checksum ? "checksum-algorithm" : "checksum",
-                                       "checksum and checksum-algorithm must be given together");
+                return error_set_param(
+                        err, -EINVAL, checksum ? "checksum-algorithm" : "checksum",
+                        MSG(CHECKSUM_ALGORITHM_MUST_GIVEN, "checksum and checksum-algorithm must be given together"));
         return checksum ? upload_verify(r->upload, algorithm, checksum, err) : 0;
 }
 
@@ -184,7 +191,9 @@ static void upload(Request *r)
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *args = NULL;
         int n = r->upload ? check_upload(r, &err)
-                          : error_set(&err, -EINVAL, "the body of an upload must be multipart/form-data");
+                          : error_set(&err, -EINVAL,
+                                      MSG(BODY_UPLOAD_MUST_MULTIPART_FORM,
+                                          "the body of an upload must be multipart/form-data"));
 
         if (n >= 0 && !upload_get_path(r->upload)) {
                 upload_pipe_commit(upload_take_pipe(r->upload), params_get_bool(&r->params, "sync", false),

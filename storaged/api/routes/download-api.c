@@ -68,8 +68,8 @@ static void begin_answer(Download *d)
 static void download_finish_if_done(Download *d)
 {
         if (d->is_exported && d->request && !d->io)
-                request_fail_status(download_take_request(d), 500, NULL, "the export of '%s' sent no data",
-                                    d->filename);
+                request_fail_status(download_take_request(d), 500, NULL,
+                                    MSG(EXPORT_SENT_NO_DATA, "the export of '%s' sent no data"), d->filename);
         if (d->is_exported && !d->request)
                 download_free(d);
 }
@@ -204,9 +204,13 @@ static int send_to_node(Request *r, const char *volname, struct storaged_error *
         AUTO(freep) char *to = NULL;
 
         if (!r->from_node)
-                return error_set_param(err, -EINVAL, "stream", "only nodes of the cluster may give this parameter");
+                return error_set_param(
+                        err, -EINVAL, "stream",
+                        MSG(ONLY_NODES_CLUSTER_MAY_GIVE, "only nodes of the cluster may give this parameter"));
         if (!request_get(r, "stream"))
-                return error_set(err, -EOPNOTSUPP, "send this request to node '%s' directly", r->core->node);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(SEND_REQUEST_NODE_DIRECTLY, "send this request to node '%s' directly"),
+                                 r->core->node);
         to = xasprintf("node://%s/%s", r->from_node, request_get(r, "stream"));
         export_here(r, volname, to, NULL, request_on_reply, r);
         return 0;

@@ -48,9 +48,11 @@ static void get_group(Request *r)
 static int add(UsersChange *c, const char *id, struct storaged_error *err)
 {
         if (!group_id_is_valid(id))
-                return error_set_param(err, -EINVAL, "groupid", "invalid group name '%s': " NAME_RULE, id);
+                return error_set_param(err, -EINVAL, "groupid",
+                                       MSG(INVALID_GROUP_NAME, "invalid group name '%s': " NAME_RULE), id);
         if (records_find(&c->users->groups, id))
-                return error_set_param(err, -EEXIST, "groupid", "group '%s' already exists", id);
+                return error_set_param(err, -EEXIST, "groupid", MSG(GROUP_ALREADY_EXISTS, "group '%s' already exists"),
+                                       id);
         return users_ensure_group(c->users, id) ? 0 : -ENOMEM;
 }
 

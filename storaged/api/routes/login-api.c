@@ -16,7 +16,7 @@ static int on_pause_over(sd_event_source *timer, uint64_t usec, void *request)
         (void) usec;
         (void) sd_event_source_set_destroy_callback(timer, NULL);
         (void) sd_event_source_set_floating(timer, false); /* this frees the timer */
-        request_fail_status(request, 401, NULL, "authentication failure");
+        request_fail_status(request, 401, NULL, MSG(AUTHENTICATION_FAILURE, "authentication failure"));
         return 0;
 }
 
@@ -71,7 +71,7 @@ int login_api_check_user(const Request *r, struct storaged_error *err)
         int n = access_check_known(r->core, err);
 
         if (n >= 0 && !records_find(&access_get_users(r->core)->users, userid))
-                return error_set_param(err, -ENOENT, "userid", "user '%s' does not exist", userid);
+                return error_set_param(err, -ENOENT, "userid", MSG(USER_NOT_EXIST, "user '%s' does not exist"), userid);
         return n;
 }
 
@@ -81,7 +81,9 @@ int login_api_confirm(Job *j, const Request *r, const char *param, struct storag
                 int n;
 
                 if (!request_get(r, param))
-                        return error_set_param(err, -EINVAL, param, "confirm this change with your own password");
+                        return error_set_param(
+                                err, -EINVAL, param,
+                                MSG(CONFIRM_CHANGE_OWN_PASSWORD, "confirm this change with your own password"));
                 n = job_login_confirm(j, r->user, request_get(r, param), r->address, err);
                 if (n < 0)
                         return n;
@@ -94,7 +96,9 @@ int login_api_check_manager(const Request *r, struct storaged_error *err)
         const char *userid = request_get(r, "userid");
 
         if (str_eq(userid, ROOT_USER))
-                return error_set(err, -EACCES, "Permission check failed: only root@pam may change its credentials");
+                return error_set(err, -EACCES,
+                                 "Permission check failed: " MSG(ONLY_ROOT_PAM_MAY_CHANGE,
+                                                                 "only root@pam may change its credentials"));
         if (!access_may_manage_user(r->core, r->user, PRIV_USER_MODIFY, userid))
                 return error_set(err, -EACCES, "Permission check failed (/access/groups, User.Modify)");
         return 0;
@@ -121,7 +125,7 @@ static int run_login(Job *j, void *data, json_object **ret, struct storaged_erro
 
         if (!attempt.path != !attempt.privileges)
                 return error_set_param(err, -EINVAL, attempt.path ? "privs" : "path",
-                                       "path and privs must be given together");
+                                       MSG(PATH_PRIVS_MUST_GIVEN_TOGETHER, "path and privs must be given together"));
         return job_login(j, &attempt, ret, err);
 }
 
@@ -138,8 +142,10 @@ static int may_set_password(const Request *r, struct storaged_error *err)
         if (str_eq(userid, r->user))
                 return 0;
         if (str_eq(realm, "pam"))
-                return error_set(err, -EACCES,
-                                 "Permission check failed: only root@pam may set another system user's password");
+                return error_set(
+                        err, -EACCES,
+                        "Permission check failed: " MSG(ONLY_ROOT_PAM_MAY_SET,
+                                                        "only root@pam may set another system user's password"));
         TRY(login_api_check_manager(r, err));
         return access_require(r->core, r->user, PRIV_REALM_ALLOCATE_USER, "/access/realm", realm, err);
 }

@@ -68,7 +68,8 @@ static void get_storage_index(Request *r)
         if (config_find(r->core->config, id))
                 request_reply_index(r, "subdir", names);
         else
-                request_fail_status(r, 404, "storage", "storage '%s' does not exist", id);
+                request_fail_status(r, 404, "storage",
+                                    PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), id);
 }
 
 static uint32_t content_mask(const char *list)

@@ -77,7 +77,8 @@ static int write_guests(Core *c, void *data, struct storaged_error *err)
                         continue;
                 n = guests_find_node(&c->paths, GUESTS_READ, vmid, NULL, node, &kind);
                 if (n < 0 && n != -ENOENT)
-                        return error_set(err, n, "can't look for guest %u: %s", vmid, fs_strerror(n));
+                        return error_set(err, n, MSG(CANNOT_LOOK_GUEST, "can't look for guest %u: %s"), vmid,
+                                         fs_strerror(n));
                 kind = str_eq(kind, "lxc") ? "lxc" : "qemu";
                 if (n < 0 || (m->type && !str_eq(m->type, kind)))
                         continue;
@@ -134,8 +135,9 @@ static int run_get(Job *j, void *data, json_object **ret, struct storaged_error 
                 return err->code;
         if (r->route->op == POOL_LIST)
                 jsonw_array_end(&b);
-        return strbuf_error(&b) < 0 || json_parse(b.data, b.len, ret) < 0 ? error_set(err, -ENOMEM, "out of memory")
-                                                                          : 0;
+        return strbuf_error(&b) < 0 || json_parse(b.data, b.len, ret) < 0
+                       ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
+                       : 0;
 }
 
 static void list_pools(Request *r)
@@ -179,10 +181,12 @@ static int add(UsersChange *c, struct storaged_error *err)
 
         if (!pool_id_is_valid(id))
                 return error_set_param(err, -EINVAL, "poolid",
-                                       "invalid pool name '%s': " NAME_RULE ", in up to three levels separated by '/'",
+                                       "invalid pool name '%s': " MSG(UP_THREE_LEVELS_SEPARATED, NAME_RULE
+                                                                      ", in up to three levels separated by '/'"),
                                        id);
         if (records_find(&c->users->pools, id))
-                return error_set_param(err, -EEXIST, "poolid", "pool '%s' already exists", id);
+                return error_set_param(err, -EEXIST, "poolid", MSG(POOL_ALREADY_EXISTS, "pool '%s' already exists"),
+                                       id);
         (void) snprintf(parent, sizeof(parent), "%.*s", slash ? (int) (slash - id) : 0, id);
         if (slash && !record_lookup(&c->users->pools, "parent pool", "poolid", parent, err))
                 return -ENOENT;
@@ -193,7 +197,8 @@ static int add(UsersChange *c, struct storaged_error *err)
 static int check_new_storage(const UsersChange *c, const char *id, struct storaged_error *err)
 {
         if (!config_find(c->request->core->config, id))
-                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", id);
+                return error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), id);
         return 0;
 }
 
@@ -206,17 +211,19 @@ static int release_guest(const UsersChange *c, const char *id, struct storaged_e
         const Request *r = c->request;
 
         if (!guest_id_is_valid(id))
-                return error_set_param(err, -EINVAL, "vms",
-                                       "invalid guest id '%s': use letters, digits, '.', '_' and '-'", id);
+                return error_set_param(
+                        err, -EINVAL, "vms",
+                        MSG(INVALID_GUEST_ID, "invalid guest id '%s': use letters, digits, '.', '_' and '-'"), id);
         for (size_t i = 0; i < c->users->pools.n; i++) {
                 Pool *other = c->users->pools.items[i];
 
                 if (!strlist_has(&other->guests, id))
                         continue;
                 if (!params_get_bool(&r->params, "allow-move", false))
-                        return error_set_param(err, -EINVAL, "vms",
-                                               "guest %s is in pool '%s': set allow-move to move it", id,
-                                               other->record.id);
+                        return error_set_param(
+                                err, -EINVAL, "vms",
+                                MSG(GUEST_POOL_SET_ALLOW_MOVE, "guest %s is in pool '%s': set allow-move to move it"),
+                                id, other->record.id);
                 if (access_require(r->core, r->user, PRIV_POOL_ALLOCATE, "/pool", other->record.id, err) < 0)
                         return -EACCES;
                 (void) members_set(&other->guests, id, false); /* removing can't fail */
@@ -298,7 +305,8 @@ static int erase(UsersChange *c, struct storaged_error *err)
                 return -ENOENT;
         content = find_content(c, pool);
         if (content)
-                return error_set_param(err, -EBUSY, "poolid", "pool '%s' is not empty: remove '%s' from it first", id,
+                return error_set_param(err, -EBUSY, "poolid",
+                                       MSG(POOL_NOT_EMPTY, "pool '%s' is not empty: remove '%s' from it first"), id,
                                        content);
         users_remove_pool(c->users, id);
         return 0;

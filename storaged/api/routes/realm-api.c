@@ -149,9 +149,11 @@ static int collect_deleted(const Request *r, RealmChange *change, struct storage
 
         for (size_t i = 0; n >= 0 && i < names.n; i++) {
                 if (!param_spec_find(options, names.items[i]))
-                        return error_set_param(err, -EINVAL, "delete", "unknown option '%s'", names.items[i]);
+                        return error_set_param(err, -EINVAL, "delete", MSG(UNKNOWN_OPTION, "unknown option '%s'"),
+                                               names.items[i]);
                 if (json_get(change->options, names.items[i]))
-                        return error_set_param(err, -EINVAL, "delete", "can't both set and delete '%s'",
+                        return error_set_param(err, -EINVAL, "delete",
+                                               MSG(CANNOT_BOTH_SET_DELETE, "can't both set and delete '%s'"),
                                                names.items[i]);
                 n = json_add(change->options, names.items[i], NULL);
         }

@@ -56,9 +56,11 @@ static int set_privileges(const Request *r, Role *role, struct storaged_error *e
                 Privileges privilege = privilege_from_name(names.items[i]);
 
                 if (!privilege)
-                        return error_set_param(err, -EINVAL, "privs",
-                                               "invalid privilege '%s': the role Administrator lists all valid ones",
-                                               names.items[i]);
+                        return error_set_param(
+                                err, -EINVAL, "privs",
+                                MSG(INVALID_PRIVILEGE_ROLE,
+                                    "invalid privilege '%s': the role Administrator lists all valid ones"),
+                                names.items[i]);
                 role->privileges |= privilege;
         }
         return 0;
@@ -67,10 +69,12 @@ static int set_privileges(const Request *r, Role *role, struct storaged_error *e
 static int add(UsersChange *c, const char *id, struct storaged_error *err)
 {
         if (!group_id_is_valid(id) || strncasecmp(id, "PVE", 3) == 0)
-                return error_set_param(err, -EINVAL, "roleid",
-                                       "invalid role name '%s': " NAME_RULE ", and don't begin with 'PVE'", id);
+                return error_set_param(
+                        err, -EINVAL, "roleid",
+                        "invalid role name '%s': " MSG(NOT_BEGIN_PVE, NAME_RULE ", and don't begin with 'PVE'"), id);
         if (records_find(&c->users->roles, id))
-                return error_set_param(err, -EEXIST, "roleid", "role '%s' already exists", id);
+                return error_set_param(err, -EEXIST, "roleid", MSG(ROLE_ALREADY_EXISTS, "role '%s' already exists"),
+                                       id);
         /*
          * Drop the ACLs of an earlier role of this name, because Proxmox VE leaves them behind when it deletes a role.
          */
@@ -91,7 +95,9 @@ static int change(UsersChange *c, struct storaged_error *err)
                 return -ENOENT;
         if (role->is_builtin)
                 return error_set_param(err, -EINVAL, "roleid",
-                                       "role '%s' is built in and can't be changed: add a role of your own", id);
+                                       MSG(ROLE_BUILT_CANNOT_CHANGED,
+                                           "role '%s' is built in and can't be changed: add a role of your own"),
+                                       id);
         if (op != ROLE_DELETE)
                 return set_privileges(c->request, role, err);
         users_remove_role(c->users, id);

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 
+#include "base/message.h"
 #include "api/declared.h"
 #include "api/request.h"
 #include "api/route.h"
@@ -71,7 +72,9 @@ static void scan(Request *r)
         int n;
 
         if (!type || !type->scan) {
-                request_fail_status(r, 404, "kind", "no plugin on node '%s' can scan for '%s'", r->core->node, kind);
+                request_fail_status(r, 404, "kind",
+                                    MSG(NO_PLUGIN_NODE_CAN_SCAN, "no plugin on node '%s' can scan for '%s'"),
+                                    r->core->node, kind);
                 return;
         }
         n = sort_params(r, type, &given, secrets, &err);

@@ -57,7 +57,9 @@ static void add_storage(Request *r)
                 if (params_get_bool(&r->params, "dry-run", false))
                         dry_run_start(r->core, &change, request_on_reply, r);
                 else if (!change.id)
-                        request_fail_status(r, 400, "storage", "property is missing and it is not optional");
+                        request_fail_status(
+                                r, 400, "storage",
+                                PUBLIC_MSG(PARAMETER_MISSING, "property is missing and it is not optional"));
                 else if (str_ends_with(r->route->path, "/announce"))
                         definition_announce(r->core, &change, request_on_reply, r);
                 else
@@ -80,8 +82,8 @@ static void update_storage(Request *r)
         Pairs pairs = { 0 };
 
         if (s && type && !str_eq(type, s->type_name)) {
-                request_fail_status(r, 400, "type", "storage '%s' is of type '%s', not '%s'", s->id, s->type_name,
-                                    type);
+                request_fail_status(r, 400, "type", MSG(STORAGE_TYPE, "storage '%s' is of type '%s', not '%s'"), s->id,
+                                    s->type_name, type);
         } else if (collect_pairs(r, &pairs) < 0 || (list && strlist_split(&remove, list, ",; ") < 0) ||
                    (means_all_nodes(r) && !strlist_has(&remove, "nodes") && strlist_adds(&remove, "nodes") < 0)) {
                 request_fail(r, -ENOMEM, NULL);
@@ -142,7 +144,8 @@ static void get_storage(Request *r)
         if (s)
                 request_reply_take(r, storage_config_to_api(s, r->core->config->digest));
         else
-                request_fail_status(r, 404, "storage", "storage '%s' does not exist", id);
+                request_fail_status(r, 404, "storage",
+                                    PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), id);
 }
 
 /* The row of a known type is the same for every caller, and a change replaces the whole configuration. */
@@ -167,7 +170,7 @@ static void list_storages(Request *r)
         int n = 0;
 
         if (type && !schema_find(r->core->schema, type)) {
-                request_fail_status(r, 400, "type", "unknown storage type '%s'", type);
+                request_fail_status(r, 400, "type", MSG(UNKNOWN_STORAGE_TYPE, "unknown storage type '%s'"), type);
                 return;
         }
         jsonw_array_begin(&rows);

@@ -49,7 +49,9 @@ static int permit_task(const Request *r, struct storaged_error *err)
                 return 0;
         if (access_require(r->core, r->user, needed, "/nodes", r->core->node, err) < 0)
                 return -EACCES;
-        return is_hidden(r) ? error_set(err, -EACCES, "Permission check failed: " HIDDEN_TEXT) : 0;
+        return is_hidden(r)
+                       ? error_set(err, -EACCES, MSG(PERMISSION_CHECK_FAILED, "Permission check failed: " HIDDEN_TEXT))
+                       : 0;
 }
 
 static void list_tasks(Request *r)
@@ -111,7 +113,7 @@ static void reply_status(void *userdata)
         int n = task_store_status(r->core->tasks, request_get(r, "upid"), &status, &err);
 
         if (n >= 0 && add_error(status, task_store_get_error(r->core->tasks, request_get(r, "upid"))) < 0)
-                n = error_set(&err, -ENOMEM, "out of memory");
+                n = error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (n < 0)
                 request_fail(r, n, &err);
         else

@@ -56,7 +56,7 @@ static void reply_entry(Request *r, json_object *factors, const char *id)
                         request_reply(r, json_object_array_get_idx(rows, i));
                         return;
                 }
-        request_fail_status(r, 404, "id", "second factor '%s' does not exist", id);
+        request_fail_status(r, 404, "id", MSG(SECOND_FACTOR_NOT_EXIST, "second factor '%s' does not exist"), id);
 }
 
 static void get(Request *r)
@@ -88,8 +88,9 @@ static int run_change(Job *j, void *data, json_object **ret, struct storaged_err
         int n;
 
         if (str_eq(request_get(r, "type"), "totp") != (change.uri != NULL))
-                return error_set_param(err, -EINVAL, "totp",
-                                       "type totp needs this parameter, and no other type takes it");
+                return error_set_param(
+                        err, -EINVAL, "totp",
+                        MSG(TYPE_TOTP_NEEDS_PARAMETER, "type totp needs this parameter, and no other type takes it"));
         n = login_api_confirm(j, r, "password", err);
         if (n < 0)
                 return n;

@@ -61,7 +61,8 @@ static int make_id(const Request *r, char ret[TOKEN_ID_SIZE], struct storaged_er
         (void) snprintf(ret, TOKEN_ID_SIZE, "%s!%s", request_get(r, "userid"), name);
         if (!realm_id_is_valid(name))
                 return error_set_param(err, -EINVAL, "tokenid",
-                                       "invalid token name '%s': " NAME_RULE ", at least two, with a letter first",
+                                       "invalid token name '%s': " MSG(LEAST_TWO_LETTER_FIRST,
+                                                                       NAME_RULE ", at least two, with a letter first"),
                                        name);
         return 0;
 }
@@ -135,12 +136,14 @@ static int add(UsersChange *c, struct storaged_error *err)
         if (!user || make_id(c->request, id, err) < 0)
                 return err->code;
         if (records_find(&c->users->tokens, id))
-                return error_set_param(err, -EEXIST, "tokenid", "token '%s' already exists", id);
+                return error_set_param(err, -EEXIST, "tokenid", MSG(TOKEN_ALREADY_EXISTS, "token '%s' already exists"),
+                                       id);
         /* Limit the number of tokens, because any user may add them and they all share one file of limited size. */
         if (count_tokens(c->users, user) >= TOKENS_MAX && str_eq(c->request->user, user->record.id) &&
             !str_eq(user->record.id, ROOT_USER))
                 return error_set_param(err, -EINVAL, "tokenid",
-                                       "user '%s' already has %d tokens: delete one, or ask an administrator",
+                                       MSG(USER_ALREADY_HAS_TOKENS,
+                                           "user '%s' already has %d tokens: delete one, or ask an administrator"),
                                        user->record.id, TOKENS_MAX);
         /* Drop any ACLs that were kept for an invalid line of user.cfg with this token's name. */
         users_remove_acls(c->users, NULL, id, NULL);
@@ -200,13 +203,15 @@ static int check_restrictions(const Request *r, const Token *own, struct storage
                 is_regenerated = false;
         if (own->is_separated && (is_regenerated || !params_get_bool(&r->params, "privsep", true)))
                 return error_set(err, -EACCES,
-                                 "Permission check failed: a token with privilege separation can't get one of its user "
-                                 "without; log in as the user");
+                                 "Permission check failed: " MSG(TOKEN_PRIVILEGE_SEPARATION,
+                                                                 "a token with privilege separation can't get one of "
+                                                                 "its user without; log in as the user"));
         const bool lasts_longer = expire == 0 || expire > own->expire;
         if (own->expire > 0 && (is_regenerated || lasts_longer))
                 return error_set(err, -EACCES,
-                                 "Permission check failed: a token that expires can't get one of its user that lasts "
-                                 "longer; log in as the user");
+                                 "Permission check failed: " MSG(TOKEN_EXPIRES_CANNOT_GET_ONE_USER,
+                                                                 "a token that expires can't get one of its user that "
+                                                                 "lasts longer; log in as the user"));
         return 0;
 }
 

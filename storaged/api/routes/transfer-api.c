@@ -24,11 +24,14 @@ static int check_checksum(const Request *r, struct storaged_error *err)
         size_t length = algorithm ? 2 * (size_t) nettle_lookup_hash(algorithm)->digest_size : 0;
 
         if (!checksum != !algorithm)
-                return error_set_param(err, -EINVAL, checksum ? "checksum-algorithm" : "checksum",
-                                       "checksum and checksum-algorithm must be given together");
+                return error_set_param(
+                        err, -EINVAL, checksum ? "checksum-algorithm" : "checksum",
+                        MSG(CHECKSUM_ALGORITHM_MUST_GIVEN, "checksum and checksum-algorithm must be given together"));
         if (checksum && (strspn(checksum, "0123456789abcdefABCDEF") != length || checksum[length]))
-                return error_set_param(err, -EINVAL, "checksum", "invalid checksum '%s': %s has %zu hexadecimal digits",
-                                       checksum, algorithm, length);
+                return error_set_param(
+                        err, -EINVAL, "checksum",
+                        MSG(INVALID_CHECKSUM_HEXADECIMAL, "invalid checksum '%s': %s has %zu hexadecimal digits"),
+                        checksum, algorithm, length);
         return 0;
 }
 
@@ -39,14 +42,15 @@ static int make_args(const Request *r, const char *filename, json_object **ret, 
         int n = http_normalize_filename(filename, &name);
 
         if (n < 0)
-                return error_set_param(err, -EINVAL, "filename", "invalid file name '%s'", filename);
+                return error_set_param(err, -EINVAL, "filename", MSG(INVALID_FILE_NAME, "invalid file name '%s'"),
+                                       filename);
         n = content_check_target(r, request_get(r, "content"), name, err);
         if (n >= 0)
                 n = check_checksum(r, err);
         if (n < 0)
                 return n;
         if (json_add_string(args, "filename", name) < 0 || json_add_string(args, "user", r->user) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = TAKE(args);
         return 0;
 }
@@ -93,7 +97,8 @@ int transfer_make_rest_args(const Request *r, const char *filename, json_object 
                 const char *value = str_eq(p->name, "filename") ? filename : request_get(r, p->name);
 
                 if (!value && (p->flags & PARAM_REQUIRED))
-                        return error_set_param(err, -EINVAL, p->name, "'%s' is missing in the query", p->name);
+                        return error_set_param(err, -EINVAL, p->name,
+                                               MSG(MISSING_QUERY, "'%s' is missing in the query"), p->name);
                 if (value && param_check(p, value, err) < 0)
                         return err->code;
         }
@@ -132,10 +137,12 @@ static int prepare_fetch(Job *j, const Request *r, json_object *args, struct sto
 
         if (strncasecmp(url, "http://", strlen("http://")) != 0 &&
             strncasecmp(url, "https://", strlen("https://")) != 0)
-                return error_set_param(err, -EINVAL, "url", "invalid URL: it must begin with http:// or https://");
+                return error_set_param(
+                        err, -EINVAL, "url",
+                        MSG(INVALID_URL_MUST_BEGIN_HTTP_HTTPS, "invalid URL: it must begin with http:// or https://"));
         TRY(job_read_options(j, &options, err));
         if (!program)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         JSON_SET(args, J_STRING("program", program), J_TEXT("proxy", json_get_string(options, "http_proxy")));
         return 0;
 }
@@ -172,13 +179,14 @@ static int run_query(Job *j, void *data, json_object **ret, struct storaged_erro
         const Request *r = data;
         AUTO_JSON *args = params_to_args(&r->params, r->route->params);
         const Type *type = schema_find(r->core->schema, CONFIG_LOCAL_TYPE);
-        int n = args ? prepare_fetch(j, r, args, err) : error_set(err, -ENOMEM, "out of memory");
+        int n = args ? prepare_fetch(j, r, args, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         if (n < 0)
                 return n;
         if (!type || !type->has_plugin)
                 return error_set(err, -EOPNOTSUPP,
-                                 "can't query a URL: the plugin for type '" CONFIG_LOCAL_TYPE "' is not installed");
+                                 MSG(CANNOT_QUERY_URL, "can't query a URL: the plugin for type '" CONFIG_LOCAL_TYPE
+                                                       "' is not installed"));
         return job_worker(j, type, NULL, &(StorageCall) { .op = "query_url", .args = args, .fd = -1 }, ret, err);
 }
 

@@ -148,16 +148,21 @@ static int set_properties(const UsersChange *c, User *user, struct storaged_erro
         const char *email = request_get(r, "email"), *keys = request_get(r, "keys");
 
         if (email && email[0] && !is_email_address(email))
-                return error_set_param(err, -EINVAL, "email", "invalid email address '%s': use NAME@DOMAIN", email);
+                return error_set_param(err, -EINVAL, "email",
+                                       MSG(INVALID_EMAIL_ADDRESS, "invalid email address '%s': use NAME@DOMAIN"),
+                                       email);
         if (keys && !is_plain_field(keys))
-                return error_set_param(err, -EINVAL, "keys", "invalid keys: use ASCII without blanks and colons");
+                return error_set_param(
+                        err, -EINVAL, "keys",
+                        MSG(INVALID_KEYS_USE_ASCII, "invalid keys: use ASCII without blanks and colons"));
         /*
          * Only root@pam may set its own `keys`, because in a realm that requires TOTP, these keys are second factors.
          */
         const bool sets_real_keys = keys && keys[0] && !str_eq(keys, "x");
         if (sets_real_keys && str_eq(user->record.id, ROOT_USER) && !str_eq(r->user, ROOT_USER))
                 return error_set_param(err, -EACCES, "keys",
-                                       "Permission check failed: only root@pam may change its credentials");
+                                       "Permission check failed: " MSG(ONLY_ROOT_PAM_MAY_CHANGE,
+                                                                       "only root@pam may change its credentials"));
         user->is_enabled = params_get_bool(&r->params, "enable", user->is_enabled);
         user->expire = params_get_int(&r->params, "expire", user->expire);
         TRY(request_copy_text(r, "firstname", &user->firstname));
@@ -172,10 +177,10 @@ static int check_new_id(const char *id, struct storaged_error *err)
 {
         if (user_id_is_safe(id))
                 return 0;
-        return error_set_param(
-                err, -EINVAL, "userid",
-                "invalid user id '%s': use NAME@REALM, at most 64 characters, without blanks, ':', '/', ',' and ';'",
-                id);
+        return error_set_param(err, -EINVAL, "userid",
+                               MSG(INVALID_USER_ID, "invalid user id '%s': use NAME@REALM, at most 64 characters, "
+                                                    "without blanks, ':', '/', ',' and ';'"),
+                               id);
 }
 
 static int check_new(Job *j, UserConfig *u, void *request, struct storaged_error *err)
@@ -189,10 +194,11 @@ static int check_new(Job *j, UserConfig *u, void *request, struct storaged_error
                 return n;
         known = login_find_user(job_get_core(j), u, id, &storage_aliases);
         if (known || storage_aliases.code < 0)
-                return error_set_param(err, -EEXIST, "userid", "user '%s' already exists",
+                return error_set_param(err, -EEXIST, "userid", MSG(USER_ALREADY_EXISTS, "user '%s' already exists"),
                                        known ? known->record.id : id);
         if (!login_get_realm_type(job_get_core(j), user_id_get_realm(id)))
-                return error_set_param(err, -EINVAL, "userid", "realm '%s' does not exist: see pvesm realm list",
+                return error_set_param(err, -EINVAL, "userid",
+                                       MSG(REALM_NOT_EXIST_SEE, "realm '%s' does not exist: see pvesm realm list"),
                                        user_id_get_realm(id));
         return password ? login_check_new_password(job_get_core(j), id, password, err) : 0;
 }
@@ -300,7 +306,9 @@ static void delete_user(Request *r)
         const JobSpec spec = { .name = "delete", .id = request_get(r, "userid"), .run = run_delete, .data = r };
 
         if (str_eq(spec.id, ROOT_USER))
-                request_fail_status(r, 400, "userid", "user '" ROOT_USER "' can't be deleted, only disabled");
+                request_fail_status(
+                        r, 400, "userid",
+                        MSG(USER_CANNOT_DELETED_ONLY_DISABLED, "user '" ROOT_USER "' can't be deleted, only disabled"));
         else
                 job_begin(r->core, &spec, request_on_reply, r);
 }
@@ -330,7 +338,8 @@ static int permit_add(const Request *r, struct storaged_error *err)
         if (request_get(r, "password") && str_eq(user_id_get_realm(request_get(r, "userid")), "pam"))
                 return error_set_param(
                         err, -EACCES, "password",
-                        "Permission check failed: only root@pam may set the password of a system account");
+                        MSG(PERMISSION_CHECK_FAILED_SET,
+                            "Permission check failed: only root@pam may set the password of a system account"));
         if (access_may(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL))
                 return 0;
         TRY(request_get_words(r, "groups", &groups));

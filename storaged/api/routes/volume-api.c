@@ -107,9 +107,12 @@ static void resize_to(Request *r, uint64_t base)
         if (!volname)
                 request_fail(r, -EINVAL, &err);
         else if (bytes == 0)
-                request_fail_status(r, 400, "size", "invalid size '%s': a volume can't have size 0 or grow by 0", text);
+                request_fail_status(r, 400, "size",
+                                    MSG(INVALID_SIZE_VOLUME_CANNOT_GROW,
+                                        "invalid size '%s': a volume can't have size 0 or grow by 0"),
+                                    text);
         else if (__builtin_add_overflow(base, bytes, &bytes) || bytes > INT64_MAX)
-                request_fail_status(r, 400, "size", "size '%s' is too large", text);
+                request_fail_status(r, 400, "size", MSG(SIZE_TOO_LARGE, "size '%s' is too large"), text);
         else if (!args || json_add_uint(args, "size", bytes) < 0)
                 request_fail(r, -ENOMEM, NULL);
         else
@@ -135,7 +138,8 @@ static void on_stat(void *userdata, const Reply *reply, const struct storaged_er
                 resize_to(r, size);
         else
                 request_fail_status(r, 409, "size",
-                                    "the current size of the volume is unknown: give the new size without '+'");
+                                    MSG(CURRENT_SIZE_VOLUME_UNKNOWN,
+                                        "the current size of the volume is unknown: give the new size without '+'"));
 }
 
 void volume_handle_resize(Request *r)

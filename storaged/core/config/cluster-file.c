@@ -137,7 +137,7 @@ static int content_read(Core *c, void *data, struct storaged_error *err)
                 x->r = fs_read_file(x->path, FILE_SIZE_MAX, &x->text, &x->len);
         if (x->r == -ENOENT)
                 x->r = 0;
-        return x->r < 0 ? error_set(err, x->r, "can't read %s: %s", x->path, fs_strerror(x->r)) : 0;
+        return x->r < 0 ? error_set(err, x->r, MSG(CANNOT_READ, "can't read %s: %s"), x->path, fs_strerror(x->r)) : 0;
 }
 
 static void background_run(Aside *work)
@@ -292,7 +292,9 @@ static Content *content_new_for(const Core *c, const ClusterFileType *type)
 int job_lock_file(Job *j, const ClusterFileType *type, ClusterLock **ret, struct storaged_error *err)
 {
         if (!job_get_core(j)->locks)
-                return error_set(err, -EOPNOTSUPP, "changing %s needs a running storaged", type->name);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(CHANGING_NEEDS_RUNNING_STORAGED, "changing %s needs a running storaged"),
+                                 type->name);
         return job_lock(j, type->lock, false, LOCK_WAIT_BRIEF_USEC, ret, err);
 }
 
@@ -325,7 +327,7 @@ static int content_write(Core *c, void *data, struct storaged_error *err)
                 r = fs_mkdir_p(directory, 0700);
         if (r >= 0)
                 r = fs_write_fenced(x->path, x->text, x->len, is_private ? 0600 : 0640, &x->fence);
-        return r < 0 ? error_set(err, r, "can't write %s: %s", x->path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), x->path, fs_strerror(r)) : 0;
 }
 
 int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock, const char *text,
@@ -336,7 +338,8 @@ int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock,
         x->text = xstrdup(text);
         x->len = strlen(text);
         if (x->len > FILE_SIZE_MAX)
-                return error_set(err, -EFBIG, "%s would be larger than %u bytes", x->path, FILE_SIZE_MAX);
+                return error_set(err, -EFBIG, MSG(LARGER_THAN_BYTES, "%s would be larger than %u bytes"), x->path,
+                                 FILE_SIZE_MAX);
         TRY(cluster_lock_prove(lock, &x->fence, err));
         TRY(job_in_io_thread(j, content_write, x, err));
         if (!x->file)
@@ -361,7 +364,7 @@ int job_edit_file(Job *j, const ClusterFileType *type, cluster_file_edit_fn edit
         if (r >= 0)
                 r = edit(j, text, len, data, &next, err);
         if (r == -ENOMEM || (r >= 0 && strbuf_error(&next) < 0))
-                r = error_set(err, -ENOMEM, "out of memory");
+                r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r >= 0 && (next.len != len || memcmp(next.data, text, len) != 0))
                 r = job_write_file(j, type, lock, next.data, err);
         (void) cluster_lock_release(lock);

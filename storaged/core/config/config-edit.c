@@ -54,11 +54,14 @@ static int check_contents(const Edit *e, const char *value, struct storaged_erro
 
                 if (!(bit & e->type->contents) || (has_whole_luns && str_eq(words.items[i], "vm-state")))
                         r = error_set_param(err, -EINVAL, "content",
-                                            "content type '%s' is not supported by storage type '%s'", words.items[i],
-                                            e->type->name);
+                                            PUBLIC_MSG(CONTENT_UNSUPPORTED,
+                                                       "content type '%s' is not supported by storage type '%s'",
+                                                       content, type),
+                                            words.items[i], e->type->name);
                 else if (bit == STORAGED_CONTENT_NONE && words.n > 1)
                         r = error_set_param(err, -EINVAL, "content",
-                                            "content 'none' can't be combined with other contents");
+                                            MSG(CONTENT_NONE_CANNOT_COMBINED,
+                                                "content 'none' can't be combined with other contents"));
         }
         strlist_deinit(&words);
         return r;
@@ -72,16 +75,21 @@ static int check_meaning(const Edit *e, const char *key, const char *value, stru
         if (str_eq(key, "content"))
                 return check_contents(e, value, err);
         if (str_eq(key, "format") && !(format_from_string(value) & e->type->formats))
-                return error_set_param(err, -EINVAL, "format", "format '%s' is not supported by storage type '%s'",
+                return error_set_param(err, -EINVAL, "format",
+                                       PUBLIC_MSG(FORMAT_UNSUPPORTED,
+                                                  "format '%s' is not supported by storage type '%s'", format, type),
                                        value, e->type->name);
         if (str_eq(key, "nodes") && str_eq(e->id, CONFIG_LOCAL_ID))
                 return error_set_param(err, -EINVAL, "nodes",
-                                       "storage 'local' exists on every node: it can't be restricted to some");
+                                       MSG(STORAGE_LOCAL_EXISTS_EVERY_NODE_RESTRICTED,
+                                           "storage 'local' exists on every node: it can't be restricted to some"));
         if (str_eq(key, "path") && (str_eq(e->type->name, "dir") || str_eq(e->type->name, "btrfs")) &&
             (value[1] == '\0' || strspn(value, path_characters) != strlen(value)))
                 return error_set_param(
                         err, -EINVAL, "path",
-                        "invalid path '%s': expected '/', then letters, digits and '-', '_', '.', '@', '/'",
+                        PUBLIC_MSG(PATH_INVALID,
+                                   "invalid path '%s': expected '/', then letters, digits and '-', '_', '.', '@', '/'",
+                                   value),
                         show(value).text);
         return 0;
 }
@@ -116,21 +124,31 @@ static int take_pair(const Edit *e, size_t i, StorageConfig *s, struct storaged_
         int r;
 
         if (!p)
-                return error_set_param(err, -EINVAL, show(key).text, "storage type '%s' has no property '%s'",
-                                       e->type->name, show(key).text);
+                return error_set_param(
+                        err, -EINVAL, show(key).text,
+                        PUBLIC_MSG(PROPERTY_UNKNOWN, "storage type '%s' has no property '%s'", type, property),
+                        e->type->name, show(key).text);
         if (find_given(e, key) != &e->pairs[i])
-                return error_set_param(err, -EINVAL, key, "property '%s' is given twice", key);
+                return error_set_param(err, -EINVAL, key, MSG(PROPERTY_GIVEN_TWICE, "property '%s' is given twice"),
+                                       key);
         if (p->flags & STORAGED_PROPERTY_SECRET)
                 return error_set_param(err, -EINVAL, key,
-                                       "property '%s' is a secret: it does not belong in storage.cfg", key);
+                                       MSG(PROPERTY_SECRET_NOT_BELONG_STORAGE,
+                                           "property '%s' is a secret: it does not belong in storage.cfg"),
+                                       key);
         if (e->old && (p->flags & STORAGED_PROPERTY_FIXED) &&
             (is_settled(e->old, key) || !(p->flags & STORAGED_PROPERTY_REQUIRED)))
                 return error_set_param(
                         err, -EINVAL, key,
-                        "property '%s' of storage '%s' can't be changed: remove the storage and add it again", key,
-                        e->id);
+                        PUBLIC_MSG(
+                                PROPERTY_FIXED,
+                                "property '%s' of storage '%s' can't be changed: remove the storage and add it again",
+                                property, storage),
+                        key, e->id);
         if (e->remove && strlist_has(e->remove, key))
-                return error_set_param(err, -EINVAL, "delete", "property '%s' can't be set and deleted at once", key);
+                return error_set_param(
+                        err, -EINVAL, "delete",
+                        MSG(PROPERTY_CANNOT_SET_DELETED_ONCE, "property '%s' can't be set and deleted at once"), key);
         r = property_normalize(p, e->pairs[i].value, &value, err);
         if (r == 0)
                 r = check_meaning(e, key, value, err);
@@ -153,8 +171,10 @@ static int check_present(const StorageConfig *s, const Property *p, struct stora
         if ((p->flags & STORAGED_PROPERTY_REQUIRED) && !(p->flags & STORAGED_PROPERTY_SECRET) &&
             !storage_config_get(s, p->name))
                 return error_set_param(err, -EINVAL, p->name,
-                                       "property '%s' is missing: a storage of type '%s' needs it", p->name,
-                                       s->type->name);
+                                       PUBLIC_MSG(PROPERTY_MISSING,
+                                                  "property '%s' is missing: a storage of type '%s' needs it", property,
+                                                  type),
+                                       p->name, s->type->name);
         return 0;
 }
 
@@ -167,7 +187,9 @@ static int check_required(const StorageConfig *s, struct storaged_error *err)
                         return r;
         }
         if (s->broken)
-                return error_set_param(err, -EINVAL, "content", "storage '%s' can't be used: %s", s->id, s->broken);
+                return error_set_param(err, -EINVAL, "content",
+                                       PUBLIC_MSG(STORAGE_BROKEN, "storage '%s' can't be used: %s", storage, reason),
+                                       s->id, s->broken);
         return 0;
 }
 
@@ -176,10 +198,10 @@ static int check_writable(const Config *c, struct storaged_error *err)
 {
         if (!c->foreign)
                 return 0;
-        return error_set(
-                err, -EBADMSG,
-                "storage.cfg is not written: %s Nothing was changed; repair the file or move it away, then try again",
-                c->foreign);
+        return error_set(err, -EBADMSG,
+                         MSG(STORAGE_CFG_NOT_WRITTEN, "storage.cfg is not written: %s Nothing was changed; repair the "
+                                                      "file or move it away, then try again"),
+                         c->foreign);
 }
 
 static int refuse_type(const Schema *schema, const char *type, struct storaged_error *err)
@@ -191,20 +213,27 @@ static int refuse_type(const Schema *schema, const char *type, struct storaged_e
         for (size_t i = 0; i < n; i++)
                 if (types[i]->has_plugin)
                         strbuf_addf(&known, "%s%s", known.len ? ", " : "", types[i]->name);
-        return error_set_param(err, -EINVAL, "type", "unknown storage type '%s'; this node has plugins for %s",
-                               show(type).text, known.len ? known.data : "none");
+        return error_set_param(
+                err, -EINVAL, "type",
+                MSG(UNKNOWN_STORAGE_TYPE_NODE, "unknown storage type '%s'; this node has plugins for %s"),
+                show(type).text, known.len ? known.data : "none");
 }
 
 static int check_new_id(const Config *c, const char *id, struct storaged_error *err)
 {
         if (!storage_id_is_valid(id, strlen(id)))
-                return error_set_param(err, -EINVAL, "storage", "invalid storage id '%s': " STORAGE_ID_RULE,
-                                       show(id).text);
+                return error_set_param(
+                        err, -EINVAL, "storage",
+                        PUBLIC_MSG(STORAGE_ID_INVALID, "invalid storage id '%s': " STORAGE_ID_RULE, value, reason),
+                        show(id).text);
         if (config_find(c, id))
-                return error_set_param(err, -EEXIST, "storage",
-                                       "storage '%s' is already defined: choose another id, or change it "
-                                       "with `pvesm set %s`",
-                                       id, id);
+                return error_set_param(
+                        err, -EEXIST, "storage",
+                        PUBLIC_MSG(
+                                STORAGE_EXISTS,
+                                "storage '%s' is already defined: choose another id, or change it with `pvesm set %s`",
+                                storage, storage),
+                        id, id);
         return 0;
 }
 
@@ -215,8 +244,10 @@ static int check_subsystem_is_free(const Config *c, const StorageConfig *s, stru
 
         for (size_t i = 0; nqn && i < c->n_storages; i++)
                 if (str_eq(storage_config_get(c->storages[i], "subsysnqn"), nqn))
-                        return error_set_param(err, -EEXIST, "subsysnqn", "storage '%s' already uses this subsystem",
-                                               c->storages[i]->id);
+                        return error_set_param(
+                                err, -EEXIST, "subsysnqn",
+                                MSG(STORAGE_ALREADY_USES_SUBSYSTEM, "storage '%s' already uses this subsystem"),
+                                c->storages[i]->id);
         return 0;
 }
 
@@ -260,9 +291,10 @@ int config_add(const Config *c, const Schema *schema, const char *type, const ch
         if (!e.type)
                 return refuse_type(schema, type, err);
         if (!e.type->has_plugin)
-                return error_set_param(err, -EOPNOTSUPP, "type",
-                                       "there is no plugin for storage type '%s' on this node%s%s%s", e.type->name,
-                                       *dir ? " (looked in " : "", dir, *dir ? ")" : "");
+                return error_set_param(
+                        err, -EOPNOTSUPP, "type",
+                        MSG(NO_PLUGIN_STORAGE_TYPE_NODE, "there is no plugin for storage type '%s' on this node%s%s%s"),
+                        e.type->name, *dir ? " (looked in " : "", dir, *dir ? ")" : "");
         r = check_new_id(c, id, err);
         if (r == 0)
                 r = storage_config_new(&s, id, e.type->name, e.type, 0);
@@ -288,14 +320,19 @@ static int check_remove(const Edit *e, struct storaged_error *err)
                 const Property *p = type_find_property(e->type, key);
 
                 if (!p && !storage_config_find_pair(e->old, key))
-                        return error_set_param(err, -EINVAL, "delete", "storage type '%s' has no property '%s'",
-                                               e->type->name, show(key).text);
+                        return error_set_param(
+                                err, -EINVAL, "delete",
+                                PUBLIC_MSG(PROPERTY_UNKNOWN, "storage type '%s' has no property '%s'", type, property),
+                                e->type->name, show(key).text);
                 if (p && (p->flags & (STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED)))
                         return error_set_param(err, -EINVAL, "delete",
-                                               "property '%s' of storage '%s' can't be deleted: it %s", key, e->id,
+                                               MSG(PROPERTY_STORAGE_CANNOT_DELETED,
+                                                   "property '%s' of storage '%s' can't be deleted: it %s"),
+                                               key, e->id,
                                                p->flags & STORAGED_PROPERTY_REQUIRED
-                                                       ? "is required"
-                                                       : "can only be set when the storage is added");
+                                                       ? MSG(IS_REQUIRED, "is required")
+                                                       : MSG(CAN_ONLY_SET_WHEN_STORAGE_ADDED,
+                                                             "can only be set when the storage is added"));
         }
         return 0;
 }
@@ -343,12 +380,15 @@ int config_update(const Config *c, const Schema *schema, const char *id, const s
         if (r < 0)
                 return r;
         if (!e.old)
-                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", show(id).text);
+                return error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                       show(id).text);
         e.type = e.old->type ? schema_find(schema, e.old->type_name) : NULL;
         if (!e.type)
-                return error_set_param(err, -EOPNOTSUPP, "storage",
-                                       "storage '%s' can't be changed: its type '%s' is unknown", id,
-                                       show(e.old->type_name).text);
+                return error_set_param(
+                        err, -EOPNOTSUPP, "storage",
+                        MSG(STORAGE_CANNOT_CHANGED, "storage '%s' can't be changed: its type '%s' is unknown"), id,
+                        show(e.old->type_name).text);
         r = check_remove(&e, err);
         if (r == 0)
                 r = storage_config_new(&given, id, e.type->name, e.type, 0);
@@ -377,7 +417,9 @@ int config_remove(const Config *c, const char *id, char **ret_text, struct stora
         if (r < 0)
                 return r;
         if (!old)
-                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", show(id).text);
+                return error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                       show(id).text);
         for (size_t i = 0; i < c->n_storages; i++) {
                 const ConfigPair *base = storage_config_find_pair(c->storages[i], "base");
                 const char *volname;
@@ -386,8 +428,10 @@ int config_remove(const Config *c, const char *id, char **ret_text, struct stora
                 if (base && c->storages[i] != old && volid_split(base->value, base_id, &volname, NULL) == 0 &&
                     str_eq(base_id, id))
                         return error_set_param(err, -EBUSY, "storage",
-                                               "storage '%s' is the base of storage '%s': remove that first", id,
-                                               c->storages[i]->id);
+                                               PUBLIC_MSG(STORAGE_IS_BASE,
+                                                          "storage '%s' is the base of storage '%s': remove that first",
+                                                          storage, other),
+                                               id, c->storages[i]->id);
         }
         return config_text_remove(c, id, ret_text);
 }

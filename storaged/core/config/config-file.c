@@ -20,6 +20,7 @@
 #include "base/guard.h"
 #include "base/ignored.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/offload.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -72,7 +73,7 @@ static int reading_take(Core *c, const Reading *x, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (c->is_config_old)
-                return error_set(err, x->r, "can't read %s: %s", c->paths.config, fs_strerror(x->r));
+                return error_set(err, x->r, MSG(CANNOT_READ, "can't read %s: %s"), c->paths.config, fs_strerror(x->r));
         c->config_seen = x->seen;
         c->is_config_unknown = false;
         digest_sha1_hex(text, x->len, digest);
@@ -81,7 +82,7 @@ static int reading_take(Core *c, const Reading *x, struct storaged_error *err)
         r = config_parse(c->schema, text, x->len, &next);
         if (r < 0) {
                 c->is_config_old = true;
-                return error_set(err, r, "can't read %s: out of memory", c->paths.config);
+                return error_set(err, r, "can't read %s: " MSG(OUT_OF_MEMORY, "out of memory"), c->paths.config);
         }
         (void) config_free(c->config);
         c->config = TAKE(next);
@@ -131,7 +132,7 @@ void config_read_begin(Core *c, config_read_fn fn, void *userdata)
         Reading *x = calloc(1, sizeof(*x));
 
         if (!x) {
-                (void) error_set(&err, -ENOMEM, "can't read %s: out of memory", c->paths.config);
+                (void) error_set(&err, -ENOMEM, "can't read %s: " MSG(OUT_OF_MEMORY, "out of memory"), c->paths.config);
                 fn(userdata, &err);
                 return;
         }
@@ -159,9 +160,10 @@ int config_check_known(const Core *c, struct storaged_error *err)
         if (!c->is_config_unknown)
                 return 0;
         return error_set(err, -ETIMEDOUT,
-                         "the cluster file system at %s has not answered since storaged started on node '%s', so the "
-                         "storages are not known yet: see systemctl status clusterfs (or pve-cluster); if its package "
-                         "was removed, install storaged-clusterfs again",
+                         MSG(CLUSTER_FS_NOT_ANSWERED,
+                             "the cluster file system at %s has not answered since storaged started on node '%s', so "
+                             "the storages are not known yet: see systemctl status clusterfs (or pve-cluster); if its "
+                             "package was removed, install storaged-clusterfs again"),
                          c->paths.cluster, c->node);
 }
 

@@ -56,9 +56,11 @@ static int find_foreign(Config *c, const Schema *schema, const TextFile *t, Sect
         char shown[64];
 
         if (line > 0) {
-                c->foreign = xasprintf("line %u has a NUL byte, so the file is damaged or not a text", line);
+                c->foreign = xasprintf(
+                        MSG(LINE_HAS_NUL_BYTE_DAMAGED, "line %u has a NUL byte, so the file is damaged or not a text"),
+                        line);
         } else if (!str_eq(t->encoding, "UTF-8") && (line = first_unreadable_line(t)) > 0) {
-                c->foreign = xasprintf("line %u can't be read as %s", line, t->encoding);
+                c->foreign = xasprintf(MSG(LINE_CANNOT_READ, "line %u can't be read as %s"), line, t->encoding);
         } else {
                 for (size_t i = 0; i < f->n_sections; i++)
                         if (is_understood(schema, &f->sections[i]))
@@ -66,10 +68,12 @@ static int find_foreign(Config *c, const Schema *schema, const TextFile *t, Sect
                 line = first_line_of_content(t);
                 if (line == 0)
                         return 0;
-                c->foreign = xasprintf("it defines no storage, and line %u is '%s', so it may be another file", line,
-                                       str_show(t->lines[line - 1].s, t->lines[line - 1].len, shown, sizeof(shown)));
+                c->foreign =
+                        xasprintf(MSG(DEFINES_NO_STORAGE,
+                                      "it defines no storage, and line %u is '%s', so it may be another file"),
+                                  line, str_show(t->lines[line - 1].s, t->lines[line - 1].len, shown, sizeof(shown)));
         }
-        return section_file_warn(f, line, "%s: storaged does not write to it", c->foreign);
+        return section_file_warn(f, line, "%s: " MSG(STORAGED_NOT_WRITE, "storaged does not write to it"), c->foreign);
 }
 
 static int finish(const SectionEdit *e, char **ret)

@@ -194,7 +194,8 @@ int storage_config_finish(StorageConfig *s, bool keep_empty)
                 uint32_t contents = content ? content_text_to_mask(content) : 0;
 
                 if ((contents & STORAGED_CONTENT_NONE) && contents != STORAGED_CONTENT_NONE)
-                        r = set_broken(s, "content", "none", "can't be combined with other contents");
+                        r = set_broken(s, "content", "none",
+                                       MSG(CANNOT_COMBINED_OTHER_CONTENTS, "can't be combined with other contents"));
                 if (r == 0 && !content && !keep_empty) {
                         AUTO(freep) char *text = content_mask_to_text(s->type->default_contents);
 
@@ -211,7 +212,8 @@ int storage_config_finish(StorageConfig *s, bool keep_empty)
 
                         if ((p->flags & STORAGED_PROPERTY_REQUIRED) && !(p->flags & STORAGED_PROPERTY_SECRET) &&
                             !storage_config_get(s, p->name))
-                                r = set_broken(s, "required property", p->name, "is missing");
+                                r = set_broken(s, MSG(REQUIRED_PROPERTY, "required property"), p->name,
+                                               MSG(IS_MISSING, "is missing"));
                 }
         }
         if (r < 0)
@@ -247,7 +249,8 @@ static int keep_line(StorageConfig *s, const SectionPair *p)
 /* Keeps the line but ignores it. */
 static int reject_line(StorageConfig *s, const SectionPair *p, SectionFile *f, const char *reason)
 {
-        int r = section_file_warn(f, p->line, "storage '%s': %.900s; this line is ignored", s->id, reason);
+        int r = section_file_warn(f, p->line, "storage '%s': " MSG(THIS_LINE_IGNORED, "%.900s; this line is ignored"),
+                                  s->id, reason);
 
         return r < 0 ? r : keep_line(s, p);
 }
@@ -265,7 +268,8 @@ static int read_content(StorageConfig *s, const SectionPair *p, SectionFile *f, 
                 char reason[200];
 
                 if (bit == 0) {
-                        (void) snprintf(reason, sizeof(reason), "unknown content type '%.100s'", words.items[i]);
+                        (void) snprintf(reason, sizeof(reason),
+                                        MSG(UNKNOWN_CONTENT_TYPE, "unknown content type '%.100s'"), words.items[i]);
                         strlist_deinit(&words);
                         return reject_line(s, p, f, reason);
                 }
@@ -274,8 +278,9 @@ static int read_content(StorageConfig *s, const SectionPair *p, SectionFile *f, 
                 else
                         r = section_file_warn(
                                 f, p->line,
-                                "storage '%s': content type '%s' is not supported by type '%s' and is ignored", s->id,
-                                words.items[i], s->type_name);
+                                "storage '%s': " MSG(CONTENT_TYPE_NOT_SUPPORTED_IGNORED,
+                                                     "content type '%s' is not supported by type '%s' and is ignored"),
+                                s->id, words.items[i], s->type_name);
         }
         strlist_deinit(&words);
         if (r < 0)
@@ -296,7 +301,9 @@ static int read_nodes(StorageConfig *s, const Property *property, const SectionP
         int r;
 
         if (str_eq(s->id, CONFIG_LOCAL_ID))
-                return section_file_warn(f, p->line, "storage 'local' exists on every node; 'nodes' is ignored");
+                return section_file_warn(f, p->line,
+                                         MSG(STORAGE_LOCAL_EXISTS_EVERY_NODE,
+                                             "storage 'local' exists on every node; 'nodes' is ignored"));
         r = split_list(p, &words);
         if (r == 0) {
                 joined = strlist_join(&words, ",");
@@ -330,24 +337,29 @@ static int read_pair(const Schema *schema, StorageConfig *s, const SectionPair *
         if (!property && schema_is_beside_pve(schema)) /* its release may be newer than our tables */
                 return keep_line(s, p);
         if (!property)
-                (void) snprintf(reason, sizeof(reason), "unknown property '%.80s' for type '%.64s'", p->key,
+                (void) snprintf(reason, sizeof(reason),
+                                MSG(UNKNOWN_PROPERTY_TYPE, "unknown property '%.80s' for type '%.64s'"), p->key,
                                 s->type_name);
         else if (property->flags & STORAGED_PROPERTY_SECRET)
-                (void) snprintf(reason, sizeof(reason), "property '%s' is a secret, which is not read from storage.cfg",
+                (void) snprintf(reason, sizeof(reason),
+                                MSG(PROPERTY_SECRET_NOT_READ_STORAGE,
+                                    "property '%s' is a secret, which is not read from storage.cfg"),
                                 p->key);
         else if (p->is_legacy)
-                (void) snprintf(
-                        reason, sizeof(reason),
-                        "the value of '%.80s' is not UTF-8 (save the file as UTF-8, not as Windows-1252 or Latin-1)",
-                        p->key);
+                (void) snprintf(reason, sizeof(reason),
+                                MSG(VALUE_NOT_UTF, "the value of '%.80s' is not UTF-8 (save the file as UTF-8, not as "
+                                                   "Windows-1252 or Latin-1)"),
+                                p->key);
         else if (!p->has_value && property->type != STORAGED_PROPERTY_BOOLEAN)
-                (void) snprintf(reason, sizeof(reason), "property '%s' has no value", p->key);
+                (void) snprintf(reason, sizeof(reason), MSG(PROPERTY_HAS_NO_VALUE, "property '%s' has no value"),
+                                p->key);
         else if (str_eq(p->key, "content"))
                 return read_content(s, p, f, empty_line);
         else if (str_eq(p->key, "nodes"))
                 return read_nodes(s, property, p, f);
         else if (strlen(value) != p->value_len)
-                (void) snprintf(reason, sizeof(reason), "the value of '%s' has a NUL byte", p->key);
+                (void) snprintf(reason, sizeof(reason), MSG(VALUE_HAS_NUL_BYTE, "the value of '%s' has a NUL byte"),
+                                p->key);
         else {
                 if (!p->has_value)
                         value = "1";
@@ -389,7 +401,9 @@ static int drop_repeated(StorageConfig *s, SectionFile *f)
                         if (r == 0 && !(best_counts && s->pairs[j].is_unknown)) /* it already has a warning */
                                 r = section_file_warn(
                                         f, s->pairs[j].line,
-                                        "storage '%s': property '%s' is already set in line %u; this line is ignored",
+                                        "storage '%s': " MSG(
+                                                PROPERTY_ALREADY_SET_LINE,
+                                                "property '%s' is already set in line %u; this line is ignored"),
                                         s->id, s->pairs[j].key, line);
                         pair_deinit(&s->pairs[j]);
                 }
@@ -410,15 +424,17 @@ static int read_section(StorageConfig **ret, const Schema *schema, const Section
 
         if (!storage_id_is_valid(section->id, strlen(section->id)))
                 return section_file_warn(f, section->line,
-                                         "invalid storage id '%.100s'; the section is ignored: " STORAGE_ID_RULE,
+                                         MSG(INVALID_STORAGE_ID_SECTION,
+                                             "invalid storage id '%.100s'; the section is ignored: " STORAGE_ID_RULE),
                                          section->id);
         r = storage_config_new(&s, section->id, section->type, type, section->line);
         if (r < 0)
                 return r;
         if (!type)
                 r = section_file_warn(f, section->line,
-                                      "storage '%s': unknown type '%.64s'; the section is kept unchanged", s->id,
-                                      section->type);
+                                      "storage '%s': " MSG(UNKNOWN_TYPE_SECTION_KEPT,
+                                                           "unknown type '%.64s'; the section is kept unchanged"),
+                                      s->id, section->type);
         for (size_t i = 0; r == 0 && i < section->n_pairs; i++) {
                 const SectionPair *p = &section->pairs[i];
 
@@ -437,7 +453,9 @@ static int read_section(StorageConfig **ret, const Schema *schema, const Section
         if (r == 0)
                 r = storage_config_finish(s, content && content->is_unknown && content->line == empty_line);
         if (r == 0 && s->broken)
-                r = section_file_warn(f, s->line, "storage '%s' can't be used: %s", s->id, s->broken);
+                r = section_file_warn(f, s->line,
+                                      PUBLIC_MSG(STORAGE_BROKEN, "storage '%s' can't be used: %s", storage, reason),
+                                      s->id, s->broken);
         if (r < 0)
                 return r;
         while (f->n_warnings > n_warnings && storage_is_foreign(schema, s)) /* Proxmox VE may know better */
@@ -555,9 +573,12 @@ static int ensure_local(Config *c, const Schema *schema, SectionFile *f)
         if (is_usable(c->storages[at]) && str_eq(c->storages[at]->type_name, "dir") && !is_bare(c->storages[at]) &&
             str_eq(storage_config_get(c->storages[at], "path"), CONFIG_LOCAL_PATH))
                 return 0;
-        r = section_file_warn(f, c->storages[at]->line, "storage 'local' %s; this definition is ignored",
-                              is_bare(c->storages[at]) ? "has no indented properties, so it keeps the built-in ones"
-                                                       : "is always the directory " CONFIG_LOCAL_PATH);
+        r = section_file_warn(
+                f, c->storages[at]->line,
+                MSG(STORAGE_LOCAL_DEFINITION_IGNORED, "storage 'local' %s; this definition is ignored"),
+                is_bare(c->storages[at])
+                        ? MSG(HAS_NO_INDENTED_PROPERTIES, "has no indented properties, so it keeps the built-in ones")
+                        : MSG(ALWAYS_DIRECTORY, "is always the directory " CONFIG_LOCAL_PATH));
         if (r == 0)
                 r = new_local(&local, schema, c->storages[at]->line);
         if (r < 0)
@@ -577,8 +598,9 @@ static int check_base(const Config *c, const StorageConfig *s, SectionFile *f)
         if (!base || base->is_unknown || volid_split(base->value, id, &volname, NULL) < 0 || config_find(c, id))
                 return 0;
         return section_file_warn(f, base->line,
-                                 "storage '%s': its base is on storage '%s', which does not exist; add that storage "
-                                 "again, or delete this line",
+                                 "storage '%s': " MSG(BASE_STORAGE_NOT_EXIST,
+                                                      "its base is on storage '%s', which does not exist; add "
+                                                      "that storage again, or delete this line"),
                                  s->id, id);
 }
 

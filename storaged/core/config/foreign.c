@@ -50,8 +50,12 @@ int storage_refuse_unserved(const Schema *schema, const StorageConfig *s, const 
 {
         if (storage_is_foreign(schema, s))
                 return error_set(err, -EOPNOTSUPP,
-                                 "storage '%s' is served by Proxmox VE: use its own tools for type '%s'", s->id,
-                                 s->type_name);
-        return error_set(err, -EOPNOTSUPP, "storage '%s': no plugin for type '%s' is installed on node '%s'", s->id,
-                         s->type_name, node);
+                                 PUBLIC_MSG(STORAGE_OF_PVE,
+                                            "storage '%s' is served by Proxmox VE: use its own tools for type '%s'",
+                                            storage, type),
+                                 s->id, s->type_name);
+        return error_set(err, -EOPNOTSUPP,
+                         "storage '%s': " PUBLIC_MSG(NO_PLUGIN_ON_NODE,
+                                                     "no plugin for type '%s' is installed on node '%s'", type, node),
+                         s->id, s->type_name, node);
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Recognizes foreign storages: those that Proxmox VE serves alone, because storaged has no plugin for their type. */
+#include "base/message.h"
 #include "core/config/config.h"
 
-#define FOREIGN_REASON "served by Proxmox VE"
+#define FOREIGN_REASON PUBLIC_MSG(SERVED_BY_PVE, "served by Proxmox VE")
 
 void schema_set_beside_pve(Schema *s, bool is_beside_pve);
 bool schema_is_beside_pve(const Schema *s);

@@ -62,8 +62,8 @@ int job_change_options(Job *j, const struct storaged_pair *pairs, size_t n_pairs
                 const char *reason = p->value ? datacenter_check_option(p->key, p->value) : NULL;
 
                 if (reason)
-                        return error_set_param(err, -EINVAL, p->key, "invalid %s '%.100s': %s", p->key, p->value,
-                                               reason);
+                        return error_set_param(err, -EINVAL, p->key, MSG(INVALID_THING, "invalid %s '%.100s': %s"),
+                                               p->key, p->value, reason);
         }
         return job_edit_file(j, &file, edit, &(Change) { pairs, n_pairs }, err);
 }

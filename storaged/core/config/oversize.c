@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
+#include "base/message.h"
 #include "base/str.h"
 
 #define FILES_MAX 32 /* how many oversized files can be listed at the same time */
@@ -21,7 +22,9 @@ static int describe(const Reading *reading, struct storaged_error *err)
 {
         if (reading->exceeded_limit == 0)
                 return 0;
-        return error_set(err, -EFBIG, "%s is larger than the limit of %zu KiB: shorten it, or restore it from a backup",
+        return error_set(err, -EFBIG,
+                         MSG(LARGER_THAN_LIMIT_KIB,
+                             "%s is larger than the limit of %zu KiB: shorten it, or restore it from a backup"),
                          reading->file, reading->exceeded_limit >> 10);
 }
 

@@ -103,7 +103,7 @@ static int read_keyrings(const Paths *p, const PveCephLogin *login, Keyrings *k,
         k->user_path = xasprintf("%s/ceph.client.%s.keyring", p->priv, login->user);
         r = fs_read_file(k->user_path, SECRET_MAX, &k->of_user, NULL);
         if (r < 0 && r != -ENOENT)
-                return error_set(err, r, "can't read %s: %s", k->user_path, fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), k->user_path, fs_strerror(r));
         return 0;
 }
 
@@ -138,5 +138,5 @@ int pve_ceph_provide_keyrings(const Paths *p, const PveCephLogin *login, enum pv
                 return 1;
         }
         r = fs_write_fenced(k.user_path, k.of_storage, strlen(k.of_storage), 0600, fence);
-        return r < 0 ? error_set(err, r, "can't write %s: %s", k.user_path, fs_strerror(r)) : 1;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), k.user_path, fs_strerror(r)) : 1;
 }

@@ -61,7 +61,9 @@ static bool is_address(const char *s)
 
 static const char *check_server(const char *s)
 {
-        return is_address(s) || is_host_name(s, true) ? NULL : "expected an IP address or a DNS name";
+        return is_address(s) || is_host_name(s, true)
+                       ? NULL
+                       : PUBLIC_MSG(EXPECTED_HOST, "expected an IP address or a DNS name");
 }
 
 static bool is_port(const char *s)
@@ -73,7 +75,7 @@ static bool is_port(const char *s)
 
 static const char *check_portal(const char *s)
 {
-        static const char wrong[] = "expected HOST, HOST:PORT or [IPv6]:PORT";
+        static const char wrong[] = PUBLIC_MSG(EXPECTED_HOST_PORT, "expected HOST, HOST:PORT or [IPv6]:PORT");
         char host[256];
         const char *end, *port;
 
@@ -97,8 +99,8 @@ static const char *check_portal(const char *s)
 static const char *check_path(const char *s)
 {
         if (s[0] != '/')
-                return "expected an absolute path";
-        return strpbrk(s, ";()") ? "';', '(' and ')' are not allowed in a path" : NULL;
+                return PUBLIC_MSG(EXPECTED_PATH, "expected an absolute path");
+        return strpbrk(s, ";()") ? MSG(AND_NOT_ALLOWED_PATH, "';', '(' and ')' are not allowed in a path") : NULL;
 }
 
 static bool has_dot_dot(const char *s)
@@ -119,14 +121,16 @@ static const char *check_vgname(const char *s)
         size_t len = strlen(s);
 
         if (len < 2 || strspn(s, ALNUM "-_.") != len || !is_one_of(s[0], ALNUM) || !is_one_of(s[len - 1], ALNUM))
-                return "expected at least 2 letters or digits, with '-', '_' and '.' only between them";
+                return MSG(EXPECTED_LEAST_LETTERS_DIGITS,
+                           "expected at least 2 letters or digits, with '-', '_' and '.' only between them");
         return NULL;
 }
 
 static const char *check_configid(const char *s)
 {
         if (strlen(s) < 2 || !is_one_of(s[0], LETTERS) || strspn(s, ALNUM "-_") != strlen(s))
-                return "expected a letter followed by letters, digits, '-' and '_'";
+                return MSG(EXPECTED_LETTER_FOLLOWED_LETTERS,
+                           "expected a letter followed by letters, digits, '-' and '_'");
         return NULL;
 }
 
@@ -140,7 +144,7 @@ static const char *check_volume_id(const char *s)
         char id[STORAGE_ID_MAX];
         const char *volname;
 
-        return volid_split(s, id, &volname, NULL) < 0 ? "expected STORAGE:VOLUME" : NULL;
+        return volid_split(s, id, &volname, NULL) < 0 ? MSG(EXPECTED_STORAGE_VOLUME, "expected STORAGE:VOLUME") : NULL;
 }
 
 static const char *check_blocksize(const char *s)
@@ -148,20 +152,21 @@ static const char *check_blocksize(const char *s)
         size_t n = strspn(s, DIGITS);
 
         if (n == 0 || s[0] == '0' || n > 9 || (s[n] != '\0' && (!is_one_of(s[n], "kKmMgG") || s[n + 1] != '\0')))
-                return "expected a number, optionally followed by k, M or G";
+                return MSG(EXPECTED_NUMBER_OPTIONALLY, "expected a number, optionally followed by k, M or G");
         return NULL;
 }
 
 static const char *check_options(const char *s)
 {
-        return strpbrk(s, BLANKS) ? "spaces are not allowed in mount options" : NULL;
+        return strpbrk(s, BLANKS) ? MSG(SPACES_NOT_ALLOWED_MOUNT_OPTIONS, "spaces are not allowed in mount options")
+                                  : NULL;
 }
 
 static const char *check_fingerprint(const char *s)
 {
         for (unsigned i = 0; i < 32; i++, s += 3) {
                 if (strspn(s, DIGITS "abcdefABCDEF") != 2 || s[2] != (i < 31 ? ':' : '\0'))
-                        return "expected 32 pairs of hex digits, separated by colons";
+                        return MSG(EXPECTED_PAIRS_HEX_DIGITS, "expected 32 pairs of hex digits, separated by colons");
                 if (i == 31)
                         break;
         }
@@ -172,12 +177,13 @@ static const char *check_content_word(const char *s)
 {
         return content_from_string(s)
                        ? NULL
-                       : "expected one or more of: images, rootdir, iso, vztmpl, backup, snippets, import, none";
+                       : MSG(EXPECTED_ONE,
+                             "expected one or more of: images, rootdir, iso, vztmpl, backup, snippets, import, none");
 }
 
 static const char *check_node(const char *s)
 {
-        return is_host_name(s, false) ? NULL : "expected node names";
+        return is_host_name(s, false) ? NULL : MSG(EXPECTED_NODE_NAMES, "expected node names");
 }
 
 /* CONTENT=relative/directory */
@@ -187,17 +193,19 @@ static const char *check_dir_override(const char *s)
         size_t n = strcspn(s, "=");
 
         if (s[n] != '=' || n == 0 || n >= sizeof(word))
-                return "expected CONTENT=DIRECTORY";
+                return MSG(EXPECTED_CONTENT_DIRECTORY, "expected CONTENT=DIRECTORY");
         memcpy(word, s, n);
         word[n] = '\0';
         if ((content_from_string(word) & STORAGED_CONTENT_ANY) == 0 || content_is_volume_type(word))
-                return "expected CONTENT=DIRECTORY with a content type such as iso or backup";
+                return MSG(EXPECTED_CONTENT_DIRECTORY_TYPE,
+                           "expected CONTENT=DIRECTORY with a content type such as iso or backup");
         s += n + 1;
         if (*s == '\0' || *s == '/')
-                return "expected a directory relative to the path of the storage";
+                return MSG(EXPECTED_DIRECTORY_RELATIVE_PATH,
+                           "expected a directory relative to the path of the storage");
         if (has_dot_dot(s))
-                return "'..' is not allowed in a directory";
-        return strpbrk(s, "()") ? "'(' and ')' are not allowed in a directory" : NULL;
+                return MSG(NOT_ALLOWED_DIRECTORY, "'..' is not allowed in a directory");
+        return strpbrk(s, "()") ? MSG(AND_NOT_ALLOWED_DIRECTORY, "'(' and ')' are not allowed in a directory") : NULL;
 }
 
 /* Checks each word of a list with `fn`. The list must not be empty. */
@@ -207,9 +215,9 @@ static const char *check_list(const char *s, FormatFn fn)
         const char *wrong = NULL;
 
         if (strlist_split(&words, s, LIST_SEPARATORS) < 0)
-                wrong = "out of memory";
+                wrong = MSG(OUT_OF_MEMORY, "out of memory");
         else if (words.n == 0)
-                wrong = "the list is empty";
+                wrong = MSG(LIST_EMPTY, "the list is empty");
         for (size_t i = 0; !wrong && i < words.n; i++)
                 wrong = fn(words.items[i]);
         strlist_deinit(&words);
@@ -252,14 +260,14 @@ static const char *check_property_string(const char *s, const SubKey *keys, size
                 char value[24];
 
                 if (n >= len || len - n - 1 >= sizeof(value))
-                        return "expected KEY=VALUE pairs separated by commas";
+                        return MSG(EXPECTED_KEY_VALUE_PAIRS_SEPARATED, "expected KEY=VALUE pairs separated by commas");
                 for (i = 0; i < n_keys; i++)
                         if (strlen(keys[i].name) == n && memcmp(keys[i].name, s, n) == 0)
                                 break;
                 if (i == n_keys)
-                        return "it contains an unknown key";
+                        return MSG(CONTAINS_UNKNOWN_KEY, "it contains an unknown key");
                 if (seen[i])
-                        return "it contains a key twice";
+                        return MSG(CONTAINS_KEY_TWICE, "it contains a key twice");
                 seen[i] = true;
                 memcpy(value, s + n + 1, len - n - 1);
                 value[len - n - 1] = '\0';
@@ -268,7 +276,7 @@ static const char *check_property_string(const char *s, const SubKey *keys, size
                 memcpy(ret_values[i], value, sizeof(value));
                 s += len;
                 if (*s == ',' && *++s == '\0')
-                        return "it ends with a comma";
+                        return MSG(ENDS_COMMA, "it ends with a comma");
         }
         return NULL;
 }
@@ -308,8 +316,9 @@ static const char *check_prune_backups(const char *s)
                 { "keep-yearly", is_count },
         };
         char values[LENGTH(keys)][24] = { { 0 } };
-        const char *wrong = check_property_string(s, keys, LENGTH(keys),
-                                                  "each value must be a whole number, as in keep-last=3", values);
+        const char *wrong = check_property_string(
+                s, keys, LENGTH(keys),
+                MSG(EACH_VALUE_MUST_WHOLE_NUMBER_KEEP, "each value must be a whole number, as in keep-last=3"), values);
         bool keep_all = false;
 
         if (wrong)
@@ -318,7 +327,7 @@ static const char *check_prune_backups(const char *s)
                 (void) parse_bool(values[0], &keep_all); /* is_boolean() has checked it */
         for (size_t i = 1; keep_all && i < LENGTH(keys); i++)
                 if (strspn(values[i], "0") != strlen(values[i]))
-                        return "keep-all can't be combined with other keep- settings";
+                        return MSG(KEEP_ALL_CANNOT_COMBINED, "keep-all can't be combined with other keep- settings");
         return NULL;
 }
 
@@ -330,8 +339,9 @@ static const char *check_bwlimit(const char *s)
         };
         char values[LENGTH(keys)][24] = { { 0 } };
 
-        return check_property_string(s, keys, LENGTH(keys), "each value must be a number of KiB/s, as in move=51200",
-                                     values);
+        return check_property_string(
+                s, keys, LENGTH(keys),
+                MSG(EACH_VALUE_MUST_NUMBER_KIB_MOVE, "each value must be a number of KiB/s, as in move=51200"), values);
 }
 
 static const struct {
@@ -386,7 +396,7 @@ static const char *check_values(const Property *p, const char *value, char *buf,
                 if (strcmp(*v, value) == 0)
                         return NULL;
         join_values(p, words, sizeof(words));
-        (void) snprintf(buf, size, "expected one of: %s", words);
+        (void) snprintf(buf, size, PUBLIC_MSG(EXPECTED_ONE_OF, "expected one of: %s", text), words);
         return buf;
 }
 
@@ -395,16 +405,17 @@ static const char *check_integer(const Property *p, const char *value, char *buf
         int64_t v;
 
         if (parse_i64(value, &v) < 0)
-                return "expected a whole number";
+                return PUBLIC_MSG(EXPECTED_NUMBER, "expected a whole number");
         if (p->min == 0 && p->max == 0)
                 return p->values ? check_values(p, value, buf, size) : NULL;
         if (v >= p->min && v <= p->max)
                 return p->values ? check_values(p, value, buf, size) : NULL;
         if (p->max == INT64_MAX)
-                (void) snprintf(buf, size, "expected a number of at least %lld", (long long) p->min);
+                (void) snprintf(buf, size, MSG(EXPECTED_NUMBER_LEAST, "expected a number of at least %lld"),
+                                (long long) p->min);
         else
-                (void) snprintf(buf, size, "expected a number from %lld to %lld", (long long) p->min,
-                                (long long) p->max);
+                (void) snprintf(buf, size, PUBLIC_MSG(EXPECTED_RANGE, "expected a number from %lld to %lld", min, max),
+                                (long long) p->min, (long long) p->max);
         return buf;
 }
 
@@ -415,19 +426,19 @@ static const char *find_fault(const Property *p, const char *value, char *buf, s
         size_t max = p->max_length ? p->max_length : LENGTH_DEFAULT, len = strnlen(value, max + 1);
 
         if (len > max) {
-                (void) snprintf(buf, size, "it is longer than %zu bytes", max);
+                (void) snprintf(buf, size, MSG(LONGER_BYTES, "it is longer than %zu bytes"), max);
                 return buf;
         }
         for (size_t i = 0; i < len; i++)
                 if (((unsigned char) value[i] < 0x20 || value[i] == 0x7f) && (value[i] != '\t' || !is_list(p)) &&
                     !(is_file && strchr("\n\r\t", value[i])))
-                        return "it contains a control character";
+                        return MSG(CONTAINS_CONTROL_CHARACTER, "it contains a control character");
         if (len == 0)
-                return "it is empty";
+                return MSG(IT_IS_EMPTY, "it is empty");
         if (is_file)
                 return NULL;
         if (strchr(BLANKS, value[0]) || strchr(BLANKS, value[len - 1]))
-                return "it begins or ends with whitespace";
+                return MSG(BEGINS_ENDS_WHITESPACE, "it begins or ends with whitespace");
         if (p->type == STORAGED_PROPERTY_BOOLEAN)
                 return strcmp(value, "0") == 0 || strcmp(value, "1") == 0 ? NULL : "expected 1 or 0";
         if (p->type == STORAGED_PROPERTY_INTEGER)
@@ -446,7 +457,9 @@ static int refuse(const Property *p, const char *value, const char *wrong, struc
 
         if (!(p->flags & STORAGED_PROPERTY_SECRET))
                 (void) str_show(value, strnlen(value, sizeof(shown)), shown, sizeof(shown));
-        return error_set_param(err, -EINVAL, p->name, "invalid value '%s' for '%s': %s", shown, p->name, wrong);
+        return error_set_param(err, -EINVAL, p->name,
+                               PUBLIC_MSG(VALUE_INVALID, "invalid value '%s' for '%s': %s", value, property, reason),
+                               shown, p->name, wrong);
 }
 
 int property_check(const Property *p, const char *value, struct storaged_error *err)
@@ -493,9 +506,9 @@ static const char *check_strictly(const char *format, const char *value)
         bool b;
 
         if (strcmp(format, "storage-path") == 0 && has_dot_dot(value))
-                return "'..' is not allowed in a path";
+                return MSG(NOT_ALLOWED_PATH, "'..' is not allowed in a path");
         if (strcmp(format, "is-mountpoint") == 0 && value[0] != '/' && parse_bool(value, &b) < 0)
-                return "expected yes, no or an absolute path";
+                return MSG(EXPECTED_YES_NO_ABSOLUTE_PATH, "expected yes, no or an absolute path");
         return NULL;
 }
 

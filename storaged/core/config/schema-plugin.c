@@ -30,7 +30,9 @@ static size_t find_word(const char *const *words, size_t n, const char *word)
 
 static int unusable(struct storaged_error *err, const char *path, const char *what, const char *name)
 {
-        return error_set(err, -EINVAL, "plugin %s can't be used: %s '%.64s' in its description is missing or invalid",
+        return error_set(err, -EINVAL,
+                         MSG(PLUGIN_CANNOT_USED_MISSING,
+                             "plugin %s can't be used: %s '%.64s' in its description is missing or invalid"),
                          path, what, name ? name : "");
 }
 

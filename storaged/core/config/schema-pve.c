@@ -4,6 +4,7 @@
  * every type of that file, with or without a plugin for it, and plugins can use the standard properties.
  * tests/data/config/types.tsv has the same facts in another form; a test compares the two.
  */
+#include "base/message.h"
 #include "core/config/schema-parts.h"
 
 /* Where a plugin of ours has the type, a test compares its traits with these. */
@@ -33,14 +34,14 @@ static const struct storaged_traits lvm_traits = {
         .flags = STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_CHAIN_ONLY | STORAGED_TRAIT_GROUP_LOCKS,
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
-        .revoke_remedy = "unmap the LUNs from that node on the array",
+        .revoke_remedy = MSG(UNMAP_LUNS_NODE_ARRAY, "unmap the LUNs from that node on the array"),
 };
 
 static const struct storaged_traits lvmthin_traits = {
         .flags = STORAGED_TRAIT_ZEROES_ALLOCATE,
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
-        .revoke_remedy = "unmap the LUNs from that node on the array",
+        .revoke_remedy = MSG(UNMAP_LUNS_NODE_ARRAY, "unmap the LUNs from that node on the array"),
 };
 
 static const struct storaged_traits nfs_traits = {
@@ -49,7 +50,8 @@ static const struct storaged_traits nfs_traits = {
         .location = "{path}",
         .source = "export server",
         .no_holes_options = "vers=3 vers=4.0 vers=4.1",
-        .revoke_remedy = "remove all addresses of that node from the export on the server",
+        .revoke_remedy = MSG(REMOVE_ALL_ADDRESSES_NODE_EXPORT,
+                             "remove all addresses of that node from the export on the server"),
 };
 
 static const struct storaged_traits rbd_traits = {

@@ -269,8 +269,10 @@ int schema_add_plugin(Schema *s, const char *plugin_path, json_object *descripti
         int r;
 
         if (!json_object_is_type(description, json_type_object))
-                return error_set(err, -EINVAL, "plugin %s can't be used: its description is not a JSON object",
-                                 plugin_path);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(PLUGIN_CANNOT_USED, "plugin %s can't be used: its description is not a JSON object"),
+                        plugin_path);
         r = type_new_plugin(&t, s, plugin_path, description, err);
         if (r < 0)
                 return r;
@@ -278,8 +280,10 @@ int schema_add_plugin(Schema *s, const char *plugin_path, json_object *descripti
                 if (!str_eq(s->types[i]->name, t->name))
                         continue;
                 if (s->types[i]->has_plugin)
-                        return error_set(err, -EEXIST, "plugin %s is not used: type '%s' is already provided by %s",
-                                         plugin_path, t->name, s->types[i]->plugin_path);
+                        return error_set(
+                                err, -EEXIST,
+                                MSG(PLUGIN_NOT_USED, "plugin %s is not used: type '%s' is already provided by %s"),
+                                plugin_path, t->name, s->types[i]->plugin_path);
                 t->traits = t->traits ?: s->types[i]->traits;
                 type_free(s->types[i]);
                 s->types[i] = TAKE(t);

@@ -15,6 +15,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "base/textfile.h"
 
@@ -71,11 +72,14 @@ static int value_check(const SecretKind *k, const char *key, const char *value, 
         size_t n = strlen(value);
 
         if (n == 0)
-                return error_set_param(err, -EINVAL, key, "%s is empty", key);
+                return error_set_param(err, -EINVAL, key, MSG(IS_EMPTY, "%s is empty"), key);
         if (n > SECRET_MAX)
-                return error_set_param(err, -EINVAL, key, "%s is longer than %u bytes", key, SECRET_MAX);
+                return error_set_param(err, -EINVAL, key, MSG(IS_LONGER_BYTES, "%s is longer than %u bytes"), key,
+                                       SECRET_MAX);
         if (k->is_line && str_has_control(value))
-                return error_set_param(err, -EINVAL, key, "%s contains a line break or another control character", key);
+                return error_set_param(
+                        err, -EINVAL, key,
+                        MSG(CONTAINS_LINE_BREAK, "%s contains a line break or another control character"), key);
         return 0;
 }
 
@@ -127,7 +131,8 @@ int secret_to_text(const char *type, const char *key, const char *value, char **
         if (r < 0)
                 return r;
         r = make_text(k, value, ret);
-        return r < 0 ? error_set_param(err, r, key, "can't read the %s: %s", key, strerror(-r)) : 0;
+        return r < 0 ? error_set_param(err, r, key, MSG(CANNOT_READ_THING, "can't read the %s: %s"), key, strerror(-r))
+                     : 0;
 }
 
 int secret_add_user(const char *type, const char *key, const char *value, const char *user, char **ret)
@@ -168,8 +173,8 @@ int secret_store(const Paths *p, const char *type, const char *id, const char *k
         if (text)
                 explicit_bzero(text, strlen(text));
         if (r < 0)
-                return error_set(err, r, "storage '%s': can't store its %s in %s: %s", id, key, path ? path : p->priv,
-                                 fs_strerror(r));
+                return error_set(err, r, "storage '%s': " MSG(CANNOT_STORE, "can't store its %s in %s: %s"), id, key,
+                                 path ? path : p->priv, fs_strerror(r));
         return 0;
 }
 
@@ -182,7 +187,8 @@ int secret_save(const Paths *p, const char *type, const char *id, const char *ke
         if (r >= 0)
                 r = fs_read_file(path, SECRET_MAX + 64, &text, NULL); /* the value, and the text around it */
         if (r < 0 && r != -ENOENT)
-                return error_set(err, r, "storage '%s': can't read its current %s: %s", id, key, fs_strerror(r));
+                return error_set(err, r, "storage '%s': " MSG(CANNOT_READ_CURRENT, "can't read its current %s: %s"), id,
+                                 key, fs_strerror(r));
         *ret = TAKE(text);
         return 0;
 }
@@ -195,7 +201,9 @@ int secret_restore(const Paths *p, const char *type, const char *id, const char 
 
         if (r >= 0)
                 r = text ? fs_write_fenced(path, text, strlen(text), 0600, fence) : fs_unlink_fenced(path, fence);
-        return r < 0 ? error_set(err, r, "storage '%s': can't restore its old %s: %s", id, key, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, "storage '%s': " MSG(CANNOT_RESTORE_OLD, "can't restore its old %s: %s"), id,
+                                 key, fs_strerror(r))
+                     : 0;
 }
 
 /* Whether the file is a secret of that storage, or a temporary file that a killed storaged has left. */

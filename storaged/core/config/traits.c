@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/message.h"
+
 #define QCOW2_TABLES_PART 7000 /* the ratio of a thin disk's size to the size of its qcow2 tables */
 #define THIN_STEP_MIB 1024     /* the default of the property `thin-step` */
 
@@ -19,7 +21,7 @@ static const struct storaged_traits tree_traits = { .flags = STORAGED_TRAIT_CONT
 static const struct storaged_traits group_traits = {
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
-        .revoke_remedy = "unmap the LUNs from that node on the array",
+        .revoke_remedy = MSG(UNMAP_LUNS_NODE_ARRAY, "unmap the LUNs from that node on the array"),
 };
 
 const struct storaged_traits *storage_get_traits(const StorageConfig *s)

@@ -6,6 +6,7 @@
 #include "core/job/helper.h"
 
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/timer.h"
 #include "base/try.h"
 #include "wire/json.h"
@@ -88,7 +89,8 @@ static int ask(Job *j, Worker **w, const HelperCall *call, json_object **ret, st
         int r;
 
         if (is_long && file < 0)
-                return error_set(err, file, "%s: can't call '%s': %s", call->label, call->op, strerror(-file));
+                return error_set(err, file, "%s: " MSG(CANNOT_CALL, "can't call '%s': %s"), call->label, call->op,
+                                 strerror(-file));
         request.userdata = job_call_new(j, err, "%s", call->step);
         if (!request.userdata)
                 return err->code;

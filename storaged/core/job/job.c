@@ -17,6 +17,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "core/job/fiber.h"
 #include "core/job/task.h"
@@ -147,7 +148,7 @@ void job_call_on_body(void *call, const char *body, size_t len, const struct sto
         AUTO_JSON *data = NULL;
 
         if (!err && len > 0 && json_parse(body, len, &data) < 0)
-                job_call_fail(call, -EPROTO, "the answer is invalid");
+                job_call_fail(call, -EPROTO, MSG(ANSWER_INVALID, "the answer is invalid"));
         else
                 job_call_done(call, data, err);
 }
@@ -214,7 +215,8 @@ int job_call_wait(JobCall *call, job_stop_fn stop, void *stop_data, json_object 
                 call->job = NULL;
                 if (how == JOB_STOP_OVER)
                         call_free(call);
-                return error_set(err, -ECANCELED, "%s: stopped while %s", job_whole(j)->name, job_whole(j)->step);
+                return error_set(err, -ECANCELED, "%s: " MSG(STOPPED_WHILE, "stopped while %s"), job_whole(j)->name,
+                                 job_whole(j)->step);
         }
         r = call->err.code;
         if (r < 0)
@@ -245,7 +247,7 @@ static void part_run(void *userdata)
         int r = j->part(j, j->data, &j->err);
 
         if (r >= 0 && strbuf_error(&j->text) < 0)
-                r = error_set(&j->err, -ENOMEM, "out of memory");
+                r = error_set(&j->err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         j->err.code = r > 0 ? 0 : r;
 }
 
@@ -295,7 +297,7 @@ int job_both(Job *j, job_part a, job_part b, void *data, struct storaged_error *
                 fiber_wait();
         }
         if (r < 0)
-                return error_set(err, r, "%s: out of memory", job_whole(j)->name);
+                return error_set(err, r, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), job_whole(j)->name);
         if (!two.failed)
                 return 0;
         *err = two.failed->err;
@@ -385,7 +387,8 @@ static void job_stop(void *userdata)
 static int check_not_stopping(const Job *j, struct storaged_error *err)
 {
         if (j->core->is_stopping)
-                return error_set(err, -ECANCELED, "%s %s: storaged is stopping", j->type, j->id);
+                return error_set(err, -ECANCELED, "%s %s: " PUBLIC_MSG(STOPPING, "storaged is stopping"), j->type,
+                                 j->id);
         return 0;
 }
 
@@ -396,7 +399,9 @@ static int check_limits(const Job *j, struct storaged_error *err)
 
         TRY(check_not_stopping(j, err));
         if (c->n_jobs >= JOBS_MAX && !spec->is_vital)
-                return error_set(err, -EAGAIN, "%s %s: node '%s' has reached its limit of %u jobs: try again later",
+                return error_set(err, -EAGAIN,
+                                 "%s %s: " MSG(NODE_REACHED_LIMIT_JOBS,
+                                               "node '%s' has reached its limit of %u jobs: try again later"),
                                  spec->name, spec->id, c->node, c->n_jobs);
         return 0;
 }
@@ -409,7 +414,7 @@ static int job_init(Job *j, struct storaged_error *err)
 
         r = fiber_new(&j->fiber, c->event, job_run, job_ended, j);
         if (r < 0)
-                return error_set(err, r, "%s %s: out of memory", spec->name, spec->id);
+                return error_set(err, r, "%s %s: " MSG(OUT_OF_MEMORY, "out of memory"), spec->name, spec->id);
         job_set_step(j, "starting");
         LIST_INSERT_HEAD(&c->jobs, j, entry);
         c->n_jobs++;

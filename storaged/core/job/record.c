@@ -143,7 +143,8 @@ static int report(int r, const char *action, const char *path, const char *name,
         if (r >= 0 || r == -ENOMEM)
                 return r < 0 ? error_oom(err) : 0;
         if (!path)
-                return error_set(err, r, "invalid name '%s'", str_show(name, strlen(name), shown, sizeof(shown)));
+                return error_set(err, r, MSG(INVALID_NAME, "invalid name '%s'"),
+                                 str_show(name, strlen(name), shown, sizeof(shown)));
         return error_set(err, r, "can't %s %s: %s", action, path, fs_strerror(r));
 }
 

@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "base/fault.h"
+#include "base/message.h"
 #include "base/try.h"
 
 const Step *steps_find(const Procedure *p, const char *name)
@@ -109,7 +110,8 @@ int job_steps_undo(Job *j, StepRun *run, struct storaged_error *err)
         int r = 0;
 
         if (final)
-                return error_set(err, -EBUSY, "step '%s' has begun and can't be undone", final->name);
+                return error_set(err, -EBUSY, MSG(STEP_BEGUN_CANNOT_UNDONE, "step '%s' has begun and can't be undone"),
+                                 final->name);
         run->is_undoing = true;
         for (size_t n = count_begun(run); r >= 0 && n > 0; n--) {
                 run->step = &run->procedure->steps[n - 1];

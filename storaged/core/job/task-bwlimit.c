@@ -27,12 +27,14 @@ int task_store_request_bwlimit(TaskStore *s, const char *upid, const char *user,
         Task *t = task_store_find(s, upid);
 
         if (!t)
-                return error_set_param(err, -ENOENT, "upid", "no such task: '%.255s'", upid);
+                return error_set_param(err, -ENOENT, "upid", MSG(NO_SUCH_TASK, "no such task: '%.255s'"), upid);
         if (!t->is_running || !t->change_bwlimit)
-                return error_set_param(err, -EINVAL, "upid", "can't limit task '%s': it %s", upid,
-                                       t->is_running ? "is not transferring a volume" : "has ended");
+                return error_set_param(err, -EINVAL, "upid", MSG(CANNOT_LIMIT_TASK, "can't limit task '%s': it %s"),
+                                       upid,
+                                       t->is_running ? MSG(NOT_TRANSFERRING_VOLUME, "is not transferring a volume")
+                                                     : MSG(HAS_ENDED, "has ended"));
         if (t->change_bwlimit(t->bwlimit_userdata, user, kib) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = t->bwlimit;
         return 0;
 }

@@ -138,7 +138,7 @@ int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64
         uint64_t total = 0;
 
         if (!rows)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = s->tasks.n; i > 0; i--) {
                 const Task *t = s->tasks.items[i - 1];
                 uint64_t at = total;
@@ -149,7 +149,7 @@ int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64
                 if (at < f->start || (f->limit > 0 && at - f->start >= f->limit))
                         continue;
                 if (row_add(rows, t) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         *ret = TAKE(rows);
         *ret_total = total;
@@ -170,7 +170,7 @@ int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct 
         int r;
 
         if (!t)
-                return error_set_param(err, -ENOENT, "upid", "no such task: '%.255s'", upid);
+                return error_set_param(err, -ENOENT, "upid", MSG(NO_SUCH_TASK, "no such task: '%.255s'"), upid);
         r = o ? fields_add(o, t) : -ENOMEM;
         if (r >= 0)
                 r = json_add_string(o, "status", t->is_running ? "running" : "stopped");
@@ -183,7 +183,7 @@ int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct 
         if (r >= 0)
                 r = json_add_uint(o, "seq", t->seq);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = TAKE(o);
         return 0;
 }
@@ -198,14 +198,15 @@ int task_store_read_log(TaskStore *s, const char *upid, uint64_t start, uint64_t
         int r;
 
         if (!t)
-                return error_set_param(err, -ENOENT, "upid", "no such task: '%.255s'", upid);
+                return error_set_param(err, -ENOENT, "upid", MSG(NO_SUCH_TASK, "no such task: '%.255s'"), upid);
         r = task_log_path(s, &t->fields, t->upid, &path);
         if (r >= 0)
                 r = fs_read_file(path, TASK_LOG_MAX + 65536, &text, &len);
         if (r == -ENOENT)
                 r = 0; /* there is no file */
         if (r < 0)
-                return error_set(err, r, "can't read the log of task %s: %s", upid, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ_LOG_TASK, "can't read the log of task %s: %s"), upid,
+                                 strerror(-r));
         for (char *line = text, *end; line && line < text + len; line = end + 1) {
                 end = memchr(line, '\n', (size_t) (text + len - line));
                 if (!end)
@@ -239,6 +240,6 @@ int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limi
         r = task_store_read_log(s, upid, start, limit, task_write_line, &b, ret_total, err);
         jsonw_array_end(&b);
         if (r >= 0 && (strbuf_error(&b) < 0 || json_parse(b.data, b.len, ret) < 0))
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return r;
 }

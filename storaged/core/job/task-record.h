@@ -3,6 +3,7 @@
 /* Shared by task*.c only. */
 #include <sys/queue.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "base/vec.h"
 #include "core/job/task.h"
@@ -10,8 +11,8 @@
 
 #define TASK_LOG_MAX (4u << 20) /* maximum size of a log; then follow a note and the last line */
 #define TASK_LINE_MAX 4096
-#define TASK_STOPPED "received interrupt"
-#define TASK_INTERRUPTED "interrupted: storaged was stopped while the task ran"
+#define TASK_STOPPED PUBLIC_MSG(TASK_STOPPED, "received interrupt")
+#define TASK_INTERRUPTED PUBLIC_MSG(TASK_INTERRUPTED, "interrupted: storaged was stopped while the task ran")
 
 struct Task {
         TaskStore *store;

@@ -61,13 +61,13 @@ int task_store_new(TaskStore **ret, const Paths *paths, const char *node, sd_eve
         int r;
 
         if (!s)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TAILQ_INIT(&s->waits);
         s->event = sd_event_ref(event);
         s->dir = strdup(paths->tasks);
         s->node = strdup(node);
         if (!s->dir || !s->node)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         s->pstart = own_start_ticks();
         r = fs_mkdir_p(s->dir, 0755);
         if (r >= 0)
@@ -77,7 +77,8 @@ int task_store_new(TaskStore **ret, const Paths *paths, const char *node, sd_eve
                 r = 0;
         }
         if (r < 0)
-                return error_set(err, r, "can't open the task records in %s: %s", s->dir, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_OPEN_TASK_RECORDS, "can't open the task records in %s: %s"), s->dir,
+                                 strerror(-r));
         task_results_load(s, paths);
         *ret = TAKE(s);
         return 0;
@@ -99,7 +100,7 @@ static void task_end(Task *t, const char *exit_status)
                         *c = ' ';
                 task_log_clean(t->exit_status);
         }
-        task_log_end(t, t->exit_status ? t->exit_status : "out of memory");
+        task_log_end(t, t->exit_status ? t->exit_status : MSG(OUT_OF_MEMORY, "out of memory"));
         task_end_step(t, str_eq(exit_status, "OK") ? "done" : "failed");
         t->is_running = false;
         t->cancel = NULL;
@@ -218,7 +219,7 @@ int task_new(TaskStore *s, const char *type, const char *id, const char *user, T
         int r;
 
         if (!t)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         t->store = s;
         t->fd = -EBADF;
         t->seq = 1;
@@ -228,12 +229,13 @@ int task_new(TaskStore *s, const char *type, const char *id, const char *user, T
         if (r >= 0)
                 r = task_name(s, t);
         if (r < 0)
-                return error_set(err, r, "can't create a task of type '%s' for user '%s': %s", type, user,
-                                 strerror(-r));
+                return error_set(
+                        err, r, MSG(CANNOT_CREATE_TASK_TYPE_USER, "can't create a task of type '%s' for user '%s': %s"),
+                        type, user, strerror(-r));
         /* A long id was cut: show what the UPID says. */
         (void) upid_parse(t->upid, &t->fields);
         if (VEC_PUSH(&s->tasks, t) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         log_full(LOG_INFO, 0, &(LogContext) { .task = t->upid }, "task starts");
         if (s->on_news)
                 s->on_news(s->userdata, t->upid);
@@ -350,7 +352,7 @@ int task_store_stop(TaskStore *s, const char *upid, struct storaged_error *err)
         Task *t = task_store_find(s, upid);
 
         if (!t)
-                return error_set_param(err, -ENOENT, "upid", "no such task: '%.255s'", upid);
+                return error_set_param(err, -ENOENT, "upid", MSG(NO_SUCH_TASK, "no such task: '%.255s'"), upid);
         if (t->is_running && !t->is_stopping) {
                 t->is_stopping = true;
                 task_log(t, "stop requested");
@@ -381,18 +383,18 @@ int task_store_wait(TaskStore *s, const char *upid, uint64_t seen, uint64_t time
         int r;
 
         if (!t)
-                return error_set_param(err, -ENOENT, "upid", "no such task: '%.255s'", upid);
+                return error_set_param(err, -ENOENT, "upid", MSG(NO_SUCH_TASK, "no such task: '%.255s'"), upid);
         if (t->is_running && t->seq <= seen)
                 at = now_usec() + (timeout_usec < WAIT_MAX_USEC ? timeout_usec : WAIT_MAX_USEC);
         w = calloc(1, sizeof(*w));
         if (!w)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *w = (TaskWait) { .store = s, .task = t, .fn = fn, .userdata = userdata };
         TAILQ_INSERT_TAIL(&s->waits, w, entry);
         r = sd_event_add_time(s->event, &w->timer, CLOCK_MONOTONIC, at, USEC_PER_MSEC, on_wait, w);
         if (r < 0) {
                 (void) task_wait_free(w);
-                return error_set(err, r, "can't wait for the task: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_WAIT_TASK, "can't wait for the task: %s"), strerror(-r));
         }
         return 0;
 }

@@ -9,6 +9,8 @@
 #include <pthread.h>
 #include <sys/eventfd.h>
 
+#include "base/message.h"
+
 typedef struct Thread {
         job_thread_fn run;
         void *data;
@@ -58,7 +60,7 @@ int job_thread(Job *j, const char *what, job_thread_fn run, void *data, struct s
         if (r >= 0)
                 r = -pthread_create(&thread, NULL, thread_main, &t);
         if (r < 0) {
-                job_call_fail(call, r, "can't start a thread: %s", strerror(-r));
+                job_call_fail(call, r, MSG(CANT_START_THREAD, "can't start a thread: %s"), strerror(-r));
                 return job_call_wait(call, NULL, NULL, NULL, err);
         }
         r = job_call_wait(call, on_stop, &t, NULL, err);
@@ -101,6 +103,7 @@ int job_run(Job *j, const char *const *argv, unsigned timeout_s, ProcResult *ret
         (void) snprintf(what, sizeof(what), "running %s", argv[0]);
         r = job_thread(j, what, run_program, &p, err);
         if (r >= 0 && own.status != 0)
-                return error_set(err, -EIO, "%s failed with exit status %d: %s", argv[0], own.status, own.last_error);
+                return error_set(err, -EIO, MSG(FAILED_EXIT_STATUS, "%s failed with exit status %d: %s"), argv[0],
+                                 own.status, own.last_error);
         return r;
 }

@@ -142,7 +142,8 @@ int work_list_load(WorkList *list, const Paths *p, enum record_place place, cons
                         int r = add_record(list, p, kind, record, here);
 
                         if (r < 0)
-                                return error_set(err, r, "can't read %s: %s", record->path, fs_strerror(r));
+                                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), record->path,
+                                                 fs_strerror(r));
                 }
         }
         return 0;

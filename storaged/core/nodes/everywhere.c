@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "cluster/membership.h"
 #include "core/job/job.h"
 #include "core/nodes/links.h"
@@ -59,8 +60,8 @@ static void take_text(NodeAnswer *answer, Slice text)
 {
         answer->data = text.len > 0 ? json_object_new_string_len(text.data, (int) text.len) : NULL;
         if (!answer->data)
-                (void) error_set(&answer->err, text.len > 0 ? -ENOMEM : -EPROTO, "can't read the answer of node '%s'",
-                                 answer->node);
+                (void) error_set(&answer->err, text.len > 0 ? -ENOMEM : -EPROTO,
+                                 MSG(CANNOT_READ_ANSWER_NODE, "can't read the answer of node '%s'"), answer->node);
 }
 
 static void on_here(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -74,7 +75,7 @@ static void on_here(void *userdata, const Reply *reply, const struct storaged_er
         else if (reply->raw && n->asked->keeps_text)
                 take_text(answer, (Slice) { reply->raw, reply->raw_len });
         else if (reply->raw && json_parse(reply->raw, reply->raw_len, &answer->data) < 0)
-                (void) error_set(&answer->err, -EPROTO, "the answer is invalid");
+                (void) error_set(&answer->err, -EPROTO, MSG(ANSWER_INVALID, "the answer is invalid"));
         else if (!reply->raw)
                 answer->data = json_object_get(reply->data);
         one_done(n->asked);
@@ -119,8 +120,9 @@ static void take_answer(NodeAnswer *answer, int status, const char *body, size_t
         AUTO_JSON *o = NULL;
 
         if (json_parse(body, len, &o) < 0) {
-                (void) error_set(&answer->err, -EPROTO, "node '%s' sent an invalid answer (status %d)", answer->node,
-                                 status);
+                (void) error_set(&answer->err, -EPROTO,
+                                 MSG(NODE_SENT_INVALID_ANSWER, "node '%s' sent an invalid answer (status %d)"),
+                                 answer->node, status);
                 return;
         }
         message = everywhere_get_reason(o);
@@ -162,11 +164,12 @@ static void ask_node(Core *c, const EverywhereCall *call, AskedNode *n)
         assert(!answer->is_local || route_here);
         link.target = target;
         if (r < 0)
-                r = error_set(&answer->err, r, "out of memory");
+                r = error_set(&answer->err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         else if (answer->is_local)
                 route_here(c, call, target, on_here, n);
         else if (!c->links)
-                r = error_set(&answer->err, -EHOSTDOWN, "can't connect to node '%s'", answer->node);
+                r = error_set(&answer->err, -EHOSTDOWN, MSG(CANNOT_CONNECT_NODE, "can't connect to node '%s'"),
+                              answer->node);
         else
                 r = links_pass_on(c->links, &link, on_there, n, &answer->err);
         if (r < 0)
@@ -265,7 +268,7 @@ static void on_answers(void *userdata, const NodeAnswer *answers, size_t n)
         if (ret)
                 ret->items = calloc(n + 1, sizeof(*answers));
         if (ret && !ret->items) {
-                job_call_fail(call, -ENOMEM, "out of memory");
+                job_call_fail(call, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 return;
         }
         for (size_t i = 0; ret && i < n; i++) {
@@ -291,6 +294,6 @@ int job_ask(Job *j, const EverywhereCall *ask, Answers *ret, struct storaged_err
         ours.fn = on_answers;
         ours.userdata = call;
         if (everywhere_ask(job_get_core(j), &ours) < 0)
-                job_call_fail(call, -ENOMEM, "out of memory");
+                job_call_fail(call, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_call_wait(call, str_eq(ask->method, "GET") ? NULL : job_stop_at_end, NULL, NULL, err);
 }

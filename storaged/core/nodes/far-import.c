@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/stream.h"
 #include "wire/json.h"
@@ -32,14 +33,15 @@ static int request(Job *j, FarImport *f, const char *token, struct storaged_erro
                                     { "allow-rename", f->allow_rename ? "1" : NULL } } };
 
         if (r < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = job_node_call(j, &call, &upid, &why);
         if (r < 0)
-                return error_set(err, r, "node '%s': %s", f->node, why.text);
+                return error_set(err, r, MSG(ON_QUOTED_NODE, "node '%s': %s"), f->node, why.text);
         if (!json_object_is_type(upid, json_type_string))
-                return error_set(err, -EPROTO, "node '%s' did not start an import", f->node);
+                return error_set(err, -EPROTO, MSG(NODE_NOT_START_IMPORT, "node '%s' did not start an import"),
+                                 f->node);
         f->upid = strdup(json_object_get_string(upid));
-        return f->upid ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return f->upid ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 int far_import_begin(Job *j, FarImport *f, int *ret_fd, struct storaged_error *err)
@@ -50,7 +52,8 @@ int far_import_begin(Job *j, FarImport *f, int *ret_fd, struct storaged_error *e
         int r = stream_pair(&worker, &ours);
 
         if (r < 0)
-                return error_set(err, r, "can't create a socket pair: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CREATE_SOCKET_PAIR, "can't create a socket pair: %s"),
+                                 strerror(-r));
         stream_make_token(token);
         r = request(j, f, token, err);
         if (r < 0)
@@ -78,12 +81,15 @@ int far_import_wait(Job *j, const FarImport *f, char **ret_volid, struct storage
 
         if (r < 0 && r != -ECANCELED && status.state == TASK_RUNNING)
                 return error_set(err, -EIO,
-                                 "node '%s' was lost while it imported '%s': %s; check the task on that node", f->node,
-                                 f->upid, why.text);
+                                 MSG(NODE_LOST_WHILE_IMPORTED,
+                                     "node '%s' was lost while it imported '%s': %s; check the task on that node"),
+                                 f->node, f->upid, why.text);
         if (r < 0)
                 return error_set(err, r, "%s", why.text);
         if (!json_object_is_type(status.result, json_type_string))
-                return error_set(err, -EIO, "node '%s': the import ended without a status", f->node);
+                return error_set(err, -EIO,
+                                 "node '%s': " MSG(IMPORT_ENDED_WITHOUT_STATUS, "the import ended without a status"),
+                                 f->node);
         *ret_volid = strdup(json_object_get_string(status.result));
-        return *ret_volid ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return *ret_volid ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }

@@ -13,6 +13,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/vec.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json.h"
@@ -68,9 +69,11 @@ static int add_node(json_object *rows, Gather *g, const GatherSpec *spec, const 
 
         s->is_silent = s->is_asked && !m->is_local;
         if (!m->is_online)
-                (void) error_set(&s->answer.err, -EHOSTDOWN, "node '%s' is offline", m->name);
+                (void) error_set(&s->answer.err, -EHOSTDOWN, PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node),
+                                 m->name);
         else if (s->is_asked)
-                (void) error_set(&s->answer.err, -ETIMEDOUT, "node '%s' has not answered yet", m->name);
+                (void) error_set(&s->answer.err, -ETIMEDOUT,
+                                 PUBLIC_MSG(NODE_LATE, "node '%s' has not answered yet", node), m->name);
         return spec->add_rows(rows, g->core, m, &s->answer);
 }
 
@@ -95,7 +98,7 @@ static void query_end(Query *query)
                 for (size_t i = 0; r >= 0 && i < n; i++)
                         r = add_node(rows, g, spec, &members[i]);
         if (r < 0)
-                (void) error_set(&err, r, "status of the cluster: out of memory");
+                (void) error_set(&err, r, "status of the cluster: " MSG(OUT_OF_MEMORY, "out of memory"));
         q->fn(q->userdata, r < 0 ? NULL : &reply, r < 0 ? &err : NULL);
 }
 
@@ -178,8 +181,9 @@ void gather_query(Core *c, const GatherSpec *specs, reply_fn fn, void *userdata)
 
         if (!q || VEC_PUSH(&g->queries, q) < 0) {
                 free(q);
-                (void) error_set(&err, g ? -ENOMEM : -EOPNOTSUPP, "status of the cluster: %s",
-                                 g ? "out of memory" : "storaged is not running");
+                (void) error_set(&err, g ? -ENOMEM : -EOPNOTSUPP, MSG(STATUS_CLUSTER, "status of the cluster: %s"),
+                                 g ? MSG(OUT_OF_MEMORY, "out of memory")
+                                   : MSG(STORAGED_NOT_RUNNING, "storaged is not running"));
                 fn(userdata, NULL, &err);
                 return;
         }

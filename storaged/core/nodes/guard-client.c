@@ -43,7 +43,7 @@ int guard_watch(Core *c, const BackgroundTask *d, sd_event_source **ret, struct 
         if (r >= 0)
                 r = sd_event_add_inotify(c->event, ret, path, IN_MOVED_TO, on_change, w);
         if (r < 0)
-                return error_set(err, r, "can't watch %s: %s", path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_WATCH, "can't watch %s: %s"), path, strerror(-r));
         (void) TAKE(w);
         return sd_event_source_set_destroy_callback(*ret, free) < 0 ? -EINVAL : 0;
 }
@@ -72,12 +72,14 @@ static int on_answer(sd_event_source *source, int fd, uint32_t events, void *use
                 return 0;
         (void) end_exchange(x, true);
         if (r < 0)
-                job_call_fail(x->call, -ENOTCONN, "storaged-guard has ended without an answer");
+                job_call_fail(x->call, -ENOTCONN,
+                              MSG(GUARD_ENDED_WITHOUT_ANSWER, "storaged-guard has ended without an answer"));
         else if (type == FRAME_REPLY)
                 job_call_done(x->call, answer, NULL);
         else
                 job_call_fail(x->call, (int) json_get_int(answer, "code", -EPROTO), "%s",
-                              json_get_string(answer, "text") ?: "storaged-guard has refused");
+                              json_get_string(answer, "text")
+                                      ?: MSG(STORAGED_GUARD_HAS_REFUSED, "storaged-guard has refused"));
         return 0;
 }
 
@@ -87,7 +89,7 @@ static int on_silence(sd_event_source *source, uint64_t usec, void *userdata)
 
         (void) source, (void) usec;
         (void) end_exchange(x, true);
-        job_call_fail(x->call, -ETIMEDOUT, "storaged-guard does not answer");
+        job_call_fail(x->call, -ETIMEDOUT, MSG(STORAGED_GUARD_NOT_ANSWER, "storaged-guard does not answer"));
         return 0;
 }
 
@@ -101,11 +103,13 @@ static int call_once(Job *j, const GuardRequest *q, int passed, json_object **re
         Exchange x = { 0 };
 
         if (!text)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r >= 0)
                 r = frame_send(fd, FRAME_CALL, 1, text, strlen(text), passed);
         if (r < 0)
-                return error_set(err, -ENOTCONN, "can't reach storaged-guard: %s; start storaged-guard.service",
+                return error_set(err, -ENOTCONN,
+                                 MSG(CANNOT_REACH_STORAGED_GUARD,
+                                     "can't reach storaged-guard: %s; start storaged-guard.service"),
                                  strerror(-r));
         x.call = job_call_new(j, err, "asking storaged-guard");
         if (!x.call)
@@ -116,7 +120,8 @@ static int call_once(Job *j, const GuardRequest *q, int passed, json_object **re
         if (r >= 0) /* lower the timer's priority, so that a pending answer wins if storaged itself has stalled */
                 r = sd_event_source_set_priority(x.timer, SD_EVENT_PRIORITY_NORMAL + 1);
         if (r < 0)
-                job_call_fail(x.call, r, "can't wait for storaged-guard: %s", strerror(-r));
+                job_call_fail(x.call, r, MSG(CANNOT_WAIT_STORAGED_GUARD, "can't wait for storaged-guard: %s"),
+                              strerror(-r));
         r = job_call_wait(x.call, end_exchange, &x, ret, err);
         (void) end_exchange(&x, true);
         return r;

@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "core/nodes/https-cert.h"
 #include "wire/json-literal.h"
@@ -95,7 +96,8 @@ int https_admin_set(Core *c, const char *chain, const char *key, bool may_replac
         dir = xasprintf(HTTPS_CERT_DIR, c->paths.lib);
         if (!may_replace && https_file_read(&old, dir, HTTPS_CUSTOM) != -ENOENT)
                 return error_set_param(err, -EEXIST, "force",
-                                       "a custom certificate already exists on node '%s': use force to replace it",
+                                       MSG(CUSTOM_CERTIFICATE_EXISTS_NODE,
+                                           "a custom certificate already exists on node '%s': use force to replace it"),
                                        c->node);
         TRY(https_files_set_custom(dir, chain, key, err));
         https_cert_reload(c->https_cert);
@@ -111,7 +113,7 @@ int https_admin_remove(Core *c, struct storaged_error *err)
         path = xasprintf(HTTPS_CERT_DIR "/" HTTPS_CUSTOM, c->paths.lib);
         r = fs_unlink(path);
         if (r < 0)
-                return error_set(err, r, "can't remove %s: %s", path, fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_REMOVE, "can't remove %s: %s"), path, fs_strerror(r));
         https_cert_reload(c->https_cert);
         return 0;
 }

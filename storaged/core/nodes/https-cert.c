@@ -79,7 +79,7 @@ static int renew_files(Core *c, void *data, struct storaged_error *err)
         if (fs_read_file(h->published, HTTPS_FINGERPRINT_SIZE, &known, NULL) >= 0 && str_eq(known, h->to_publish))
                 return 0;
         r = fs_write_atomic(h->published, h->to_publish, strlen(h->to_publish), 0600);
-        return r < 0 ? error_set(err, r, "can't write %s: %s", h->published, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), h->published, fs_strerror(r)) : 0;
 }
 
 static int renew(Job *j, void *data, struct storaged_error *err)

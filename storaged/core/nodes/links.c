@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/cluster-id.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "cluster/certs.h"
 #include "cluster/lock.h"
@@ -178,7 +179,7 @@ static int cert_work_init(CertWork *w, const Links *l, const ClusterLock *lock, 
 {
         *w = (CertWork) { .dir = strdup(l->dir), .key = strdup(l->key), .name = strdup(links_name(l)) };
         if (!w->dir || !w->key || !w->name || cert_work_take_members(w, l->core->members) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return cluster_lock_prove(lock, &w->fence, err);
 }
 
@@ -425,19 +426,26 @@ int links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userdata, st
         int r = 0;
 
         if (!m || !m->ip[0])
-                return error_set(err, -EHOSTDOWN, "can't connect to node '%s': Corosync on this node does not know it",
+                return error_set(err, -EHOSTDOWN,
+                                 MSG(CANNOT_CONNECT_NODE_COROSYNC,
+                                     "can't connect to node '%s': Corosync on this node does not know it"),
                                  call->node);
         if (!m->is_online && !call->tries_offline)
-                return error_set(err, -EHOSTDOWN, "can't connect to node '%s': it is offline", call->node);
+                return error_set(err, -EHOSTDOWN,
+                                 PUBLIC_MSG(NODE_NOT_CONNECTED, "can't connect to node '%s': it is offline", node),
+                                 call->node);
         if (!l->certs)
                 return error_set(err, -EAGAIN,
-                                 "can't connect to node '%s' yet: this node has no certificate of the cluster%s%s",
+                                 MSG(CANNOT_CONNECT_NODE_YET,
+                                     "can't connect to node '%s' yet: this node has no certificate of the cluster%s%s"),
                                  call->node, l->why.code ? ": " : "",
-                                 l->why.code ? l->why.text : "; it gets one as soon as there is quorum");
+                                 l->why.code ? l->why.text
+                                             : MSG(GETS_ONE_SOON_QUORUM, "; it gets one as soon as there is quorum"));
         if (!l->remote)
                 r = remote_new(&l->remote, l->core->event, l->core->node_grace_s * USEC_PER_SEC);
         if (r < 0)
-                return error_set(err, r, "can't connect to node '%s': %s", call->node, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CONNECT_TO_NODE, "can't connect to node '%s': %s"), call->node,
+                                 strerror(-r));
         remote.ip = m->ip;
         if (call->has_body_fd)
                 remote.stream = &stream;
@@ -456,13 +464,13 @@ int links_new(Links **ret, Core *core, const char *listen, unsigned port, struct
         AUTO(links_freep) Links *l = calloc(1, sizeof(*l));
 
         if (!l)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         l->core = core;
         l->port = port > 0 ? port : LINKS_PORT;
         l->listen = listen ? strdup(listen) : NULL;
         if ((listen && !l->listen) || str_printf(&l->dir, "%s/storaged", core->paths.priv) < 0 ||
             str_printf(&l->key, "%s/node.key", core->paths.lib) < 0 || trust_new(&l->trust, l->dir) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         membership_watch(core->members, on_members, l);
         *ret = TAKE(l);
         return 0;

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/message.h"
 #include "cluster/lock.h"
 #include "core/job/job.h"
 #include "core/nodes/everywhere.h"
@@ -64,7 +65,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 for (size_t k = 0; k < n && r >= 0; k++)
                         r = merge_row(*ret, json_object_array_get_idx(rows, k));
         }
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 void locks_query(Core *c, reply_fn fn, void *userdata)

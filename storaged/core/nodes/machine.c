@@ -12,6 +12,7 @@
 #include <sys/utsname.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "wire/json.h"
 
 /* The rest of the first line of a file in /proc that begins with `key`. The caller frees it; NULL if there is none. */
@@ -144,6 +145,7 @@ void machine_query(Core *c, reply_fn fn, void *userdata)
         add_spaces(&b);
         jsonw_object_end(&b);
         if (strbuf_error(&b) < 0)
-                (void) error_set(&err, -ENOMEM, "status of node '%s': out of memory", c->node);
+                (void) error_set(&err, -ENOMEM, MSG(STATUS_NODE_OUT_OF_MEMORY, "status of node '%s': out of memory"),
+                                 c->node);
         fn(userdata, err.code ? NULL : &(Reply) { .raw = b.data, .raw_len = b.len }, err.code ? &err : NULL);
 }

@@ -63,7 +63,7 @@ int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storag
 
         assert(call->path[0]);
         if (!call->node)
-                return error_set(err, -EINVAL, "%s: no node to ask", job_get_name(j));
+                return error_set(err, -EINVAL, "%s: " MSG(NO_NODE_ASK, "no node to ask"), job_get_name(j));
         add_pairs(&form, call->form, ELEMENTSOF(call->form));
         if (make_path(call, &path) < 0 || strbuf_error(&form) < 0)
                 return error_oom(err);
@@ -72,7 +72,8 @@ int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storag
         TRY(job_ask(j, &ask, &answers, err));
         assert(answers.n == 1);
         if (call->row_key && !is_list(answers.items[0].data, call->row_key))
-                return error_set(err, -EPROTO, "node '%s' sent an invalid list for %s", call->node, path.data);
+                return error_set(err, -EPROTO, MSG(NODE_SENT_INVALID_LIST, "node '%s' sent an invalid list for %s"),
+                                 call->node, path.data);
         if (ret)
                 *ret = TAKE(answers.items[0].data);
         return 0;
@@ -86,7 +87,7 @@ int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storage
 
         TRY(job_node_call(j, call, &upid, err));
         if (!json_object_is_type(upid, json_type_string))
-                return error_set(err, -EPROTO, "node '%s' did not start a task", call->node);
+                return error_set(err, -EPROTO, MSG(NODE_NOT_START_TASK, "node '%s' did not start a task"), call->node);
         *ret_upid = strdup(json_object_get_string(upid));
         return *ret_upid ? 0 : error_oom(err);
 }
@@ -132,7 +133,7 @@ static int call_task(Job *j, const NodeTask *task, const char *part, NodeCall *c
                      struct storaged_error *err)
 {
         if (!task->upid)
-                return error_set(err, -EPROTO, "node '%s' did not start a task", task->node);
+                return error_set(err, -EPROTO, MSG(NODE_NOT_START_TASK, "node '%s' did not start a task"), task->node);
         call->node = task->node;
         call->user = task->user;
         call->path[0] = "tasks";
@@ -243,6 +244,6 @@ int job_task_follow(Job *j, const NodeTask *task, const TaskFollow *how, TaskSta
                 copy_log(j, task);
         if (status->state == TASK_SUCCEEDED)
                 return 0;
-        return error_set(err, is_stopped ? -ECANCELED : -EIO, "node '%s': %s", task->node,
-                         status->exit_status ?: "its task ended without a status");
+        return error_set(err, is_stopped ? -ECANCELED : -EIO, MSG(ON_QUOTED_NODE, "node '%s': %s"), task->node,
+                         status->exit_status ?: MSG(TASK_ENDED_WITHOUT_STATUS, "its task ended without a status"));
 }

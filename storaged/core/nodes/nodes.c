@@ -31,14 +31,15 @@ int node_locate(const Core *c, const char *param, const char *name, struct stora
         if (str_eq(name, "localhost") || str_eq(name, c->node))
                 return 0;
         if (!*name || strspn(name, NODE_CHARACTERS) != strlen(name))
-                return error_set_param(err, -EINVAL, param, "invalid node name '%s'", name);
+                return error_set_param(err, -EINVAL, param, MSG(INVALID_NODE_NAME, "invalid node name '%s'"), name);
         m = membership_find(c->members, name);
         if (!m && str_printf(&path, "%s/nodes/%s", c->paths.cluster, name) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!m && fs_glance_exists(path) > 0) /* a former member, or a node that only the file system knows */
                 return NODE_E_OTHER;
         if (!m)
-                return error_set_param(err, -ENOENT, param, "no such node '%s': this is '%s'", name, c->node);
+                return error_set_param(err, -ENOENT, param, MSG(NO_SUCH_NODE, "no such node '%s': this is '%s'"), name,
+                                       c->node);
         return m->is_local ? 0 : NODE_E_OTHER;
 }
 
@@ -50,8 +51,9 @@ int node_check_quorum(const Core *c, const StorageConfig *s, struct storaged_err
         if (r < 0 || (s && !s->is_shared) || silence_usec < SILENCE_MAX_USEC)
                 return r;
         return error_set(err, -ETIMEDOUT,
-                         "the cluster file system at %s has not answered on node '%s' for %llu s; nothing was changed. "
-                         "See systemctl status clusterfs (or pve-cluster)",
+                         MSG(CLUSTER_FS_NOT_ANSWERED_NODE,
+                             "the cluster file system at %s has not answered on node '%s' for %llu s; nothing was "
+                             "changed. See systemctl status clusterfs (or pve-cluster)"),
                          c->paths.cluster, c->node, (unsigned long long) (silence_usec / USEC_PER_SEC));
 }
 
@@ -63,8 +65,9 @@ int node_check_name(const Core *c, struct storaged_error *err)
         for (size_t i = 0; i < n; i++)
                 if (members[i].is_local && !str_eq(members[i].name, c->node))
                         return error_set(err, -EBUSY,
-                                         "node '%s' is called '%s' in corosync.conf, so the other nodes can't tell "
-                                         "whether it is alive: give it 'name: %s' there, and restart Corosync",
+                                         MSG(NODE_CALLED_COROSYNC_CONF,
+                                             "node '%s' is called '%s' in corosync.conf, so the other nodes can't tell "
+                                             "whether it is alive: give it 'name: %s' there, and restart Corosync"),
                                          c->node, members[i].name, c->node);
         return 0;
 }
@@ -89,19 +92,25 @@ int node_check_no_member(const Core *c, const char *name, struct storaged_error 
         int was_removed;
 
         if (!membership_is_settled(c->members))
-                return error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
+                return error_set(
+                        err, -EBUSY,
+                        MSG(COROSYNC_NOT_KNOW_MEMBERS_YET, "Corosync does not know the members yet: try again"));
         was_removed = removed_glance(&c->paths, name);
         for (size_t i = 0; i < n; i++) {
                 int r = members[i].is_local ? 1 : was_removed ?: node_has_own_name(c, &members[i]);
 
                 if (r < 0)
-                        return error_set(err, -EBUSY, "can't tell whether node '%s' is a member: %s; try again", name,
-                                         fs_strerror(r));
-                if (r == 0)
                         return error_set(err, -EBUSY,
-                                         "node '%s' may be the member '%s', which has never used that name: give it "
-                                         "its host name in corosync.conf, or create %s/nodes/%s if it has that already",
-                                         name, members[i].name, c->paths.cluster, members[i].name);
+                                         MSG(CANNOT_TELL_WHETHER_NODE_MEMBER,
+                                             "can't tell whether node '%s' is a member: %s; try again"),
+                                         name, fs_strerror(r));
+                if (r == 0)
+                        return error_set(
+                                err, -EBUSY,
+                                MSG(NODE_MAY_MEMBER,
+                                    "node '%s' may be the member '%s', which has never used that name: give it its "
+                                    "host name in corosync.conf, or create %s/nodes/%s if it has that already"),
+                                name, members[i].name, c->paths.cluster, members[i].name);
         }
         return 0;
 }
@@ -115,16 +124,21 @@ static int check_member_gone(const Core *c, const Member *m, struct storaged_err
 
         if (m->is_online)
                 return error_set_param(err, -EBUSY, "dead-node",
-                                       "node '%s' is an online member of the cluster, so it is not dead", m->name);
+                                       MSG(NODE_ONLINE_MEMBER_CLUSTER,
+                                           "node '%s' is an online member of the cluster, so it is not dead"),
+                                       m->name);
         if (option || m->gone_usec == 0)
                 return error_set_param(err, -EBUSY, "dead-node",
-                                       "node '%s' may be running with a quorum of its own (%s): run `pvesm fence %s`, "
-                                       "or power it off and remove it with `pvecm delnode`",
-                                       m->name, option ?: "this side has no majority", m->name);
+                                       MSG(NODE_MAY_RUNNING_QUORUM_OWN,
+                                           "node '%s' may be running with a quorum of its own (%s): run `pvesm fence "
+                                           "%s`, or power it off and remove it with `pvecm delnode`"),
+                                       m->name, option ?: MSG(SIDE_HAS_NO_MAJORITY, "this side has no majority"),
+                                       m->name);
         if (out_s < c->gone_after_s && !m->is_confirmed_off)
                 return error_set_param(err, -EBUSY, "dead-node",
-                                       "node '%s' left the cluster %llu s ago, and is not fenced: run `pvesm fence "
-                                       "%s`, or power it off and try again in %llu s (--gone-after is %u s)",
+                                       MSG(NODE_LEFT_CLUSTER_AGO,
+                                           "node '%s' left the cluster %llu s ago, and is not fenced: run `pvesm fence "
+                                           "%s`, or power it off and try again in %llu s (--gone-after is %u s)"),
                                        m->name, (unsigned long long) out_s, m->name,
                                        (unsigned long long) (c->gone_after_s - out_s), c->gone_after_s);
         return NODE_E_GONE;
@@ -136,14 +150,17 @@ int node_check_gone(const Core *c, const char *name, struct storaged_error *err)
         int r;
 
         if (str_eq(name, c->node))
-                return error_set_param(err, -EBUSY, "dead-node", "node '%s' is this node, so it is not dead", name);
+                return error_set_param(err, -EBUSY, "dead-node",
+                                       MSG(NODE_NOT_DEAD, "node '%s' is this node, so it is not dead"), name);
         if (!membership_is_cluster(c->members))
                 return 0;
         r = membership_check_quorum(c->members, err);
         if (r < 0)
                 return r;
         if (!membership_is_settled(c->members))
-                return error_set_param(err, -EBUSY, "dead-node", "Corosync does not know the members yet: try again");
+                return error_set_param(
+                        err, -EBUSY, "dead-node",
+                        MSG(COROSYNC_NOT_KNOW_MEMBERS_YET, "Corosync does not know the members yet: try again"));
         if (!m)
                 return node_check_no_member(c, name, err);
         return check_member_gone(c, m, err);

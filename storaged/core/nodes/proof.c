@@ -145,18 +145,21 @@ static int refuse(const Core *c, const Inquiry *in, struct storaged_error *err)
 
         if (gone == 0 && must_be_named(c, q->node))
                 return error_set_param(err, -EINVAL, "dead-node",
-                                       "node '%s' may be running with a quorum of its own: run `pvesm fence %s`, or "
-                                       "power it off and run `pvesm activate %s --force --dead-node %s`",
+                                       MSG(NODE_MAY_RUNNING_QUORUM_OWN_ACTIVATE,
+                                           "node '%s' may be running with a quorum of its own: run `pvesm fence %s`, "
+                                           "or power it off and run `pvesm activate %s --force --dead-node %s`"),
                                        q->node, q->node, command_name_argument(q->volid, "VOLUME"), q->node);
         if (gone == 0)
                 return error_set_param(err, -EINVAL, "dead-node",
-                                       "--force needs --dead-node: volume '%s' is held by node '%s', and there "
-                                       "is no cluster that knows whether that node is gone",
+                                       MSG(FORCE_NEEDS_DEAD_NODE,
+                                           "--force needs --dead-node: volume '%s' is held by node '%s', and "
+                                           "there is no cluster that knows whether that node is gone"),
                                        q->volid ?: "", q->node);
         return error_set_param(err, -EBUSY, "dead-node",
-                               "node '%s' may still be running, because HA does not reset a node without HA guests, "
-                               "or one that storage '%s' can fence: run `pvesm fence %s`, or power it off and run "
-                               "`ha-manager confirm-off %s`",
+                               MSG(MAY_RUNNING_BECAUSE_HA_NOT_RESET,
+                                   "node '%s' may still be running, because HA does not reset a node without HA "
+                                   "guests, or one that storage '%s' can fence: run `pvesm fence %s`, or power it off "
+                                   "and run `ha-manager confirm-off %s`"),
                                q->node, q->storage, q->node, q->node);
 }
 
@@ -172,7 +175,7 @@ int job_proof_require(Job *j, const ProofQuestion *q, struct storaged_error *err
         if (q->word != WORD_NONE || in.evidence.is_online)
                 return refuse(job_get_core(j), &in, err);
         return error_set(err, -EBUSY,
-                         "nothing proves that node '%s' can no longer write to storage '%s': run `pvesm "
-                         "fence %s`",
+                         MSG(NOTHING_PROVES_NODE,
+                             "nothing proves that node '%s' can no longer write to storage '%s': run `pvesm fence %s`"),
                          q->node, q->storage, q->node);
 }

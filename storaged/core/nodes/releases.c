@@ -76,9 +76,12 @@ int release_check(const Core *c, const char *node, struct storaged_error *err)
 
         if (!m || !m->is_online)
                 return 0;
-        return error_set(err, -EOPNOTSUPP,
-                         "node '%s' runs storaged %s, which is too old for this cluster: upgrade it to %s or newer",
-                         node, version, RELEASE_PREVIOUS);
+        return error_set(
+                err, -EOPNOTSUPP,
+                PUBLIC_MSG(NODE_TOO_OLD,
+                           "node '%s' runs storaged %s, which is too old for this cluster: upgrade it to %s or newer",
+                           node, version, previous),
+                node, version, RELEASE_PREVIOUS);
 }
 
 int releases_check(const Core *c, struct storaged_error *err)

@@ -70,7 +70,9 @@ int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err)
 {
         int r = read_removed_nodes(p, ret);
 
-        return r < 0 ? error_set(err, r, "can't read the removed nodes in %s: %s", p->cluster, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_REMOVED_NODES, "can't read the removed nodes in %s: %s"),
+                                 p->cluster, fs_strerror(r))
+                     : 0;
 }
 
 const RemovedNode *removed_find(const RemovedNodes *list, const char *name)

@@ -21,6 +21,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/vec.h"
 #include "core/nodes/links.h"
 
@@ -56,13 +57,15 @@ int stream_connect(const char *path, int *ret, struct storaged_error *err)
         struct sockaddr_un a = { .sun_family = AF_UNIX };
 
         if (fd < 0)
-                return error_set(err, -errno, "can't create a socket: %m");
+                return error_set(err, -errno, MSG(CANNOT_CREATE_SOCKET, "can't create a socket: %m"));
         if (strlen(path) >= sizeof(a.sun_path))
-                return error_set(err, -ENAMETOOLONG, "the path of a socket can't be longer than %zu bytes",
-                                 sizeof(a.sun_path) - 1);
+                return error_set(
+                        err, -ENAMETOOLONG,
+                        MSG(PATH_SOCKET_CANNOT_LONGER_BYTES, "the path of a socket can't be longer than %zu bytes"),
+                        sizeof(a.sun_path) - 1);
         (void) memcpy(a.sun_path, path, strlen(path) + 1);
         if (connect(fd, (struct sockaddr *) &a, sizeof(a)) < 0)
-                return error_set(err, -EINVAL, "can't connect to %s: %m", path);
+                return error_set(err, -EINVAL, MSG(CANNOT_CONNECT, "can't connect to %s: %m"), path);
         *ret = TAKE_FD(fd);
         return 0;
 }
@@ -174,7 +177,7 @@ int stream_send(Core *c, const char *node, const char *token, int fd, struct sto
         int r;
 
         if (str_printf(&target, "/api2/json/nodes/%s/stream/%s", node, token) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         call.target = target;
         r = links_pass_on(c->links, &call, on_sent, c->streams, err);
         if (r >= 0)

@@ -47,7 +47,7 @@ void doctor_row(Doctor *d, const char *severity, const char *code, const char *o
         for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]) && r >= 0; i++)
                 r = json_add_string(row, pairs[i][0], pairs[i][1]);
         if (r < 0 || json_object_array_add(d->rows, TAKE(row)) < 0)
-                (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+                (void) error_set(&d->err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 bool doctor_has_row(const Doctor *d, const char *code, const char *object)
@@ -67,7 +67,7 @@ JobCall *doctor_ask(Doctor *d, const char *object, doctor_take take)
 
         (void) snprintf(q.object, sizeof(q.object), "%s", object);
         if (VEC_PUSH(&d->questions, q) < 0) {
-                (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+                (void) error_set(&d->err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
                 return NULL;
         }
         d->questions.items[d->questions.n - 1].call = job_call_new(d->job, &d->err, "asking '%s'", object);
@@ -97,7 +97,7 @@ static int doctor_job(Job *j, void *data, json_object **ret, struct storaged_err
         d->run(d);
         doctor_take_answers(d);
         if (d->core->is_stopping)
-                return error_set(err, -ECANCELED, "doctor: storaged is stopping");
+                return error_set(err, -ECANCELED, "doctor: " PUBLIC_MSG(STOPPING, "storaged is stopping"));
         doctor_annotate(d);
         *err = d->err;
         *ret = json_object_get(d->rows);
@@ -128,6 +128,6 @@ void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata)
                 return;
         }
         free(d);
-        (void) error_set(&err, -ENOMEM, "doctor: out of memory");
+        (void) error_set(&err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
         fn(userdata, NULL, &err);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "wire/json-literal.h"
 #include "wire/message-codes.h"
 #include "wire/json.h"
@@ -25,8 +26,8 @@ int problems_find(Problems *list, const ProblemCheck *checks, struct storaged_er
                 checks->run(list);
         }
         if (list->core->is_stopping)
-                return error_set(err, -ECANCELED, "storaged is stopping");
-        return list->has_failed ? error_set(err, -ENOMEM, "out of memory") : 0;
+                return error_set(err, -ECANCELED, PUBLIC_MSG(STOPPING, "storaged is stopping"));
+        return list->has_failed ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 /* Replaces invalid UTF-8 and control characters, which a server or a file name may have put into a sentence. */

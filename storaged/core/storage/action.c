@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/storage/storage.h"
@@ -135,7 +136,8 @@ static int job_start(ActionJob *j, const ActionCall *call, struct storaged_error
                 if (!s)
                         return err->code;
                 if (s->type != type)
-                        return error_set_param(err, -EINVAL, "storage", "storage '%s' is of type '%s', not '%s'", s->id,
+                        return error_set_param(err, -EINVAL, "storage",
+                                               MSG(STORAGE_TYPE, "storage '%s' is of type '%s', not '%s'"), s->id,
                                                s->type_name, call->type);
         }
         j->storage = s ? strdup(s->id) : NULL;
@@ -145,7 +147,7 @@ static int job_start(ActionJob *j, const ActionCall *call, struct storaged_error
         if (r >= 0)
                 r = json_add_new(args, "params", args_to_json(call->args, call->n_args));
         if (r < 0)
-                return error_set(err, r, "%s: out of memory", call->action);
+                return error_set(err, r, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), call->action);
         if (is_long && !call->is_direct && open_task(j, call, err) < 0)
                 return err->code;
         worker.args = args;
@@ -166,7 +168,7 @@ void action_run(Core *c, const ActionCall *call, reply_fn fn, void *userdata)
         ActionJob *j = calloc(1, sizeof(*j));
 
         if (!j) {
-                (void) error_set(&err, -ENOMEM, "%s: out of memory", call->action);
+                (void) error_set(&err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), call->action);
                 fn(userdata, NULL, &err);
                 return;
         }
@@ -192,10 +194,11 @@ static int scan_start(ActionJob *j, const char *kind, const struct storaged_pair
                              .userdata = j };
 
         if (!type || !type->has_plugin || !type_has_op(type, SCHEMA_OP_SCAN))
-                return error_set(err, -EOPNOTSUPP, "scan %s: no plugin on node '%s' can scan for it", kind,
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(SCAN_NO_PLUGIN_NODE, "scan %s: no plugin on node '%s' can scan for it"), kind,
                                  j->core->node);
         if (!params || (secrets && json_add(params, "secret_texts", json_object_get(secrets)) < 0))
-                return error_set(err, -ENOMEM, "scan %s: out of memory", kind);
+                return error_set(err, -ENOMEM, "scan %s: " MSG(OUT_OF_MEMORY, "out of memory"), kind);
         return oneshot_run(j->core, type, NULL, &call, NULL, err);
 }
 
@@ -208,7 +211,7 @@ void action_scan(Core *c, const char *kind, const struct storaged_pair *args, si
         if (j)
                 *j = (ActionJob) { .core = c, .fn = fn, .userdata = userdata };
         else
-                (void) error_set(&err, -ENOMEM, "scan %s: out of memory", kind);
+                (void) error_set(&err, -ENOMEM, "scan %s: " MSG(OUT_OF_MEMORY, "out of memory"), kind);
         if (j && scan_start(j, kind, args, n_args, secrets, &err) >= 0)
                 return;
         free(j);
@@ -270,7 +273,7 @@ int job_act(Job *j, const JobAction *a, Answers *ret, struct storaged_error *err
         if (a->is_question && form.len > 0)
                 strbuf_addf(&path, "?%s", form.data);
         if (strbuf_error(&path) < 0 || strbuf_error(&form) < 0)
-                return error_set(err, -ENOMEM, "%s: out of memory", job_get_name(j));
+                return error_set(err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), job_get_name(j));
         ask.path = path.data;
         ask.form = a->is_question ? NULL : form.data;
         return job_ask(j, &ask, ret, err);

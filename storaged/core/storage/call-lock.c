@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "cluster/lock.h"
 #include "core/config/config.h"
@@ -50,7 +51,8 @@ static int ask_for_group(CallLock *l, Core *c, const char *storage, struct stora
         if (second)
                 cluster_lock_couple(l->lock, second);
         if (r < 0)
-                return error_set(err, r, "storage '%s': can't wait for its lock: %s", storage, strerror(-r));
+                return error_set(err, r, "storage '%s': " MSG(CANNOT_WAIT_LOCK, "can't wait for its lock: %s"), storage,
+                                 strerror(-r));
         l->is_group_asked = true;
         l->is_held = !second;
         return 0;
@@ -65,7 +67,9 @@ static int ask_for_storage(CallLock *l, Core *c, const char *storage, struct sto
         if (r >= 0)
                 r = cluster_lock_acquire(c->locks, name, !s || !s->is_shared, "import", now_usec() + WAIT_USEC, on_lock,
                                          l, &l->lock);
-        return r < 0 ? error_set(err, r, "storage '%s': can't wait for its lock: %s", storage, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, "storage '%s': " MSG(CANNOT_WAIT_LOCK, "can't wait for its lock: %s"), storage,
+                                 strerror(-r))
+                     : 0;
 }
 
 int call_lock_answer(CallLock *l, Core *c, const char *storage, enum worker_question question, json_object *ret,
@@ -88,7 +92,8 @@ int call_lock_answer(CallLock *l, Core *c, const char *storage, enum worker_ques
         if (!l->lock)
                 return 0;
         if (!l->is_held)
-                return error_set(err, -EINPROGRESS, "storage '%s': waiting for its lock", storage);
+                return error_set(err, -EINPROGRESS, "storage '%s': " MSG(WAITING_LOCK, "waiting for its lock"),
+                                 storage);
         TRY(cluster_lock_check(l->lock, err));
         return cluster_lock_identify(l->lock, ret);
 }

@@ -167,10 +167,11 @@ static int check_volume_types(const Edit *e, struct storaged_error *err)
                 has_volume_type |= content_is_volume_type(words.items[i]);
         if (!has_volume_type || !older)
                 return 0;
-        return error_set_param(err, -EOPNOTSUPP, "content",
-                               "node '%s' does not know the content '%s': upgrade storaged there, or use "
-                               "images and rootdir",
-                               older, content);
+        return error_set_param(
+                err, -EOPNOTSUPP, "content",
+                MSG(NODE_NOT_KNOW_CONTENT,
+                    "node '%s' does not know the content '%s': upgrade storaged there, or use images and rootdir"),
+                older, content);
 }
 
 static int make_text(Edit *e, struct storaged_error *err)
@@ -180,12 +181,16 @@ static int make_text(Edit *e, struct storaged_error *err)
 
         for (size_t i = 0; i < e->secrets.n; i++)
                 if (e->secrets.items[i].value && strlist_has(&e->remove, e->secrets.items[i].key))
-                        return error_set_param(err, -EINVAL, "delete", "property '%s' can't be set and deleted at once",
-                                               e->secrets.items[i].key);
+                        return error_set_param(
+                                err, -EINVAL, "delete",
+                                MSG(PROPERTY_CANNOT_SET_DELETED_ONCE, "property '%s' can't be set and deleted at once"),
+                                e->secrets.items[i].key);
 
         if (e->digest && !str_eq(e->digest, c->config->digest))
-                return error_set_param(err, -EINVAL, "digest",
-                                       "detected modified configuration - file changed by other user? Try again.");
+                return error_set_param(
+                        err, -EINVAL, "digest",
+                        PUBLIC_MSG(CONFIG_CHANGED,
+                                   "detected modified configuration - file changed by other user? Try again."));
         if (e->kind == EDIT_ADD)
                 r = config_add(c->config, c->schema, e->type, e->id, e->pairs.items, e->pairs.n, &e->text, err);
         else if (e->kind == EDIT_UPDATE)
@@ -196,7 +201,7 @@ static int make_text(Edit *e, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (config_parse(c->schema, e->text, strlen(e->text), &e->after) < 0)
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), e->id);
         edit_find_late(e);
         return check_volume_types(e, err);
 }
@@ -212,7 +217,7 @@ static int check_by_plugin(Job *j, const Edit *e, const StorageConfig *s, struct
                 return 0;
         call.args = args = storage_start_args(e->core, s);
         return args ? job_worker(j, s->type, NULL, &call, NULL, err)
-                    : error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
+                    : error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), e->id);
 }
 
 static int activate(Job *j, const StorageConfig *s, struct storaged_error *err)
@@ -231,7 +236,7 @@ static bool edit_touches(const Edit *e, const char *key)
 static int make_shared(Edit *e, struct storaged_error *err)
 {
         if (pairs_add(&e->pairs, "shared", "1") < 0)
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), e->id);
         free(TAKE(e->text));
         e->after = config_free(e->after);
         return make_text(e, err);
@@ -279,13 +284,13 @@ static int store_one(Edit *e, const struct storaged_pair *secret, struct storage
                 return r;
         if (VEC_PUSH(&e->former, former) < 0) {
                 free_wiped(former);
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), e->id);
         }
         if (!secret->value)
                 return secret_restore(p, e->type, e->id, secret->key, NULL, &e->fence, err);
         if (secret_add_user(e->type, secret->key, secret->value,
                             storage_config_get(config_find(e->after, e->id), "username"), &keyring) < 0)
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), e->id);
         r = secret_store(p, e->type, e->id, secret->key, keyring ?: secret->value, &e->fence, err);
         free_wiped(keyring);
         return r;
@@ -368,7 +373,10 @@ static int check_new_login(Job *j, const Edit *e, const StorageConfig *s, struct
 
         if (e->kind != EDIT_UPDATE || e->is_forced || e->proof || !changes_login(e, s) || activate(j, s, &why) >= 0)
                 return 0;
-        return error_set(err, why.code, "%.400s; nothing was changed. --force skips this check", why.text);
+        return error_set(
+                err, why.code,
+                MSG(NOTHING_CHANGED_FORCE_SKIPS_CHECK, "%.400s; nothing was changed. --force skips this check"),
+                why.text);
 }
 
 /* This can only warn, because Proxmox VE's keyrings are written after storage.cfg. */
@@ -425,7 +433,10 @@ static int prove(Job *j, Edit *e, const StorageConfig *s, struct storaged_error 
                 return 0;
         if (job_preflight(j, s, true, NULL, &e->proof, &why) >= 0)
                 return 0;
-        return error_set(err, why.code, "%.400s; nothing was changed. --force skips this check", why.text);
+        return error_set(
+                err, why.code,
+                MSG(NOTHING_CHANGED_FORCE_SKIPS_CHECK, "%.400s; nothing was changed. --force skips this check"),
+                why.text);
 }
 
 /* --- the steps */
@@ -433,17 +444,20 @@ static int prove(Job *j, Edit *e, const StorageConfig *s, struct storaged_error 
 static int write_failed(const Edit *e, int r, struct storaged_error *err)
 {
         if (r == -ESTALE)
-                return error_set(
-                        err, r,
-                        "storage '%s': the lock '%s' was lost during the change; nothing was written, try again", e->id,
-                        LOCK_NAME);
+                return error_set(err, r,
+                                 "storage '%s': " MSG(
+                                         LOCK_LOST_DURING_CHANGE,
+                                         "the lock '%s' was lost during the change; nothing was written, try again"),
+                                 e->id, LOCK_NAME);
         if (r == -ETIMEDOUT)
                 return error_set(err, r,
-                                 "storage '%s': can't write %s: the cluster file system has stopped answering. Check "
-                                 "the file when it answers again: it may be changed or not",
+                                 "storage '%s': " MSG(CANNOT_WRITE_CLUSTER_FS_STOPPED,
+                                                      "can't write %s: the cluster file system has stopped answering. "
+                                                      "Check the file when it answers again: it may be changed or not"),
                                  e->id, e->core->paths.config);
-        return error_set(err, r, "storage '%s': can't write %s: %s; the file is unchanged", e->id,
-                         e->core->paths.config, fs_strerror(r));
+        return error_set(err, r,
+                         "storage '%s': " MSG(CANNOT_WRITE_FILE_UNCHANGED, "can't write %s: %s; the file is unchanged"),
+                         e->id, e->core->paths.config, fs_strerror(r));
 }
 
 static int write_config(Job *j, const Edit *e, struct storaged_error *err)
@@ -547,8 +561,9 @@ static void warn_of_storage_aliases(const Edit *e, json_object *list)
 
                 if (other != s && storage_overlaps(s, other) &&
                     str_printf(&text,
-                               "storage '%s' has the same volumes as storage '%s', but its own leases: give guests "
-                               "their disks from only one of them",
+                               MSG(STORAGE_HAS_SAME_VOLUMES,
+                                   "storage '%s' has the same volumes as storage '%s', but its "
+                                   "own leases: give guests their disks from only one of them"),
                                s->id, other->id) >= 0)
                         (void) json_push(list, json_object_new_string(text));
         }
@@ -559,9 +574,11 @@ static void warn_of_unreached(const Edit *e, json_object *list)
         AUTO(freep) char *text = NULL;
 
         if (e->is_partly_reached &&
-            str_printf(&text,
-                       "storage '%s' is shared, but node '%s' does not reach it: map its LUNs there, or set 'nodes'",
-                       e->id, e->sharing.unreached) >= 0)
+            str_printf(
+                    &text,
+                    MSG(STORAGE_SHARED_BUT_NODE_NOT_REACH,
+                        "storage '%s' is shared, but node '%s' does not reach it: map its LUNs there, or set 'nodes'"),
+                    e->id, e->sharing.unreached) >= 0)
                 (void) json_push(list, json_object_new_string(text));
 }
 
@@ -571,7 +588,9 @@ static void warn_of_sharing(const Edit *e, json_object *list)
 
         if (!e->has_become_shared)
                 return;
-        text = xasprintf("storage '%s' is now shared, because several nodes can reach its volume group", e->id);
+        text = xasprintf(MSG(SHARED_BECAUSE_SEVERAL_NODES,
+                             "storage '%s' is now shared, because several nodes can reach its volume group"),
+                         e->id);
         (void) json_push(list, json_object_new_string(text));
 }
 
@@ -588,7 +607,8 @@ static void warn_of_unknown_nodes(const Edit *e, json_object *list)
 
                 if (str_eq(node, e->core->node) || membership_find(e->core->members, node))
                         continue;
-                if (str_printf(&text, "node '%s' is not a member of the cluster", node) >= 0)
+                if (str_printf(&text, PUBLIC_MSG(NODE_NOT_MEMBER, "node '%s' is not a member of the cluster", node),
+                               node) >= 0)
                         (void) json_push(list, json_object_new_string(text));
         }
 }
@@ -610,8 +630,9 @@ static void edit_add_warnings(const Edit *e, json_object *data)
                 AUTO(freep) char *text = NULL;
 
                 if (str_printf(&text,
-                               "storage '%s': nodes that have it mounted apply the new '%s' at the next mount: unmount "
-                               "it there when no guest uses it",
+                               "storage '%s': " MSG(NODES_MOUNTED_APPLY_NEW_NEXT_MOUNT,
+                                                    "nodes that have it mounted apply the new '%s' at the next mount: "
+                                                    "unmount it there when no guest uses it"),
                                e->id, e->late.items[i]) >= 0)
                         (void) json_object_array_add(list, json_object_new_string(text));
         }
@@ -620,7 +641,9 @@ static void edit_add_warnings(const Edit *e, json_object *data)
                 AUTO(freep) char *text = NULL;
 
                 if (str_eq(json_get_string(row, "state"), "same") ||
-                    str_printf(&text, "node '%s' was not checked to reach the same storage: %s",
+                    str_printf(&text,
+                               MSG(NOT_CHECKED_REACH_SAME_STORAGE,
+                                   "node '%s' was not checked to reach the same storage: %s"),
                                json_get_string(row, "node"), json_get_string(row, "reason")) < 0)
                         continue;
                 log_warning("storage '%s': %s", e->id, text);
@@ -786,8 +809,11 @@ static int announce_run(Job *j, void *data, json_object **ret, struct storaged_e
         Edit *e = data;
         const StorageConfig *s;
         bool is_inferred;
-        int r = e->secrets.n > 0 ? error_set(err, -EINVAL, "storage '%s': secrets can't be announced", e->id)
-                                 : draft(j, e, err);
+        int r = e->secrets.n > 0
+                        ? error_set(err, -EINVAL,
+                                    MSG(STORAGE_SECRETS_CANNOT_ANNOUNCED, "storage '%s': secrets can't be announced"),
+                                    e->id)
+                        : draft(j, e, err);
 
         if (r < 0)
                 return r;
@@ -830,7 +856,8 @@ static void edit_begin(Core *c, JobSpec spec, enum edit_kind kind, const Definit
                 if (e)
                         *e = (Edit) { .core = c, .kind = kind };
                 if (!e || edit_init(e, change) < 0)
-                        (void) error_set(&err, -ENOMEM, "storage '%s': out of memory", change->id);
+                        (void) error_set(&err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"),
+                                         change->id);
         }
         if (err.code < 0) {
                 if (e)

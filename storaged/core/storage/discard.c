@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "core/storage/sharing.h"
 #include "wire/json.h"
@@ -23,8 +24,9 @@ int job_check_discard(Job *j, const StorageConfig *s, struct storaged_error *err
 
                 if (device)
                         return error_set_param(err, -EINVAL, ON_REMOVE_PROPERTY,
-                                               "device %s on node '%s' does not support discard: enable that on the "
-                                               "array, or leave out on-volume-remove",
+                                               MSG(DEVICE_NODE_NOT_SUPPORT_DISCARD,
+                                                   "device %s on node '%s' does not support discard: enable that on "
+                                                   "the array, or leave out on-volume-remove"),
                                                device, answers.items[i].node);
         }
         return 0;

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "core/nodes/stream.h"
 #include "core/storage/identity.h"
 #include "core/storage/storage.h"
@@ -25,17 +26,17 @@ static const char *fix_for(int code)
         switch (-code) {
         case EACCES:
         case EPERM:
-                return "give this node write access; an NFS export needs no_root_squash";
+                return PUBLIC_MSG(DO_ALLOW_ACCESS, "give this node write access; an NFS export needs no_root_squash");
         case EROFS:
-                return "export or mount it writable";
+                return PUBLIC_MSG(DO_MAKE_WRITABLE, "export or mount it writable");
         case ENOSPC:
         case EDQUOT:
-                return "free some space there";
+                return PUBLIC_MSG(DO_FREE_SPACE, "free some space there");
         case ETIMEDOUT:
         case ECONNREFUSED:
         case EHOSTUNREACH:
         case ENETUNREACH:
-                return "check the server, and the network between it and this node";
+                return PUBLIC_MSG(DO_CHECK_SERVER, "check the server, and the network between it and this node");
         default:
                 return NULL;
         }
@@ -43,13 +44,15 @@ static const char *fix_for(int code)
 
 static json_object *failure_to_json(const char *storage, const struct storaged_error *why)
 {
-        char fix[128] = "remove the cause, or leave this node out", prefix[300];
+        char fix[128] = PUBLIC_MSG(DO_LEAVE_OUT, "remove the cause, or leave this node out"), prefix[300];
         const char *rest;
 
         (void) snprintf(prefix, sizeof(prefix), "storage '%s': ", storage);
         rest = str_skip(why->text, prefix);
         if (why->param[0])
-                (void) snprintf(fix, sizeof(fix), "correct '%s', or leave this node out", why->param);
+                (void) snprintf(fix, sizeof(fix),
+                                PUBLIC_MSG(DO_CORRECT_FIELD, "correct '%s', or leave this node out", property),
+                                why->param);
         return JSON_OBJECT(J_STRING("reason", rest ?: why->text), J_TEXT("field", why->param),
                            J_STRING("fix", fix_for(why->code) ?: fix));
 }
@@ -66,7 +69,7 @@ static int attempt_run(Job *j, void *data, json_object **ret, struct storaged_er
         if (r < 0)
                 *ret = failure_to_json(json_get_string(a->args, "storage"), err);
         r = json_add_uint(*ret, "ms", (now_usec() - begin) / USEC_PER_MSEC);
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static void attempt_free(void *data)
@@ -88,7 +91,7 @@ static int attempt_init(Attempt *a, Core *c, const DryRunCall *call, struct stor
         if (json_parse(call->secrets, strlen(call->secrets), &secrets) < 0)
                 return error_set_param(err, -EINVAL, "secrets", "expected a JSON object");
         if (!a || config_parse(c->schema, call->section, strlen(call->section), &parsed) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         s = identity_find_given(c, parsed, call->storage, err);
         if (!s)
                 return err->code;
@@ -97,7 +100,7 @@ static int attempt_init(Attempt *a, Core *c, const DryRunCall *call, struct stor
         a->args = storage_start_args(c, s);
         if (json_add(a->args, "secret_texts", TAKE(secrets)) < 0 || json_add_string(a->args, "mark", call->mark) < 0 ||
             json_add_string(a->args, "name", str_eq(call->mark, "none") ? own_name : call->name) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 

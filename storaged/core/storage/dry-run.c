@@ -32,7 +32,7 @@
 
 #define CHECK_TIMEOUT_USEC (10 * USEC_PER_SEC)
 #define NO_ID "new-storage"
-#define ALIAS_TEXT "storage '%s' already keeps the same content in %s"
+#define ALIAS_TEXT PUBLIC_MSG(PATH_TAKEN, "storage '%s' already keeps the same content in %s", storage, value)
 
 typedef struct DryRun {
         Config *after;                /* storage.cfg as it would be */
@@ -67,8 +67,10 @@ static void check_members(const Core *c, const DryRun *t, const char *list)
         (void) strlist_split(&nodes, list ? list : "", ",; ");
         for (size_t i = 0; i < nodes.n; i++)
                 if (!membership_find(c->members, nodes.items[i])) {
-                        (void) error_set_param(&why, -EINVAL, "nodes", "node '%s' is not a member of the cluster",
-                                               nodes.items[i]);
+                        (void) error_set_param(
+                                &why, -EINVAL, "nodes",
+                                PUBLIC_MSG(NODE_NOT_MEMBER, "node '%s' is not a member of the cluster", node),
+                                nodes.items[i]);
                         dry_run_result_refuse_field(t->verdict, &why);
                 }
 }
@@ -198,7 +200,7 @@ static int check_by_plugin(Job *j, const DryRun *t, struct storaged_error *err)
         StorageCall call = { .op = "check_config", .args = args, .fd = -1, .timeout_usec = CHECK_TIMEOUT_USEC };
 
         if (!args)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return take_error(t, job_worker(j, t->storage->type, NULL, &call, NULL, err), err);
 }
 
@@ -215,7 +217,7 @@ static int check_sharing(Job *j, DryRun *t, struct storaged_error *err)
         if (!t->sharing.locking[0]) /* The storage will become shared, so drop the warning that it is not shared. */
                 t->sharing.warning[0] = '\0';
         if (json_add_string(t->verdict, "locking", t->sharing.locking[0] ? t->sharing.locking : "none") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!storage_config_get(t->storage, "shared"))
                 return 0;
         return take_error(t, sharing_refuse(&t->sharing, t->storage->id, err), err);
@@ -248,14 +250,14 @@ static int ask(Job *j, const DryRun *t, char *const *nodes, const char *probe, A
         int r;
 
         if (!section || !secrets)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         everywhere_add_param(&form, "storage", t->storage->id);
         everywhere_add_param(&form, "config", section);
         everywhere_add_param(&form, "secrets", secrets);
         everywhere_add_param(&form, "mark", probe);
         everywhere_add_param(&form, "name", t->probe);
         if (strbuf_error(&form) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         all.form = form.data;
         r = job_ask(j, &all, ret, err);
         return ret->n > 0 ? 0 : r;
@@ -268,7 +270,8 @@ static bool has_worked(const DryRun *t, const NodeAnswer *a)
         const char *reason = json_get_string(a->data, "reason");
 
         if (!a->data)
-                dry_run_result_refuse_node(row, a->err.text, "remove the cause, or leave this node out");
+                dry_run_result_refuse_node(row, a->err.text,
+                                           PUBLIC_MSG(DO_LEAVE_OUT, "remove the cause, or leave this node out"));
         else if (reason)
                 dry_run_result_refuse_node(row, reason, json_get_string(a->data, "fix"));
         return a->data && !reason;
@@ -295,8 +298,10 @@ static void compare(const DryRun *t, const NodeAnswer *reference, const NodeAnsw
         (void) json_add_bool01(t->verdict, "shared", is_same && json_get_bool(t->verdict, "shared", true));
         if (is_same || !(t->storage->is_shared || json_get(t->verdict, "locking")))
                 return;
-        (void) snprintf(text, sizeof(text), "it reaches other data than node '%s'", reference->node);
-        dry_run_result_refuse_node(row, text, "compare the nodes: cabling, exports, host names, monitors");
+        (void) snprintf(text, sizeof(text), PUBLIC_MSG(STORAGE_DIFFERS, "it reaches other data than node '%s'", node),
+                        reference->node);
+        dry_run_result_refuse_node(
+                row, text, PUBLIC_MSG(DO_COMPARE_NODES, "compare the nodes: cabling, exports, host names, monitors"));
 }
 
 static int prove(Job *j, const DryRun *t, const StrList *nodes, struct storaged_error *err)
@@ -341,7 +346,7 @@ static int choose_nodes(const Core *c, const DryRun *t, StrList *ret)
                 r = m->is_online ? strlist_adds(ret, m->name) : json_add_bool01(row, "offline", true);
                 if (m->is_online)
                         continue;
-                (void) snprintf(text, sizeof(text), "node '%s' is offline", m->name);
+                (void) snprintf(text, sizeof(text), PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node), m->name);
                 dry_run_result_refuse_node(row, text, NULL);
         }
         return r;
@@ -355,7 +360,7 @@ static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
         int r;
 
         if (choose_nodes(job_get_core(j), t, &nodes) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = nodes.n > 0 ? ask(j, t, nodes.items, "none", &answers, err) : 0;
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
@@ -416,7 +421,7 @@ void dry_run_start(Core *c, const DefinitionChange *change, reply_fn fn, void *u
                 return;
         }
         if (r == -ENOMEM)
-                (void) error_set(&err, r, "out of memory");
+                (void) error_set(&err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         dry_run_free(t);
         fn(userdata, NULL, &err);
 }

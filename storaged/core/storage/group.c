@@ -31,7 +31,8 @@ int group_check_lun_is_free(const Core *c, const char *volid, struct storaged_er
                 if (is_taken)
                         return error_set(
                                 err, -EBUSY,
-                                "volume '%s' holds the disks of storage '%s': give the guest one of those instead",
+                                MSG(VOLUME_HOLDS_DISKS_STORAGE,
+                                    "volume '%s' holds the disks of storage '%s': give the guest one of those instead"),
                                 volid, s->id);
         }
         return 0;
@@ -102,7 +103,9 @@ static int remove_records(Core *c, void *storage, struct storaged_error *err)
         r = remove_in(c, &local_vg_record_kind, storage);
         if (r >= 0)
                 r = remove_in(c, &vg_record_kind, storage);
-        return r < 0 ? error_set(err, r, "storage '%s': can't remove the record of its volume group: %s",
+        return r < 0 ? error_set(err, r,
+                                 "storage '%s': " MSG(CANNOT_REMOVE_RECORD_VG,
+                                                      "can't remove the record of its volume group: %s"),
                                  (const char *) storage, fs_strerror(r))
                      : 0;
 }

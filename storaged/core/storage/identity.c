@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
 
@@ -40,12 +41,19 @@ const StorageConfig *identity_find_given(const Core *c, const Config *parsed, co
         const StorageConfig *s = config_find(parsed, storage);
 
         if (!s || s->line == 0)
-                (void) error_set_param(err, -EINVAL, "config", "the section does not define storage '%s'", storage);
+                (void) error_set_param(err, -EINVAL, "config",
+                                       MSG(SECTION_NOT_DEFINE_STORAGE, "the section does not define storage '%s'"),
+                                       storage);
         else if (!s->type || !s->type->has_plugin)
-                (void) error_set(err, -EOPNOTSUPP, "storage '%s': no plugin for type '%s' is installed on node '%s'",
+                (void) error_set(err, -EOPNOTSUPP,
+                                 "storage '%s': " PUBLIC_MSG(NO_PLUGIN_ON_NODE,
+                                                             "no plugin for type '%s' is installed on node '%s'", type,
+                                                             node),
                                  storage, s->type_name, c->node);
         else if (s->broken)
-                (void) error_set(err, -EINVAL, "storage '%s' can't be used: %s", storage, s->broken);
+                (void) error_set(err, -EINVAL,
+                                 PUBLIC_MSG(STORAGE_BROKEN, "storage '%s' can't be used: %s", storage, reason), storage,
+                                 s->broken);
         else
                 return s;
         return NULL;
@@ -80,7 +88,9 @@ static int tell(Job *j, void *data, json_object **ret, struct storaged_error *er
         if (!s)
                 return err->code;
         if (!s->type->has_identify)
-                return error_set(err, -EOPNOTSUPP, "storages of type '%s' can't say what they reach", s->type_name);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(STORAGES_TYPE_CANNOT_SAY, "storages of type '%s' can't say what they reach"),
+                                 s->type_name);
         call.needs_activation = t->is_written || (t->is_used && s->type->is_probed);
         if (!t->parsed)
                 return job_storage(j, s, &call, ret, err);
@@ -113,7 +123,7 @@ void identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdat
         if (!t || tell_init(t, c, call) < 0) {
                 if (t)
                         tell_free(t);
-                (void) error_set(&err, -ENOMEM, "storage '%s': out of memory", call->storage);
+                (void) error_set(&err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), call->storage);
                 fn(userdata, NULL, &err);
                 return;
         }

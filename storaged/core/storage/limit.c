@@ -230,7 +230,7 @@ int job_limit(Job *j, const LimitSpec *spec, Limit **ret, struct storaged_error 
         if (!call)
                 return err->code;
         if (limit_new(job_get_core(j), job_get_task(j), spec, on_ready, call, &l) < 0)
-                job_call_fail(call, -ENOMEM, "out of memory");
+                job_call_fail(call, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(job_call_wait(call, stop_waiting, l, NULL, err));
         *ret = TAKE(l);
         return 0;

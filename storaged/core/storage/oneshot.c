@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "core/job/job.h"
 #include "core/storage/limit.h"
@@ -183,7 +184,7 @@ static int oneshot_call(OneShot *o, struct storaged_error *err)
                             .userdata = o };
 
         if (o->is_cancelled) /* the activation before it has succeeded all the same */
-                return error_set(err, -ECANCELED, "%s: '%s' was cancelled", o->label, o->op);
+                return error_set(err, -ECANCELED, "%s: " MSG(WAS_CANCELLED, "'%s' was cancelled"), o->label, o->op);
         if (o->call.limit) {
                 limit_watch(o->call.limit, on_rate, o);
                 on_rate(o);
@@ -255,7 +256,7 @@ int oneshot_run(Core *c, const Type *type, const StorageConfig *s, const Storage
                 *ret = o;
 out:
         if (r == -ENOMEM)
-                (void) error_set(err, r, "%s: out of memory", call->op);
+                (void) error_set(err, r, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), call->op);
         if (r < 0 && o)
                 oneshot_free(o);
         return r;

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "core/config/config.h"
 #include "core/nodes/gather.h"
 #include "wire/message-codes.h"
@@ -74,7 +75,8 @@ static int add_node(json_object *rows, const Core *c, const Member *m, const Gat
         int r = 0;
 
         if (!s->data)
-                return add_unknown(rows, c, m->name, s->err.code ? s->err.text : "it was not asked yet");
+                return add_unknown(rows, c, m->name,
+                                   s->err.code ? s->err.text : MSG(NOT_ASKED_YET, "it was not asked yet"));
         for (size_t i = 0; r >= 0 && i < json_object_array_length(s->data); i++)
                 r = add_said(rows, m->name, s, json_object_array_get_idx(s->data, i));
         return r;

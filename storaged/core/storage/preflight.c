@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/everywhere.h"
@@ -90,7 +91,7 @@ static int ask(Job *j, const Preflight *p, const char *const *nodes, const char 
         if (p->verdict.code != 0)
                 everywhere_add_param(&form, "undo", "1");
         if (strbuf_error(&form) < 0)
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", p->storage);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), p->storage);
         answers_deinit(ret);
         r = job_ask(j, &(EverywhereCall) { .nodes = nodes, .method = "POST", .path = "/identity", .form = form.data },
                     ret, err);
@@ -129,8 +130,9 @@ static int write_mark(Job *j, Preflight *p, struct storaged_error *err)
         } else {
                 add_row(p, p->reference, "unreachable", NULL, a->err.text);
                 (void) error_set(&p->verdict, a->err.code == -ETIMEDOUT ? -ETIMEDOUT : -EHOSTUNREACH,
-                                 "storage '%s': node '%s' can't reach it: %.300s", p->storage, p->reference,
-                                 a->err.text);
+                                 "storage '%s': " PUBLIC_MSG(STORAGE_UNREACHABLE, "node '%s' can't reach it: %.300s",
+                                                             node, reason),
+                                 p->storage, p->reference, a->err.text);
         }
         return 0;
 }
@@ -154,18 +156,21 @@ static void compare(Preflight *p, const NodeAnswer *a)
 
         if (!said)
                 (void) error_set(&why, a->err.code == -EINVAL ? -EINVAL : -EHOSTUNREACH,
-                                 "storage '%s': node '%s' can't reach it: %.300s", p->storage, a->node, a->err.text);
+                                 "storage '%s': " PUBLIC_MSG(STORAGE_UNREACHABLE, "node '%s' can't reach it: %.300s",
+                                                             node, reason),
+                                 p->storage, a->node, a->err.text);
         else if (!str_eq(text(said, "kind"), text(expected, "kind")) || !str_eq(text(said, "id"), text(expected, "id")))
                 (void) error_set(&why, -EEXIST,
-                                 "storage '%s': node '%s' reaches another storage than node '%s': %s %.60s (%.60s) "
-                                 "instead of %s %.60s (%.60s)",
+                                 MSG(STORAGE_NODE_REACHES, "storage '%s': node '%s' reaches another storage than node "
+                                                           "'%s': %s %.60s (%.60s) instead of %s %.60s (%.60s)"),
                                  p->storage, a->node, p->reference, text(said, "kind"), text(said, "id"),
                                  text(said, "detail"), text(expected, "kind"), text(expected, "id"),
                                  text(expected, "detail"));
         else if (is_marked(p) && !str_eq(text(said, "mark"), "look"))
                 (void) error_set(&why, -EEXIST,
-                                 "storage '%s': node '%s' reaches another storage than node '%s': it does not find "
-                                 "there (%.100s) what that node wrote (%.100s)",
+                                 MSG(STORAGE_NODE_REACHES_FIND,
+                                     "storage '%s': node '%s' reaches another storage than node '%s': it does not find "
+                                     "there (%.100s) what that node wrote (%.100s)"),
                                  p->storage, a->node, p->reference, text(said, "detail"), text(expected, "detail"));
         add_row(p, a->node,
                 !said      ? "unreachable"
@@ -278,7 +283,8 @@ static int choose_nodes(Preflight *p, const Core *c, const StorageConfig *s, con
                 if (members[i].is_online)
                         r = strlist_adds(&p->others, members[i].name);
                 else
-                        add_row(p, members[i].name, "offline", NULL, "it is offline and is checked when it joins");
+                        add_row(p, members[i].name, "offline", NULL,
+                                MSG(OFFLINE_CHECKED_WHEN_JOINS, "it is offline and is checked when it joins"));
         }
         return r;
 }
@@ -295,7 +301,7 @@ int job_preflight(Job *j, const StorageConfig *s, bool is_new, const StrList *on
         p.rows = json_object_new_array();
         identity_make_mark(p.mark);
         if (!p.storage || (is_new && !p.section) || !p.rows || choose_nodes(&p, c, s, only) < 0)
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", s->id);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), s->id);
         if (preflight_is_needed(c, s) && p.reference[0])
                 run(j, &p);
         *ret = TAKE(p.rows);
@@ -320,7 +326,8 @@ static int call_run(Job *j, void *data, json_object **ret, struct storaged_error
 
         (void) ret;
         return s ? job_preflight(j, s, false, NULL, &call->rows, err)
-                 : error_set(err, -ENOENT, "storage '%s' does not exist", call->storage);
+                 : error_set(err, -ENOENT, PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                             call->storage);
 }
 
 static void on_call_end(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -343,7 +350,7 @@ void preflight_run(Core *c, const StorageConfig *s, preflight_fn fn, void *userd
                 *call = (Call) { .storage = strdup(s->id), .fn = fn, .userdata = userdata };
         if (!call || !call->storage) {
                 free(call);
-                (void) error_set(&err, -ENOMEM, "storage '%s': out of memory", s->id);
+                (void) error_set(&err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), s->id);
                 fn(userdata, NULL, &err);
                 return;
         }

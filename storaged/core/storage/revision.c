@@ -54,9 +54,10 @@ static int describe(Job *j, const char *storage, json_object **ret, struct stora
         AUTO_JSON *o = json_object_new_object(), *note = NULL;
 
         if (!s)
-                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", storage);
+                return error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), storage);
         if (add_revision(o, s) < 0 || json_add_new(o, "config", storage_config_to_api(s, config->digest)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         /* Ignore a failed read: the author of the last change then merely stays unknown. */
         (void) job_record_read(j, &change_record_kind, storage, &note, err);
         if (str_eq(json_get_string(note, "revision"), json_get_string(o, "revision")))
@@ -75,14 +76,19 @@ int job_check_revision(Job *j, const char *storage, const char *revision, struct
                 return 0; /* the job has not yielded, so the revision is still current for the caller */
         TRY(describe(j, storage, &theirs, err));
         if (!json_get_string(theirs, "user"))
-                return error_set(err, -EBUSY, "storage '%s' was changed meanwhile: read it again", storage);
-        return error_set(err, -EBUSY, "storage '%s' was changed by %s meanwhile: read it again", storage,
-                         json_get_string(theirs, "user"));
+                return error_set(
+                        err, -EBUSY,
+                        PUBLIC_MSG(STORAGE_CHANGED, "storage '%s' was changed meanwhile: read it again", storage),
+                        storage);
+        return error_set(err, -EBUSY,
+                         PUBLIC_MSG(STORAGE_CHANGED_BY, "storage '%s' was changed by %s meanwhile: read it again",
+                                    storage, user),
+                         storage, json_get_string(theirs, "user"));
 }
 
 static int query_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
 {
-        return storage ? describe(j, storage, ret, err) : error_set(err, -ENOMEM, "out of memory");
+        return storage ? describe(j, storage, ret, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 void revision_query(Core *c, const char *storage, reply_fn fn, void *userdata)

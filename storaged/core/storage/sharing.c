@@ -15,6 +15,7 @@
 #include <errno.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/storage/action.h"
@@ -49,7 +50,7 @@ int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *node, const 
         int r = node ? strlist_adds(&nodes, node) : sharing_list_nodes(job_get_core(j), s, &nodes);
 
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         if (nodes.n == 0)
                 return 0;
         for (size_t i = 0;
@@ -132,26 +133,30 @@ void sharing_judge(const char *storage, bool is_for_one_node, const Answers *ans
                 if (locking)
                         (void) snprintf(s.locking, sizeof(s.locking), "%s", locking);
                 if (same && !s.warning[0])
-                        (void) snprintf(s.warning, sizeof(s.warning),
-                                        "storage '%.100s' is not shared, but nodes '%.64s' and '%.64s' reach the same "
-                                        "data: its volumes have no cluster-wide lease, and simultaneous changes can "
-                                        "destroy it. Run `pvesm set %.100s --shared 1`, or limit it to one node",
-                                        storage, same->node, a->node, storage);
+                        (void) snprintf(
+                                s.warning, sizeof(s.warning),
+                                MSG(STORAGE_NOT_SHARED_SAME,
+                                    "storage '%.100s' is not shared, but nodes '%.64s' and '%.64s' reach the same "
+                                    "data: its volumes have no cluster-wide lease, and simultaneous changes can "
+                                    "destroy it. Run `pvesm set %.100s --shared 1`, or limit it to one node"),
+                                storage, same->node, a->node, storage);
         }
         if (!s.is_meant && !is_for_one_node && is_on_shared_luns(answers)) {
                 s.is_meant = true;
                 (void) snprintf(s.unreached, sizeof(s.unreached), "%s", find_unreached(answers));
         }
         if (s.is_meant && !is_for_one_node && !s.warning[0])
-                (void) snprintf(s.warning, sizeof(s.warning),
-                                "storage '%.100s' is not shared, but other nodes can reach its volume group: its "
-                                "volumes have no cluster-wide lease. Run `pvesm set %.100s --shared 1`, or limit it to "
-                                "one node",
-                                storage, storage);
+                (void) snprintf(
+                        s.warning, sizeof(s.warning),
+                        MSG(STORAGE_NOT_SHARED_VG,
+                            "storage '%.100s' is not shared, but other nodes can reach its volume group: its volumes "
+                            "have no cluster-wide lease. Run `pvesm set %.100s --shared 1`, or limit it to one node"),
+                        storage, storage);
         if (!s.is_known)
                 (void) snprintf(s.warning, sizeof(s.warning),
-                                "storage '%.100s': none of its nodes can tell now whether it must be shared; run "
-                                "`pvesm doctor` when it is active",
+                                "storage '%.100s': " MSG(NONE_NODES_CAN_TELL,
+                                                         "none of its nodes can tell now whether it must be shared; "
+                                                         "run `pvesm doctor` when it is active"),
                                 storage);
         if (s.locking[0])
                 s.warning[0] = '\0';
@@ -176,8 +181,10 @@ int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storage
 
 int sharing_refuse(const Sharing *sharing, const char *storage, struct storaged_error *err)
 {
-        return error_set_param(err, -EINVAL, "shared",
-                               "storage '%s' must be shared: its nodes use it together, with %s locks. Without "
-                               "'shared', a migration would copy a disk onto the storage that it is on; use --shared 1",
-                               storage, sharing->locking);
+        return error_set_param(
+                err, -EINVAL, "shared",
+                MSG(STORAGE_MUST_SHARED,
+                    "storage '%s' must be shared: its nodes use it together, with %s locks. Without 'shared', a "
+                    "migration would copy a disk onto the storage that it is on; use --shared 1"),
+                storage, sharing->locking);
 }

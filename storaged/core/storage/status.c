@@ -155,7 +155,7 @@ static void add_facts(StrBuf *row, Core *c, const StorageConfig *s, const Proble
                 Problem shown = *p;
 
                 if (p->is_cached && p->alarm.detail)
-                        shown.summary = "a health check has failed";
+                        shown.summary = PUBLIC_MSG(HEALTH_CHECK_FAILED, "a health check has failed");
                 (void) json_push(rows, problem_to_json(&shown, c->node));
         }
         add_json(row, "problems", rows);
@@ -198,7 +198,8 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
         find_trouble(c, s, &trouble);
         reason = trouble.reason;
         if (!s->type || !s->type->has_plugin) {
-                (void) snprintf(unsupported, sizeof(unsupported), "no plugin for type '%s' is installed", s->type_name);
+                (void) snprintf(unsupported, sizeof(unsupported),
+                                PUBLIC_MSG(NO_PLUGIN, "no plugin for type '%s' is installed", type), s->type_name);
                 word = "unsupported";
                 reason = storage_is_foreign(c->schema, s) ? FOREIGN_REASON : unsupported;
         } else if (s->broken) {
@@ -298,7 +299,7 @@ static void query_answer(StatusQuery *q)
                 reply = (Reply) { .data = rows };
         }
         if (r < 0) {
-                (void) error_set(&err, r, "status: out of memory");
+                (void) error_set(&err, r, "status: " MSG(OUT_OF_MEMORY, "out of memory"));
                 q->fn(q->userdata, NULL, &err);
                 return;
         }
@@ -373,7 +374,7 @@ void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userda
         uint64_t grace;
 
         if (!q) {
-                (void) error_set(&err, -ENOMEM, "status: out of memory");
+                (void) error_set(&err, -ENOMEM, "status: " MSG(OUT_OF_MEMORY, "out of memory"));
                 fn(userdata, NULL, &err);
                 return;
         }

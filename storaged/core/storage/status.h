@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Status of this node's storages; never waits for one that hangs. */
+#include "base/message.h"
 #include "core/core.h"
 #include "wire/message-codes.h"
 
 /* The CSI plugin looks for the last words, which are those of Proxmox VE. */
-#define STATUS_NO_STORAGE "storage '%s' does not exist" MESSAGE_NO_STORAGE
+#define STATUS_NO_STORAGE PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage) MESSAGE_NO_STORAGE
 
 typedef struct StatusFilter {
         uint32_t contents;   /* 0: any */

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/mounts.h"
 #include "base/strmap.h"
 #include "base/vec.h"
@@ -339,9 +340,11 @@ static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
         if (!rt->pool_client.worker && still_hangs(rt))
                 return error_set(err, -ETIMEDOUT, "%s", rt->why_gone);
         if (!rt->pool_client.worker && now < rt->retry_usec)
-                return error_set(err, -EAGAIN,
-                                 "storage '%s': its process keeps crashing and is restarted in %.1f s; last reason: %s",
-                                 rt->id, (double) (rt->retry_usec - now) / USEC_PER_SEC, rt->why_gone);
+                return error_set(
+                        err, -EAGAIN,
+                        MSG(PROCESS_KEEPS_CRASHING_RESTARTED,
+                            "storage '%s': its process keeps crashing and is restarted in %.1f s; last reason: %s"),
+                        rt->id, (double) (rt->retry_usec - now) / USEC_PER_SEC, rt->why_gone);
         return pool_client_acquire(&rt->pool_client, rt->table->shared_pool, flags, err);
 }
 
@@ -483,7 +486,8 @@ static void on_status(void *userdata, const char *body, size_t len, const struct
 
                 runtime_set_state(rt, silent ? STORAGE_UNRESPONSIVE : STORAGE_INACTIVE, err->text);
         } else if (json_parse(body, len, &status) < 0) {
-                runtime_set_state(rt, STORAGE_INACTIVE, "its worker sent an invalid status");
+                runtime_set_state(rt, STORAGE_INACTIVE,
+                                  MSG(WORKER_SENT_INVALID_STATUS, "its worker sent an invalid status"));
         } else if (json_get_int(status, "active", 0)) {
                 runtime_set_active(rt, status);
         } else {
@@ -620,7 +624,8 @@ int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, str
         Queued *q;
 
         if (!rt)
-                return error_set(err, -ENOENT, "storage '%s' is not in use on node '%s'", s->id, c->node);
+                return error_set(err, -ENOENT, MSG(STORAGE_NOT_IN_USE_NODE, "storage '%s' is not in use on node '%s'"),
+                                 s->id, c->node);
         if (call->is_pure && (rt->queue.head || rt->is_refreshing || rt->status.state == STORAGE_UNRESPONSIVE)) {
                 int r = oneshot_run(c, s->type, s, call, NULL, err);
 
@@ -628,11 +633,14 @@ int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, str
                         return r; /* else a limit is reached, and the call takes its turn */
         }
         if (rt->status.state == STORAGE_UNRESPONSIVE)
-                return error_set(err, -ETIMEDOUT, "storage '%s' has been unresponsive for %.0f s: %s", s->id,
-                                 (double) (now_usec() - rt->status.since_usec) / USEC_PER_SEC, rt->status.reason);
+                return error_set(err, -ETIMEDOUT,
+                                 PUBLIC_MSG(STORAGE_UNRESPONSIVE, "storage '%s' has been unresponsive for %.0f s: %s",
+                                            storage, seconds, reason),
+                                 s->id, (double) (now_usec() - rt->status.since_usec) / USEC_PER_SEC,
+                                 rt->status.reason);
         q = queued_new(call);
         if (!q)
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", s->id);
+                return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), s->id);
         if (s->type->is_probed && q->call.needs_activation && !rt->is_activated)
                 rt->activation_usec = 0; /* a user wants it: don't wait for the next retry */
         runtime_enqueue(rt, q);
@@ -733,7 +741,7 @@ static void runtime_free(StorageRuntime *rt, const char *why)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        (void) error_set(&err, -ECANCELED, "storage '%s': %s", rt->id, why);
+        (void) error_set(&err, -ECANCELED, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), rt->id, why);
         rt->is_closing = true;
         rt->is_calling = true; /* no further call is begun */
         pool_client_drop(&rt->pool_client);
@@ -912,9 +920,9 @@ StorageTable *storage_table_free(StorageTable *t)
                 return NULL;
         strmap_deinit(&t->by_id); /* first, because a callback may ask for a storage again */
         while (t->items.n > 0)
-                runtime_free(t->items.items[--t->items.n], "storaged stops");
+                runtime_free(t->items.items[--t->items.n], MSG(STORAGED_STOPS, "storaged stops"));
         while (t->retired.n > 0)
-                runtime_free(t->retired.items[--t->retired.n], "storaged stops");
+                runtime_free(t->retired.items[--t->retired.n], MSG(STORAGED_STOPS, "storaged stops"));
         status_batch_free_all(&t->surveys);
         (void) shared_pool_free(t->shared_pool);
         VEC_DEINIT(&t->items);

@@ -16,7 +16,7 @@ int vg_list_storages(const Config *config, const char *vg, StrList *ret, struct 
         for (size_t i = 0; i < config->n_storages; i++)
                 if (str_eq(storage_config_get(config->storages[i], VOLUME_GROUP_PROPERTY), vg) &&
                     strlist_adds(ret, config->storages[i]->id) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 
@@ -44,8 +44,9 @@ int vg_check_node_names(const Core *c, const char *users, struct storaged_error 
                 return error_oom(err);
         VEC_EACH (node, &named)
                 if (!str_eq(*node, c->node) && !membership_find(c->members, *node))
-                        return error_set_param(err, -EINVAL, "nodes", "node '%s' is not a member of the cluster",
-                                               *node);
+                        return error_set_param(
+                                err, -EINVAL, "nodes",
+                                PUBLIC_MSG(NODE_NOT_MEMBER, "node '%s' is not a member of the cluster", node), *node);
         return 0;
 }
 

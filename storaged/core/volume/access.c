@@ -71,23 +71,28 @@ int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const 
         if (!(rules[a->intent] & NO_REWRITE))
                 return 0;
         if (holds->of[OP_LOCK_SNAPSHOTS].node[0] && !a->has_op_lock)
-                return error_set(err, -EBUSY,
-                                 "volume '%s': its snapshots are being changed: wait for that, see `pvesm work list`",
-                                 volid);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VOLUME_SNAPSHOTS_CHANGED,
+                            "volume '%s': its snapshots are being changed: wait for that, see `pvesm work list`"),
+                        volid);
         if (str_eq(rewriter, a->node) && !str_eq(holds->of[OP_LOCK_REWRITE].operation, "import"))
                 return error_set(err, -EBUSY,
-                                 "volume '%s': a task is deleting one of its snapshots, or reclaiming its space: wait "
-                                 "for it to finish",
+                                 MSG(TASK_DELETING_ONE_SNAPSHOTS,
+                                     "volume '%s': a task is deleting one of its snapshots, or "
+                                     "reclaiming its space: wait for it to finish"),
                                  volid);
         if (*rewriter && (minds_other_nodes || str_eq(rewriter, a->node)))
                 return error_set(err, -EBUSY,
-                                 "volume '%s' is being changed by a task (%s) on node '%s': wait for it to finish",
+                                 MSG(VOLUME_CHANGED_TASK,
+                                     "volume '%s' is being changed by a task (%s) on node '%s': wait for it to finish"),
                                  volid, holds->of[OP_LOCK_REWRITE].operation, rewriter);
         if (holds->of[reader].node[0] && (rules[a->intent] & NO_READER) && !a->has_op_lock)
-                return error_set(err, -EBUSY,
-                                 "volume '%s' is being read by a task (%s) on node '%s': wait for it to finish, or "
-                                 "stop it",
-                                 volid, holds->of[reader].operation, holds->of[reader].node);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VOLUME_READ_TASK,
+                            "volume '%s' is being read by a task (%s) on node '%s': wait for it to finish, or stop it"),
+                        volid, holds->of[reader].operation, holds->of[reader].node);
         return 0;
 }
 
@@ -100,14 +105,16 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
         const bool is_held_elsewhere = lease_is_held(l) && !lease_holds(l, a->node);
 
         if ((rule & NOT_FENCED) && (rule & ALONE) && v->is_fenced)
-                return error_set(err, -EBUSY, "can't change volume '%s': node '%s' is fenced; use another node",
-                                 v->volid, a->node);
-        if ((rule & NOT_FENCED) && v->is_fenced)
                 return error_set(
                         err, -EBUSY,
-                        "can't activate volume '%s': node '%s' is fenced; reboot it, then run `pvesm unfence %s` "
-                        "on another node",
-                        v->volid, a->node, a->node);
+                        MSG(CANNOT_CHANGE_VOLUME, "can't change volume '%s': node '%s' is fenced; use another node"),
+                        v->volid, a->node);
+        if ((rule & NOT_FENCED) && v->is_fenced)
+                return error_set(err, -EBUSY,
+                                 MSG(CANNOT_ACTIVATE_VOLUME_FENCED,
+                                     "can't activate volume '%s': node '%s' is fenced; reboot "
+                                     "it, then run `pvesm unfence %s` on another node"),
+                                 v->volid, a->node, a->node);
         if ((rule & NO_CONFLICT) && v->conflict.code < 0)
                 return error_set(err, v->conflict.code, "%s", v->conflict.text);
         if ((rule & NOT_SPLIT) && l->is_split)
@@ -115,8 +122,10 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
         if ((rule & NOT_ELSEWHERE) && is_held_elsewhere)
                 return lease_refuse(l, err);
         if ((rule & ALONE) && ticket_is_for(&v->ticket, l))
-                return error_set_param(err, -EBUSY, "volume", "volume '%s' is being migrated from node '%s' to '%s'",
-                                       v->volid, v->ticket.source, v->ticket.target);
+                return error_set_param(
+                        err, -EBUSY, "volume",
+                        MSG(VOLUME_MIGRATED_NODE, "volume '%s' is being migrated from node '%s' to '%s'"), v->volid,
+                        v->ticket.source, v->ticket.target);
         return (rule & ALONE) && lease_is_shared(l) ? lease_refuse(l, err) : 0;
 }
 
@@ -150,16 +159,18 @@ static int check_merge(const VolumeRecords *v, const VolumeAccess *a, struct sto
                 return 0;
         if (v->move_state.state == MOVE_PHASE_MERGED)
                 return error_set(err, -EBUSY,
-                                 "volume '%s' was merged into its snapshot '%s', and node '%s' has not finished that: "
-                                 "wait, or stop its guest and roll the volume back to that snapshot",
+                                 MSG(VOLUME_MERGED_SNAPSHOT,
+                                     "volume '%s' was merged into its snapshot '%s', and node '%s' has not finished "
+                                     "that: wait, or stop its guest and roll the volume back to that snapshot"),
                                  v->move_state.volume, v->move_state.snapshot, v->move_state.node);
         if (is_merger_at_work(v, a))
                 return 0;
-        return error_set(err, -EBUSY,
-                         "volume '%s' was being merged into its snapshot '%s' when node '%s' failed: run `pvesm "
-                         "unmark`; and if the task's log shows a completed block job, roll the volume back to that "
-                         "snapshot",
-                         v->move_state.volume, v->move_state.snapshot, v->move_state.node);
+        return error_set(
+                err, -EBUSY,
+                MSG(MERGED_SNAPSHOT_WHEN_NODE_FAILED,
+                    "volume '%s' was being merged into its snapshot '%s' when node '%s' failed: run `pvesm unmark`; "
+                    "and if the task's log shows a completed block job, roll the volume back to that snapshot"),
+                v->move_state.volume, v->move_state.snapshot, v->move_state.node);
 }
 
 static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
@@ -173,19 +184,22 @@ static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struc
                 return 0;
         if (state == MOVE_PHASE_ROLLING_BACK)
                 return error_set(err, -EBUSY,
-                                 "volume '%s' is part of a guest's rollback that node '%s' has not finished: wait, "
-                                 "repeat the rollback, or run `pvesm unmark` to use it as it is",
+                                 MSG(PART_GUEST_ROLLBACK_NODE,
+                                     "volume '%s' is part of a guest's rollback that node '%s' has not finished: wait, "
+                                     "repeat the rollback, or run `pvesm unmark` to use it as it is"),
                                  v->move_state.volume, v->move_state.node);
         if (state == MOVE_PHASE_MOVED)
                 return error_set(err, -EBUSY,
-                                 "volume '%s' was moved to '%s' and is outdated: use that one, or run `pvesm unmark` "
-                                 "to use the old data",
+                                 MSG(VOLUME_MOVED_OUTDATED, "volume '%s' was moved to '%s' and is outdated: use that "
+                                                            "one, or run `pvesm unmark` to use the old data"),
                                  v->move_state.volume, v->move_state.to);
         if (state == MOVE_PHASE_MOVING && has_mover_lost_lease(v, a))
                 return 0;
-        return error_set(err, -EBUSY,
-                         "volume '%s' is part of an unfinished move on node '%s' (%s): wait for it, or stop its task",
-                         v->move_state.volume, v->move_state.node, volume_move_phase_to_string(state));
+        return error_set(
+                err, -EBUSY,
+                MSG(VOLUME_PART_UNFINISHED_MOVE_NODE,
+                    "volume '%s' is part of an unfinished move on node '%s' (%s): wait for it, or stop its task"),
+                v->move_state.volume, v->move_state.node, volume_move_phase_to_string(state));
 }
 
 /* --- additional decisions for particular kinds of access, such as starting a guest */
@@ -199,8 +213,9 @@ static int next_to_run(const VolumeRecords *v, const VolumeAccess *a, struct sto
                 return ACCESS_GRANT;
         if (!lease_is_held(l) && a->mode == MODE_SHARED)
                 return error_set_param(err, -EINVAL, "mode",
-                                       "volume '%s' can only be shared under a migration ticket: run `pvesm "
-                                       "migrate prepare` on the node that holds it",
+                                       MSG(CAN_ONLY_SHARED_UNDER_MIGRATION,
+                                           "volume '%s' can only be shared under a migration ticket: "
+                                           "run `pvesm migrate prepare` on the node that holds it"),
                                        v->volid);
         if (!lease_is_held(l))
                 return ACCESS_TAKE;
@@ -217,8 +232,9 @@ static int next_to_run(const VolumeRecords *v, const VolumeAccess *a, struct sto
         TRY(ticket_admit(&v->ticket, l, a->node, a->now_s, err));
         if (a->mode == MODE_EXCLUSIVE)
                 return error_set_param(err, -EBUSY, "mode",
-                                       "volume '%s' is being migrated from node '%s': it can only be "
-                                       "shared until the migration is committed",
+                                       MSG(VOLUME_MIGRATED_NODE_SHARED,
+                                           "volume '%s' is being migrated from node '%s': it can only be "
+                                           "shared until the migration is committed"),
                                        v->volid, v->ticket.source);
         return lease_is_shared(l) ? lease_refuse(l, err) : ACCESS_JOIN;
 }
@@ -231,25 +247,29 @@ int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct sto
         if (a->intent == TO_RESUME && v->is_shared_disk)
                 return ACCESS_GRANT;
         if (a->intent == TO_RESUME && lease_is_held(&v->lease) && !is_holder)
-                return error_set(err, -EBUSY, "node %s holds volume '%s' now: stop this guest", v->lease.node,
-                                 v->volid);
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_HOLDS_VOLUME_NOW, "node %s holds volume '%s' now: stop this guest"),
+                                 v->lease.node, v->volid);
         TRY(volume_access_check_op_locks(&v->holds, v->volid, a, err));
         TRY(check_lease(v, a, err));
         TRY(check_move_state(v, a, err));
         if (a->intent == TO_RUN || a->intent == TO_TAKE_OVER)
                 return next_to_run(v, a, err);
         if (a->intent == TO_CHANGE_LIVE && !is_holder)
-                return error_set_param(err, -EBUSY, "volume",
-                                       "volume '%s' is not active on node '%s': activate it first", v->volid, a->node);
+                return error_set_param(
+                        err, -EBUSY, "volume",
+                        MSG(VOLUME_NOT_ACTIVE_NODE, "volume '%s' is not active on node '%s': activate it first"),
+                        v->volid, a->node);
         if (a->intent == TO_RELEASE && is_holder && ticket_is_for(&v->ticket, &v->lease))
-                return error_set_param(err, -EBUSY, "volume",
-                                       "volume '%s' is being migrated from node '%s' to '%s' "
-                                       "(%s): commit or abort the migration first",
-                                       v->volid, v->ticket.source, v->ticket.target,
-                                       ticket_state_to_string(v->ticket.state));
+                return error_set_param(
+                        err, -EBUSY, "volume",
+                        MSG(VOLUME_MIGRATED_NODE_COMMIT, "volume '%s' is being migrated from node '%s' to '%s' (%s): "
+                                                         "commit or abort the migration first"),
+                        v->volid, v->ticket.source, v->ticket.target, ticket_state_to_string(v->ticket.state));
         if (a->needs_lease && !is_holder && !v->is_local)
                 return error_set(err, -ENOLCK,
-                                 "this node has no lease of volume '%s': activate it if no other node has used it",
+                                 MSG(NODE_NO_LEASE_VOLUME,
+                                     "this node has no lease of volume '%s': activate it if no other node has used it"),
                                  v->volid);
         return ACCESS_GRANT;
 }

@@ -40,12 +40,12 @@ static int on_ask(void *userdata, enum worker_question question, json_object *re
         VolumeJob *v = call->place;
 
         if (!call->job)
-                return error_set(err, -ESTALE, "the lock is not held any more");
+                return error_set(err, -ESTALE, MSG(LOCK_NOT_HELD, "the lock is not held any more"));
         if (question != WORKER_WANTS_LOCK || cluster_lock_includes(v->lock, STORAGE_LOCK_PREFIX) ||
             !storage_has_trait(config_find(v->core->config, v->storage), STORAGED_TRAIT_ACTIVATION_LOCKS))
                 return volume_job_on_ask(v, question, ret, err);
         v->wants_storage_lock = true;
-        return error_set(err, -ENOLCK, "storage '%s': waiting for its lock", v->storage);
+        return error_set(err, -ENOLCK, "storage '%s': " MSG(WAITING_LOCK, "waiting for its lock"), v->storage);
 }
 
 int activation_call(Job *j, VolumeJob *v, const VolumeOp *as, const char *op, json_object *args, json_object **ret,

@@ -24,7 +24,7 @@ static int pass(const VolumeJob *v, const char *point, struct storaged_error *er
 {
         int r = fault_point(point);
 
-        return r < 0 ? error_set(err, r, "volume '%s': %s", v->volid, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), v->volid, strerror(-r)) : 0;
 }
 
 /* --- after the decision */
@@ -110,7 +110,7 @@ static int prepare(Job *j, VolumeJob *v, struct storaged_error *err)
         int r;
 
         if (!target)
-                return error_set_param(err, -EINVAL, "target", "no target node was given");
+                return error_set_param(err, -EINVAL, "target", MSG(NO_TARGET_NODE_GIVEN, "no target node was given"));
         r = ticket_prepare(&v->records->ticket, &v->records->lease, v->core->node, target, v->access.now_s,
                            json_get_uint(v->args, "life", TICKET_LIFE_S), err);
         r = r ?: activation_set_mode(j, v, "shared", err) ?: pass(v, "ticket.opened", err);
@@ -189,8 +189,10 @@ int handover_run(Job *j, VolumeJob *v, json_object **ret, struct storaged_error 
         if (r < 0)
                 return r;
         if (records->is_local)
-                return error_set_param(err, -EINVAL, "volume",
-                                       "storage '%s' is not shared: its volumes can't be migrated", v->storage);
+                return error_set_param(
+                        err, -EINVAL, "volume",
+                        MSG(STORAGE_NOT_SHARED_MIGRATED, "storage '%s' is not shared: its volumes can't be migrated"),
+                        v->storage);
         if (str_eq(step, "share") || str_skip(step, "unshare"))
                 return change_sharing(j, v, step, err);
         if (str_eq(step, "recover"))

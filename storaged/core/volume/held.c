@@ -57,7 +57,9 @@ static int search(Core *c, void *data, struct storaged_error *err)
 
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = read_lease(&c->paths, data, names.items[i]);
-        return r < 0 ? error_set(err, r, "can't read the leases in %s: %s", c->paths.priv, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_LEASES, "can't read the leases in %s: %s"), c->paths.priv,
+                                 fs_strerror(r))
+                     : 0;
 }
 
 int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err)
@@ -92,7 +94,9 @@ int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn,
         }
         if (r >= 0)
                 r = damage;
-        return r < 0 ? error_set(err, r, "can't read the leases of storage '%s': %s", storage, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_LEASES_STORAGE, "can't read the leases of storage '%s': %s"),
+                                 storage, fs_strerror(r))
+                     : 0;
 }
 
 int held_add_once(StrList *volumes, const char *volume)
@@ -208,10 +212,12 @@ static int note_same_lun(void *userdata, const char *node, const char *volume)
         LunSearch *s = userdata;
 
         if (!str_eq(volume, s->volid) && wwid_is_same(wwid_in_volid(volume), wwid_in_volid(s->volid)))
-                (void) error_set(&s->found, -EBUSY,
-                                 "volume '%s' is the same LUN as '%s', which is active on node '%s': use that name, or "
-                                 "deactivate it first; if its storage is removed or disabled, restore that to do so",
-                                 s->volid, volume, node);
+                (void) error_set(
+                        &s->found, -EBUSY,
+                        MSG(VOLUME_SAME_LUN,
+                            "volume '%s' is the same LUN as '%s', which is active on node '%s': use that name, or "
+                            "deactivate it first; if its storage is removed or disabled, restore that to do so"),
+                        s->volid, volume, node);
         return 0;
 }
 
@@ -231,8 +237,9 @@ static int check_no_leases(Core *c, void *storage, struct storaged_error *err)
         VEC_EACH (e, &leases)
                 if (e->data && lease_is_valid(e->data))
                         return error_set_param(err, -EBUSY, "storage",
-                                               "volume '%s' of the removed storage with this id is still active on "
-                                               "node '%s': stop its guest, choose another id, or use --force",
+                                               MSG(REMOVED_STORAGE_ID_ACTIVE_NODE,
+                                                   "volume '%s' of the removed storage with this id is still active on "
+                                                   "node '%s': stop its guest, choose another id, or use --force"),
                                                json_get_string(e->data, "volume"), json_get_string(e->data, "node"));
         return r;
 }
@@ -259,8 +266,9 @@ static int check_none_active(Core *c, void *storage, struct storaged_error *err)
                 if (e->data && !record_is_temporary(e) && lease_is_valid(e->data))
                         return error_set(
                                 err, -EBUSY,
-                                "volume '%s' is active on node '%s', and would not be found after this change: "
-                                "add another storage instead. If the data is already at the new place, use --force",
+                                MSG(VOLUME_ACTIVE_NODE_FOUND,
+                                    "volume '%s' is active on node '%s', and would not be found after this change: add "
+                                    "another storage instead. If the data is already at the new place, use --force"),
                                 json_get_string(e->data, "volume"), json_get_string(e->data, "node"));
         return r;
 }
@@ -304,7 +312,8 @@ static int list_leases(Core *c, void *data, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = json_add_bool01(l->leases, names.items[i], true);
         return r < 0 && r != -ENOENT
-                       ? error_set(err, r, "storage '%s': can't list its leases: %s", l->storage, fs_strerror(r))
+                       ? error_set(err, r, "storage '%s': " MSG(CANNOT_LIST_LEASES, "can't list its leases: %s"),
+                                   l->storage, fs_strerror(r))
                        : 0;
 }
 
@@ -324,13 +333,13 @@ static int add_holders(const Core *c, const Listing *l, json_object *row, struct
         int r;
 
         if (lease_path(&c->paths, l->storage, volname_of(row), l->is_local, &path) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = lease_load_listed(path, json_get_string(row, "volid"), &lease, err);
         if (r < 0 || !lease_is_held(&lease))
                 return r == -EBADMSG ? 0 : r; /* one damaged lease must not hide all volumes */
         holders = json_ensure(row, "holders", json_object_new_array);
         if (!holders || lease_add_holders(holders, &lease) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 

@@ -100,11 +100,11 @@ int lease_check_dead(const Lease *l, const char *node, const StrList *dead, stru
 
         for (size_t i = 0; i < 2; i++)
                 if (holders[i][0] && strcmp(holders[i], node) != 0 && !strlist_has(dead, holders[i]))
-                        return error_set_param(
-                                err, -EBUSY, "dead-node",
-                                "volume '%s' is held by node '%s', which is not among the nodes given as "
-                                "dead: it was not taken over",
-                                l->volume, holders[i]);
+                        return error_set_param(err, -EBUSY, "dead-node",
+                                               MSG(VOLUME_HELD_NODE,
+                                                   "volume '%s' is held by node '%s', which is not among the nodes "
+                                                   "given as dead: it was not taken over"),
+                                               l->volume, holders[i]);
         return 0;
 }
 
@@ -167,16 +167,17 @@ int lease_refuse(const Lease *l, struct storaged_error *err)
 
         if (l->is_split)
                 return error_set_param(err, -EBUSY, "volume",
-                                       "volume '%s' is active on both node '%s' and node '%s', under two of its "
-                                       "ids: stop using it on one of them, and deactivate it there",
+                                       MSG(ACTIVE_BOTH_NODE_UNDER_TWO_IDS,
+                                           "volume '%s' is active on both node '%s' and node '%s', under two of its "
+                                           "ids: stop using it on one of them, and deactivate it there"),
                                        l->volume, l->node, l->partner);
         if (localtime_r(&since, &tm))
                 (void) strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &tm);
         return error_set_param(err, -EBUSY, "volume",
-                               "volume '%s' is active on node '%s'%s%s%s since %s: to change it, run the command "
-                               "there; otherwise deactivate it there, or migrate it with `pvesm migrate`; if that node "
-                               "is dead, fence it and use "
-                               "`pvesm activate --force`",
+                               MSG(VOLUME_ACTIVE_NODE_COMMAND,
+                                   "volume '%s' is active on node '%s'%s%s%s since %s: to change it, run the command "
+                                   "there; otherwise deactivate it there, or migrate it with `pvesm migrate`; if that "
+                                   "node is dead, fence it and use `pvesm activate --force`"),
                                l->volume, l->node, lease_is_shared(l) ? " and, under a migration ticket, on '" : "",
                                l->partner, lease_is_shared(l) ? "'" : "", when);
 }
@@ -302,11 +303,12 @@ static int load(const char *path, enum alias_naming naming, const char *volume, 
                 r = lease_from_files(&f, generation, ret);
         if (r == -EBADMSG || r == -EBUSY)
                 return error_set(err, -EBADMSG,
-                                 "can't read the lease of volume '%s': make sure that no node uses the "
-                                 "volume, then remove %s%s",
+                                 MSG(CANNOT_READ_LEASE_VOLUME_MAKE, "can't read the lease of volume '%s': make sure "
+                                                                    "that no node uses the volume, then remove %s%s"),
                                  volume, f.damaged ?: path,
                                  f.n > 1 ? " and the record beside it that has the template in its name" : "");
-        return r < 0 ? error_set(err, r, "can't read the lease of volume '%s', %s: %s", volume, path, fs_strerror(r))
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_LEASE_VOLUME, "can't read the lease of volume '%s', %s: %s"),
+                                 volume, path, fs_strerror(r))
                      : 0;
 }
 
@@ -438,8 +440,8 @@ int lease_store(const char *path, const Lease *l, const char *here, const Fence 
 {
         int r = lease_is_held(l) ? lease_write(path, l, here, fence) : lease_remove(path, l, fence);
 
-        return r < 0 ? error_set(err, r, "can't write the lease of volume '%s', %s: %s", l->volume, path,
-                                 fs_strerror(r))
+        return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE_LEASE_VOLUME, "can't write the lease of volume '%s', %s: %s"),
+                                 l->volume, path, fs_strerror(r))
                      : 0;
 }
 

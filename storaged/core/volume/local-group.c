@@ -207,7 +207,7 @@ static int is_held_on(Job *j, const Wanted *v, const char *vg, const char *node,
         if (!m) /* a node that was removed from the cluster counts as switched off */
                 return 0;
         if (!m->is_online)
-                return error_set(err, -EHOSTDOWN, "node '%s' is offline", node);
+                return error_set(err, -EHOSTDOWN, PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node), node);
         TRY(job_group_ask_active(j, vg, (const char *const[]) { node, NULL }, &answers, err));
         if (!answers.items[0].data)
                 return error_set(err, -EHOSTDOWN, "%s", answers.items[0].err.text);
@@ -273,12 +273,14 @@ static int check_silent_node(Job *j, const Wanted *v, const char *node, json_obj
                 return 0;
         if (m && m->is_online)
                 return error_set(err, -EBUSY,
-                                 "node '%s' may use volume '%s' without a cluster-wide lease (%.400s): start storaged "
-                                 "there",
+                                 MSG(MAY_USE_VOLUME_WITHOUT_CLUSTER,
+                                     "node '%s' may use volume '%s' without a cluster-wide "
+                                     "lease (%.400s): start storaged there"),
                                  node, v->volid, why->text);
         return error_set(err, -EBUSY,
-                         "node '%s' is offline, and may use volume '%s' without a cluster-wide lease: make sure that "
-                         "the missing nodes are off, then run `pvecm expected %u`",
+                         MSG(OFFLINE_MAY_USE_VOLUME,
+                             "node '%s' is offline, and may use volume '%s' without a cluster-wide lease: make sure "
+                             "that the missing nodes are off, then run `pvecm expected %u`"),
                          node, v->volid, (unsigned) membership_count_votes(v->core->members, true));
 }
 
@@ -292,14 +294,16 @@ static int check_node(Job *j, const Wanted *v, const char *vg, const char *node,
 
         if (r > 0 && !v->is_local && str_eq(storage, v->storage))
                 return error_set(err, -EBUSY,
-                                 "volume '%s' is active on node '%s' since before its storage became shared: stop its "
-                                 "guest there",
+                                 MSG(ACTIVE_NODE_SINCE_BEFORE_STORAGE,
+                                     "volume '%s' is active on node '%s' since before its "
+                                     "storage became shared: stop its guest there"),
                                  v->volid, node);
         if (r > 0)
                 return error_set(
                         err, -EBUSY,
-                        "volume '%s' is active on node '%s', which uses the same volume group, and storage "
-                        "'%s' has no cluster-wide leases: run `pvesm set %s --shared 1`, or limit it to one node",
+                        MSG(VOLUME_ACTIVE_NODE_USES,
+                            "volume '%s' is active on node '%s', which uses the same volume group, and storage '%s' "
+                            "has no cluster-wide leases: run `pvesm set %s --shared 1`, or limit it to one node"),
                         v->volid, node, storage, storage);
         TRY(job_check_stop(j, err));
         return r < 0 && !is_forced ? check_silent_node(j, v, node, use, &why, err) : 0;
@@ -343,8 +347,9 @@ static int check_alone(Job *j, const Wanted *v, const struct storaged_error *why
         if (!s || works_alone(v->core, s) || TRY(is_on_san(j, v, err)) == 0)
                 return 0;
         return error_set(err, -EBUSY,
-                         "another node may use volume '%s' (%.400s), and storage '%s' has no cluster-wide leases: run "
-                         "`pvesm set %s --shared 1`, or limit it to one node",
+                         MSG(ANOTHER_NODE_MAY_USE_VOLUME,
+                             "another node may use volume '%s' (%.400s), and storage '%s' has no cluster-wide leases: "
+                             "run `pvesm set %s --shared 1`, or limit it to one node"),
                          v->volid, why->text, v->storage, v->storage);
 }
 

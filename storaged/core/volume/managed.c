@@ -25,7 +25,10 @@ int managed_get(const Paths *p, const char *storage, struct storaged_error *err)
 {
         int r = read_switch(p, storage);
 
-        return r < 0 ? error_set(err, r, "storage '%s': can't read whether it is managed: %s", storage, fs_strerror(r))
+        return r < 0 ? error_set(err, r,
+                                 "storage '%s': " MSG(CANNOT_READ_WHETHER_MANAGED,
+                                                      "can't read whether it is managed: %s"),
+                                 storage, fs_strerror(r))
                      : r;
 }
 
@@ -36,8 +39,8 @@ int managed_set(const Paths *p, const char *storage, bool is_managed, const Fenc
         if (r >= 0 && (r > 0) != is_managed)
                 r = is_managed ? record_store_text(p, &managed_record_kind, storage, TEXT, fence, NULL)
                                : record_remove(p, &managed_record_kind, storage, fence, NULL);
-        return r < 0 ? error_set(err, r, "storage '%s': can't mark it as %s: %s", storage,
-                                 is_managed ? "managed" : "not managed", fs_strerror(r))
+        return r < 0 ? error_set(err, r, "storage '%s': " MSG(CANNOT_MARK, "can't mark it as %s: %s"), storage,
+                                 is_managed ? "managed" : MSG(NOT_MANAGED, "not managed"), fs_strerror(r))
                      : 0;
 }
 
@@ -49,7 +52,9 @@ int managed_list(const Paths *p, StrList *ret, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 if (storage_id_is_valid(names.items[i], strlen(names.items[i])))
                         r = strlist_adds(ret, names.items[i]);
-        return r < 0 ? error_set(err, r, "can't read which storages are managed: %s", fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_STORAGES_MANAGED, "can't read which storages are managed: %s"),
+                                 fs_strerror(r))
+                     : 0;
 }
 
 typedef struct Switch {

@@ -73,7 +73,7 @@ static int hand_over(Job *j, const Migration *m, const char *step, const char *v
         if (r >= 0 && m->guest)
                 r = json_add_int(args, "guest", *m->guest);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         call.storage = storage;
         call.args = args;
         return job_volume(j, &call, ret, err);
@@ -127,14 +127,14 @@ static int migrate_one(Job *j, const Migration *m, const char *volid, json_objec
         int r;
 
         if (m->vmid && is_local(job_get_core(j), volid))
-                return add_local(rows, volid) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+                return add_local(rows, volid) < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
         r = str_eq(m->step, "prepare") ? job_await_ticket(j, volid, MIGRATE_SETTLE_USEC, err) : 0;
         if (r >= 0)
                 r = hand_over(j, m, m->step, volid, &row, err);
         if (r < 0)
                 return r;
         assert(row);
-        return json_object_array_add(rows, row) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        return json_object_array_add(rows, row) < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 /* Undoes what this call has prepared. A ticket that it only renewed may belong to a migration that is under way. */
@@ -166,16 +166,17 @@ static int read_disks(Core *c, void *data, struct storaged_error *err)
         int r = guests_find_node(p, GUESTS_READ, m->vmid, c->node, node, &kind);
 
         if (r == -ENOENT)
-                return error_set_param(err, r, "vmid", "guest %u has no configuration below %s/nodes", m->vmid,
-                                       p->cluster);
+                return error_set_param(err, r, "vmid",
+                                       MSG(GUEST_NO_CONFIG_BELOW_NODES, "guest %u has no configuration below %s/nodes"),
+                                       m->vmid, p->cluster);
         if (r >= 0)
                 r = str_printf(&path, "%s/nodes/%s/%s/%u.conf", p->cluster, node, kind, m->vmid);
         if (r >= 0)
                 r = fs_read_file(path, GUESTCONF_SIZE_MAX, &text, &len);
         if (r >= 0)
                 r = guestconf_disks(text, len, &m->volumes);
-        return r < 0 ? error_set(err, r, "guest %u: can't read its disks from %s: %s", m->vmid,
-                                 path ? path : p->cluster, fs_strerror(r))
+        return r < 0 ? error_set(err, r, "guest %u: " MSG(CANNOT_READ_ITS_DISKS, "can't read its disks from %s: %s"),
+                                 m->vmid, path ? path : p->cluster, fs_strerror(r))
                      : 0;
 }
 
@@ -190,7 +191,7 @@ static int migrate_run(Job *j, void *data, json_object **ret, struct storaged_er
                 return r;
         *ret = json_object_new_array();
         if (!*ret)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < m->volumes.n && r >= 0; i++)
                 r = migrate_one(j, m, m->volumes.items[i], *ret, err);
         if (r < 0 && str_eq(m->step, "prepare"))
@@ -227,7 +228,7 @@ void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata)
                 }
                 migration_free(m);
         }
-        (void) error_set(&err, -ENOMEM, "out of memory");
+        (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         fn(userdata, NULL, &err);
 }
 

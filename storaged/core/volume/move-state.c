@@ -66,9 +66,12 @@ int volume_move_state_load(const char *path, VolumeMoveState *ret, struct storag
         if (r >= 0)
                 r = volume_move_state_from_json(o, &move_state);
         if (r == -EBADMSG)
-                return error_set(err, r, "the mark %s is damaged: remove it if its volume is the live copy", path);
+                return error_set(err, r,
+                                 MSG(MARK_DAMAGED_REMOVE_IF_VOLUME_LIVE,
+                                     "the mark %s is damaged: remove it if its volume is the live copy"),
+                                 path);
         if (r < 0 && r != -ENOENT)
-                return error_set(err, r, "can't read %s: %s", path, fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, fs_strerror(r));
         volume_move_state_deinit(ret);
         *ret = move_state;
         return 0;
@@ -81,5 +84,5 @@ bool volume_move_state_is_stale(const VolumeMoveState *m, int64_t ctime)
 
 const char *volume_move_phase_to_string(enum volume_move_phase state)
 {
-        return state == MOVE_PHASE_UNKNOWN ? "unknown state" : states[state];
+        return state == MOVE_PHASE_UNKNOWN ? MSG(UNKNOWN_STATE, "unknown state") : states[state];
 }

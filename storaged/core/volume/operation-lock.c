@@ -214,9 +214,11 @@ int job_op_lock_publish(Job *j, OpLock *h, const ClusterLock *lock, struct stora
 
 int op_lock_report_void(const OpLock *h, struct storaged_error *err)
 {
-        return error_set(err, -ESTALE,
-                         "volume '%s' was activated or changed while this task used it: stop its guest, and try again",
-                         h->volid);
+        return error_set(
+                err, -ESTALE,
+                MSG(ACTIVATED_CHANGED_WHILE_TASK_USED,
+                    "volume '%s' was activated or changed while this task used it: stop its guest, and try again"),
+                h->volid);
 }
 
 int job_op_lock_finish(Job *j, OpLock *h, struct storaged_error *err)

@@ -128,7 +128,8 @@ static void on_listed(void *userdata, const Reply *reply, const struct storaged_
         if (err || r >= 0 || !call->job)
                 job_call_done(call, NULL, err);
         else
-                job_call_fail(call, r == -ENOMEM ? r : -EPROTO, "storage '%s': can't read its list of backups",
+                job_call_fail(call, r == -ENOMEM ? r : -EPROTO,
+                              "storage '%s': " MSG(CANNOT_READ_LIST_BACKUPS, "can't read its list of backups"),
                               ((const Prune *) call->place)->storage);
 }
 
@@ -144,14 +145,14 @@ static int find_candidates(Job *j, Prune *p, struct storaged_error *err)
         if (r >= 0 && p->vmid)
                 r = json_add_uint(args, "vmid", p->vmid);
         if (r < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         call = job_call_new(j, err, "listing the backups on %s", p->storage);
         if (!call)
                 return err->code;
         call->place = p;
         volume_call(job_get_core(j), &list, on_listed, call);
         r = job_call_wait(call, NULL, NULL, NULL, err);
-        return r >= 0 && mark_candidates(p) < 0 ? error_set(err, -ENOMEM, "out of memory") : r;
+        return r >= 0 && mark_candidates(p) < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : r;
 }
 
 /* --- what happens to them */
@@ -215,7 +216,10 @@ static int remove_marked(Job *j, const Prune *p, struct storaged_error *err)
                 job_progress(j, ++n_done, n);
         }
         if (n_failed > 0)
-                return error_set(err, -EIO, "%zu of %zu backups could not be removed, see the log", n_failed, n);
+                return error_set(
+                        err, -EIO,
+                        MSG(BACKUPS_CANNOT_REMOVED_SEE_LOG, "%zu of %zu backups could not be removed, see the log"),
+                        n_failed, n);
         return 0;
 }
 
@@ -243,8 +247,9 @@ static int prune_init(Prune *p, Core *c, const PruneCall *call, struct storaged_
                 rule = storage_config_get(s, "prune-backups");
         if (!rule)
                 return error_set_param(err, -EINVAL, "prune-backups",
-                                       "storage '%s' has no retention rule: give one, such as keep-last=3, "
-                                       "or set the storage's prune-backups",
+                                       MSG(STORAGE_NO_RETENTION_RULE,
+                                           "storage '%s' has no retention rule: give one, such as "
+                                           "keep-last=3, or set the storage's prune-backups"),
                                        call->storage);
         r = prune_rule_parse(rule, &p->rule, err);
         if (r < 0)
@@ -254,7 +259,9 @@ static int prune_init(Prune *p, Core *c, const PruneCall *call, struct storaged_
         p->storage = strdup(call->storage);
         p->user = strdup(call->user ? call->user : "root@pam");
         p->type = call->type ? strdup(call->type) : NULL;
-        return p->storage && p->user && (p->type || !call->type) ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return p->storage && p->user && (p->type || !call->type)
+                       ? 0
+                       : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 void prune_call(Core *c, const PruneCall *call, reply_fn fn, void *userdata)
@@ -262,10 +269,10 @@ void prune_call(Core *c, const PruneCall *call, reply_fn fn, void *userdata)
         struct storaged_error err = STORAGED_ERROR_INIT;
         Prune *p = calloc(1, sizeof(*p));
         AUTO(freep) char *id = NULL;
-        int r = p ? prune_init(p, c, call, &err) : error_set(&err, -ENOMEM, "out of memory");
+        int r = p ? prune_init(p, c, call, &err) : error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         if (r >= 0 && call->vmid && str_printf(&id, "%u@%s", call->vmid, call->storage) < 0)
-                r = error_set(&err, -ENOMEM, "out of memory");
+                r = error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r >= 0) {
                 job_begin(c,
                           &(JobSpec) { .name = "prunebackups",

@@ -15,6 +15,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/message.h"
 #include "base/parse.h"
 #include "base/str.h"
 
@@ -45,22 +46,25 @@ static int rule_parse_part(char *part, PruneRule *rule, unsigned *seen, struct s
 
         if (!value)
                 return error_set_param(err, -EINVAL, "prune-backups",
-                                       "invalid option '%.64s': use key=value, such as keep-last=3,keep-daily=7", part);
+                                       MSG(INVALID_OPTION_USE_KEY_VALUE,
+                                           "invalid option '%.64s': use key=value, such as keep-last=3,keep-daily=7"),
+                                       part);
         *value++ = '\0';
         for (i = 0; i < N_KEYS && strcmp(part, rule_keys[i].name) != 0; i++)
                 ;
         if (i == N_KEYS && strcmp(part, "keep-all") != 0)
-                return error_set_param(
-                        err, -EINVAL, "prune-backups",
-                        "unknown option '%.64s': use keep-all, keep-last, keep-hourly, keep-daily, keep-weekly, "
-                        "keep-monthly or keep-yearly",
-                        part);
+                return error_set_param(err, -EINVAL, "prune-backups",
+                                       MSG(UNKNOWN_OPTION_USE_KEEP_ALL_LAST,
+                                           "unknown option '%.64s': use keep-all, keep-last, keep-hourly, keep-daily, "
+                                           "keep-weekly, keep-monthly or keep-yearly"),
+                                       part);
         if (*seen & 1u << i)
-                return error_set_param(err, -EINVAL, "prune-backups", "'%s' is given twice", part);
+                return error_set_param(err, -EINVAL, "prune-backups", MSG(GIVEN_TWICE, "'%s' is given twice"), part);
         *seen |= 1u << i;
         r = i == N_KEYS ? parse_bool(value, &rule->keep_all) : parse_u64(value, rule_value(rule, i));
         if (r < 0)
-                return error_set_param(err, -EINVAL, "prune-backups", "invalid value '%.64s' for %s: use a %s", value,
+                return error_set_param(err, -EINVAL, "prune-backups",
+                                       MSG(INVALID_VALUE_FOR_USE, "invalid value '%.64s' for %s: use a %s"), value,
                                        part, i == N_KEYS ? "boolean" : "number");
         return 0;
 }
@@ -74,7 +78,7 @@ int prune_rule_parse(const char *text, PruneRule *ret, struct storaged_error *er
         bool any = false;
 
         if (!copy)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (char *part = strtok_r(copy, ", \t", &save); part; part = strtok_r(NULL, ", \t", &save)) {
                 int r = rule_parse_part(part, &rule, &seen, err);
 
@@ -84,8 +88,9 @@ int prune_rule_parse(const char *text, PruneRule *ret, struct storaged_error *er
         for (size_t i = 0; i < N_KEYS; i++)
                 any = any || *rule_value(&rule, i) > 0;
         if (any && rule.keep_all)
-                return error_set_param(err, -EINVAL, "prune-backups",
-                                       "keep-all can't be combined with other keep-… options");
+                return error_set_param(
+                        err, -EINVAL, "prune-backups",
+                        MSG(KEEP_ALL_CANNOT_COMBINED_OPTIONS, "keep-all can't be combined with other keep-… options"));
         if (!any)
                 rule.keep_all = true;
         *ret = rule;

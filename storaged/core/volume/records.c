@@ -404,7 +404,7 @@ static int store(Core *c, void *data, struct storaged_error *err)
         int r = cluster_lock_check_fence(&s->fence, &why);
 
         if (r < 0)
-                return error_set(err, r, "volume '%s': %s", v->volid, why.text);
+                return error_set(err, r, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), v->volid, why.text);
         if (is_lease(s->part))
                 return store_lease(c, s, err);
         if (s->part == RECORDS_TICKET)
@@ -439,7 +439,7 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
                 return remove_move_states(j, v, lock, err);
         r = cluster_lock_prove(lock, &s.fence, &why);
         if (r < 0)
-                return error_set(err, r, "volume '%s': %s", v->volid, why.text);
+                return error_set(err, r, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), v->volid, why.text);
         r = job_in_io_thread(j, store, &s, err);
         fence_deinit(&s.fence);
         if (r >= 0 && is_lease(part))

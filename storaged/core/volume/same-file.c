@@ -136,8 +136,9 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
                 if (r >= 0 && (!json_get(theirs, "device") ||
                                json_object_equal(json_get(theirs, "device"), json_get(ours, "device"))))
                         return error_set(err, -EBUSY,
-                                         "'%s' is active on node '%s' under the name '%s': stop its guest there. If "
-                                         "this is another file, activate it with --force",
+                                         MSG(ACTIVE_NODE_UNDER_NAME,
+                                             "'%s' is active on node '%s' under the name '%s': stop its guest there. "
+                                             "If this is another file, activate it with --force"),
                                          v->volid, node, volid);
         }
         return r;
@@ -157,7 +158,8 @@ int job_same_device_check(Job *j, const VolumeJob *v, const Answers *written, st
                         if (json_object_equal(number, json_get(ours, "inode")) && !str_eq(old_name, name))
                                 return error_set(
                                         err, -EBUSY,
-                                        "'%s' is open on node '%s' under its old name '%s': stop its guest there",
+                                        MSG(OPEN_NODE_UNDER_OLD_NAME,
+                                            "'%s' is open on node '%s' under its old name '%s': stop its guest there"),
                                         v->volid, one->node, old_name);
                 }
         }
@@ -211,8 +213,9 @@ int job_same_directory_check(Job *j, const VolumeJob *v, struct storaged_error *
                 if (volume_is_free(theirs) || TRY(turns_out_apart(j, v, *storage, err)) > 0)
                         continue;
                 return error_set(err, -EBUSY,
-                                 "volume '%s' may be the same file as '%s', which is active on node '%s': the two "
-                                 "storages could not be compared yet; make both answer, or deactivate that volume",
+                                 MSG(VOLUME_MAY_SAME_FILE,
+                                     "volume '%s' may be the same file as '%s', which is active on node '%s': the two "
+                                     "storages could not be compared yet; make both answer, or deactivate that volume"),
                                  v->volid, namesake, theirs->lease.node);
         }
         return 0;

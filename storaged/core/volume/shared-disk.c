@@ -17,8 +17,10 @@ int shared_disk_get(const Paths *p, const char *volid, struct storaged_error *er
 {
         int r = record_exists(p, &shared_disk_record_kind, volid);
 
-        return r < 0 ? error_set(err, r, "volume '%s': can't read whether it is a shared disk: %s", volid,
-                                 fs_strerror(r))
+        return r < 0 ? error_set(err, r,
+                                 "volume '%s': " MSG(CANNOT_READ_WHETHER_SHARED_DISK,
+                                                     "can't read whether it is a shared disk: %s"),
+                                 volid, fs_strerror(r))
                      : r;
 }
 
@@ -47,5 +49,7 @@ int shared_disk_list(const Paths *p, StrList *ret, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < disks.n; i++)
                 r = strlist_adds(ret, json_get_string(disks.items[i].data, "volume") ?: disks.items[i].path);
         strlist_sort(ret);
-        return r < 0 ? error_set(err, r, "can't list the shared disks: %s", fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_LIST_SHARED_DISKS, "can't list the shared disks: %s"),
+                                 fs_strerror(r))
+                     : 0;
 }

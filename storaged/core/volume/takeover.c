@@ -136,8 +136,9 @@ static int confirm_fence(Job *j, VolumeJob *v, const char *node, json_object *pa
                             &why);
         if (r < 0)
                 return error_set(err, r,
-                                 "volume '%s' was not taken over: the storage does not confirm the fence "
-                                 "(%s); run `pvesm fence %s` again",
+                                 MSG(VOLUME_NOT_TAKEN_OVER_STORAGE,
+                                     "volume '%s' was not taken over: the storage does not "
+                                     "confirm the fence (%s); run `pvesm fence %s` again"),
                                  v->volid, why.text, node);
         log_warning("volume '%s': node '%s' was fenced", v->volid, node);
         k = &confirmations[n_confirmed++ % ELEMENTSOF(confirmations)];
@@ -175,8 +176,9 @@ static int fence_clients(Job *j, const Takeover *t, const Holder *h, struct stor
                 args = json_with(args, "client", describe_client(h, client));
         r = activation_call(j, v, v->op, "fence", args, NULL, &why);
         if (r < 0)
-                return error_set(err, r, "volume '%s' was not taken over: can't fence node '%s': %s", v->volid, node,
-                                 why.text);
+                return error_set(
+                        err, r, MSG(VOLUME_NOT_TAKEN_OVER, "volume '%s' was not taken over: can't fence node '%s': %s"),
+                        v->volid, node, why.text);
         log_warning("volume '%s': node '%s' was fenced", v->volid, node);
         return 0;
 }
@@ -200,9 +202,11 @@ static int shut_out(Job *j, const Takeover *t, const Holder *h, struct storaged_
         if (params)
                 r = confirm_fence(j, t->request, h->node, params, &why);
         else
-                r = error_set(&why, -EBUSY,
-                              "nothing proves that node '%s' can no longer write to storage '%s': run `pvesm fence %s`",
-                              h->node, v->storage, h->node);
+                r = error_set(
+                        &why, -EBUSY,
+                        MSG(NOTHING_PROVES_NODE,
+                            "nothing proves that node '%s' can no longer write to storage '%s': run `pvesm fence %s`"),
+                        h->node, v->storage, h->node);
         if (r == 0)
                 return 0;
         if (r == -ECANCELED || (r < 0 && h->proof == PROOF_FENCE))
@@ -234,7 +238,8 @@ int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err)
         TRY(volume_job_void_op_locks(j, v, err));
         r = fault_point("takeover.fenced");
         if (r < 0)
-                return error_set(err, r, "volume '%s': can't take over its lease: %s", v->volid, strerror(-r));
+                return error_set(err, r, "volume '%s': " MSG(CANNOT_TAKE_OVER_LEASE, "can't take over its lease: %s"),
+                                 v->volid, strerror(-r));
         log_takeover(&t);
         return activation_enter(j, v, ACCESS_TAKE_OVER, err);
 }

@@ -64,7 +64,8 @@ bool ticket_is_expiring(const Ticket *t, const Lease *l, const char *node, uint6
 
 static int refuse_other(const Ticket *t, struct storaged_error *err)
 {
-        return error_set_param(err, -EBUSY, "volume", "volume '%s': its migration from node '%s' to '%s' is %s",
+        return error_set_param(err, -EBUSY, "volume",
+                               "volume '%s': " MSG(MIGRATION_NODE, "its migration from node '%s' to '%s' is %s"),
                                t->volume, t->source, t->target, ticket_state_to_string(t->state));
 }
 
@@ -74,10 +75,12 @@ int ticket_prepare(Ticket *t, const Lease *l, const char *node, const char *targ
         bool is_old = ticket_is_for(t, l);
 
         if (strcmp(node, target) == 0)
-                return error_set_param(err, -EINVAL, "target", "the target '%s' is the node that has the volume",
+                return error_set_param(err, -EINVAL, "target",
+                                       MSG(TARGET_NODE_HAS_VOLUME, "the target '%s' is the node that has the volume"),
                                        target);
         if (!lease_is_held(l))
-                return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active here: activate it first",
+                return error_set_param(err, -EINVAL, "volume",
+                                       MSG(VOLUME_NOT_ACTIVE, "volume '%s' is not active here: activate it first"),
                                        l->volume);
         if (strcmp(l->node, node) != 0 || l->is_split)
                 return lease_refuse(l, err);
@@ -100,16 +103,20 @@ int ticket_admit(const Ticket *t, const Lease *l, const char *node, uint64_t now
         if (t->state != TICKET_PREPARED)
                 return refuse_other(t, err);
         if (now_s >= t->expires)
-                return error_set_param(err, -EBUSY, "volume",
-                                       "volume '%s': its migration ticket has expired; prepare it again on node '%s'",
-                                       t->volume, t->source);
+                return error_set_param(
+                        err, -EBUSY, "volume",
+                        "volume '%s': " MSG(MIGRATION_TICKET_HAS_EXPIRED,
+                                            "its migration ticket has expired; prepare it again on node '%s'"),
+                        t->volume, t->source);
         return 0;
 }
 
 int ticket_decide(Ticket *t, const Lease *l, enum ticket_state decision, const char *target, struct storaged_error *err)
 {
         if (!ticket_is_for(t, l))
-                return error_set_param(err, -ENOENT, "volume", "no migration of volume '%s' is prepared", l->volume);
+                return error_set_param(err, -ENOENT, "volume",
+                                       MSG(NO_MIGRATION_VOLUME_PREPARED, "no migration of volume '%s' is prepared"),
+                                       l->volume);
         if (target && strcmp(target, t->target) != 0)
                 return refuse_other(t, err);
         if (t->state == decision)
@@ -119,8 +126,9 @@ int ticket_decide(Ticket *t, const Lease *l, enum ticket_state decision, const c
         if (decision == TICKET_COMMITTING && !lease_is_shared(l))
                 return error_set_param(
                         err, -EBUSY, "volume",
-                        "volume '%s' was never activated on the target '%s': activate it there, or abort", t->volume,
-                        t->target);
+                        MSG(VOLUME_NEVER_ACTIVATED_TARGET,
+                            "volume '%s' was never activated on the target '%s': activate it there, or abort"),
+                        t->volume, t->target);
         t->state = decision;
         return 0;
 }
@@ -130,11 +138,14 @@ int ticket_check_done(const Lease *l, enum ticket_state decision, const char *ta
         bool is_at_target = lease_is_held(l) && (target ? strcmp(l->node, target) == 0 : l->from[0] != '\0');
 
         if (decision == TICKET_ABORTING && is_at_target)
-                return error_set_param(err, -EBUSY, "target", "volume '%s' has already been migrated to node '%s'",
-                                       l->volume, l->node);
+                return error_set_param(
+                        err, -EBUSY, "target",
+                        MSG(VOLUME_ALREADY_MIGRATED_NODE, "volume '%s' has already been migrated to node '%s'"),
+                        l->volume, l->node);
         if (decision == TICKET_ABORTING || is_at_target)
                 return 0;
-        return error_set_param(err, -ENOENT, "volume", "no migration of volume '%s' is prepared", l->volume);
+        return error_set_param(err, -ENOENT, "volume",
+                               MSG(NO_MIGRATION_VOLUME_PREPARED, "no migration of volume '%s' is prepared"), l->volume);
 }
 
 /* --- records */
@@ -210,10 +221,12 @@ int ticket_load(const char *path, const char *volume, Ticket *ret, struct storag
         }
         if (r == -EBADMSG)
                 return error_set(err, r,
-                                 "can't read the migration ticket of volume '%s': find out on which node its guest "
-                                 "runs, then remove %s",
+                                 MSG(CANNOT_READ_MIGRATION_TICKET,
+                                     "can't read the migration ticket of volume '%s': find out on "
+                                     "which node its guest runs, then remove %s"),
                                  volume, f.damaged ?: path);
-        return r < 0 ? error_set(err, r, "can't read the ticket of volume '%s', %s: %s", volume, path, fs_strerror(r))
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_TICKET_VOLUME, "can't read the ticket of volume '%s', %s: %s"),
+                                 volume, path, fs_strerror(r))
                      : 0;
 }
 
@@ -282,8 +295,9 @@ int ticket_store(const char *path, const Ticket *t, const Fence *fence, struct s
 {
         int r = t->state != TICKET_NONE ? ticket_write(path, t, fence) : ticket_remove(path, t, fence);
 
-        return r < 0 ? error_set(err, r, "can't write the ticket of volume '%s', %s: %s", t->volume, path,
-                                 fs_strerror(r))
+        return r < 0 ? error_set(err, r,
+                                 MSG(CANNOT_WRITE_TICKET_VOLUME, "can't write the ticket of volume '%s', %s: %s"),
+                                 t->volume, path, fs_strerror(r))
                      : 0;
 }
 

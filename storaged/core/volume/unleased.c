@@ -138,8 +138,10 @@ static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, st
         r = job_group_ask_active(j, vg, (const char *const *) nodes.items, &answers, err);
         for (const NodeAnswer *one = answers.items; r >= 0 && one < answers.items + answers.n; one++)
                 if (find_snapshot(one, v, true))
-                        return error_set(err, -EBUSY, "volume %s:%s is open on node %s by %s; stop that first",
-                                         v->storage, find_snapshot(one, v, true), one->node, "a reader");
+                        return error_set(
+                                err, -EBUSY,
+                                MSG(VOLUME_OPEN_NODE, "volume %s:%s is open on node %s by %s; stop that first"),
+                                v->storage, find_snapshot(one, v, true), one->node, "a reader");
         return r;
 }
 
@@ -167,13 +169,15 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
                 return 0;
         if (answers.items[0].data)
                 return error_set(err, -EBUSY,
-                                 "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s", v->storage,
-                                 v->volname, refusal->node, refusal->err.text);
+                                 MSG(CANNOT_ACTIVATE_VOLUME,
+                                     "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s"),
+                                 v->storage, v->volname, refusal->node, refusal->err.text);
         if (MODULE_CALL(is_volume_unused_on, false, j, refusal->node, v->volname))
                 return 0;
         return error_set(err, -EBUSY,
-                         "can't activate volume '%s:%s': node '%s' may use it without a lease (%.500s); start "
-                         "storaged there, or use --force if you are sure that it doesn't",
+                         MSG(CANNOT_ACTIVATE_VOLUME_USE,
+                             "can't activate volume '%s:%s': node '%s' may use it without a lease (%.500s); start "
+                             "storaged there, or use --force if you are sure that it doesn't"),
                          v->storage, v->volname, refusal->node, answers.items[0].err.text);
 }
 
@@ -240,9 +244,11 @@ int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_erro
         TRY(ask_to_forget(j, v, s->type->name, NULL, &answers, err));
         for (size_t i = 0; i < answers.n; i++)
                 if (answers.items[i].err.code < 0 && !is_excused(j, v, &answers.items[i]))
-                        return error_set(err, -EBUSY,
-                                         "volume '%s:%s' was not changed: node '%s' may still have devices for it: %s",
-                                         v->storage, v->volname, answers.items[i].node, answers.items[i].err.text);
+                        return error_set(
+                                err, -EBUSY,
+                                MSG(VOLUME_NOT_CHANGED,
+                                    "volume '%s:%s' was not changed: node '%s' may still have devices for it: %s"),
+                                v->storage, v->volname, answers.items[i].node, answers.items[i].err.text);
         return check_no_readers(j, v, &answers, err);
 }
 
@@ -293,15 +299,16 @@ static int give_lease(Core *c, Adoption *a, size_t node, const char *lv, struct 
 
         volid = xasprintf("%s:%s", a->defining->id, lv);
         if (lease_path(&c->paths, a->defining->id, lv, false, &path) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (TRY(shared_disk_get(&c->paths, volid, err)) > 0)
                 return 0;
         for (size_t other = 0; other < a->first.n; other++)
                 if (other != node && is_used(a, other, lv)) {
                         if (other > node)
                                 warn(a->defining,
-                                     "volume '%s' is open on nodes '%s' and '%s', so it gets no lease; if that is "
-                                     "intended, run `pvesm shared-volume add %s`",
+                                     MSG(VOLUME_OPEN_NODES,
+                                         "volume '%s' is open on nodes '%s' and '%s', so it gets no lease; if that is "
+                                         "intended, run `pvesm shared-volume add %s`"),
                                      volid, name, a->first.items[other].node, volid);
                         return 0;
                 }
@@ -352,9 +359,10 @@ static void warn_of_other_lun(const Core *c, Defining *d, const NodeAnswer *node
                         if (json_get_uint(row, "open", 0) > 0 &&
                             !is_recorded(&record, json_object_get_string(lun) ?: "")) {
                                 warn(d,
-                                     "node '%s' uses volume %s on LUN %s, but storage '%s' is on other LUNs, perhaps "
-                                     "a snapshot: before you start a guest, choose with `pvesm vg accept %s --wwid "
-                                     "WWID`",
+                                     MSG(NODE_USES_VOLUME_LUN_STORAGE,
+                                         "node '%s' uses volume %s on LUN %s, but storage '%s' is on other LUNs, "
+                                         "perhaps a snapshot: before you start a guest, choose with `pvesm vg accept "
+                                         "%s --wwid WWID`"),
                                      node->node, json_get_string(row, "lv"), json_object_get_string(lun), d->id,
                                      record.name);
                                 return;
@@ -374,14 +382,16 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
 
         r = sharing_list_nodes(job_get_core(j), s, &nodes);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         r = job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->first, err);
         for (const NodeAnswer *one = a->first.items; r >= 0 && one < a->first.items + a->first.n; one++) {
                 is_any_active |= json_count_rows(json_get(one->data, "active")) > 0;
                 warn_of_other_lun(job_get_core(j), a->defining, one);
                 if (!one->data)
-                        warn(a->defining, "the volumes that node '%s' uses get no leases: %.600s", one->node,
-                             one->err.text);
+                        warn(a->defining,
+                             MSG(VOLUMES_NODE_USES_GET_NO_LEASES,
+                                 "the volumes that node '%s' uses get no leases: %.600s"),
+                             one->node, one->err.text);
         }
         if (r < 0 || !is_any_active)
                 return r;
@@ -399,5 +409,8 @@ void unleased_adopt(Job *j, Defining *d)
         if (!storage_get_volume_group(d->storage) || !d->storage->is_shared || d->storage->is_disabled)
                 return;
         if ((d->is_new || pairs_get(d->given, "shared")) && adopt(j, &a, &err) < 0)
-                warn(d, "storage '%s': the volumes that are in use may lack their leases: %.600s", d->id, err.text);
+                warn(d,
+                     "storage '%s': " MSG(VOLUMES_IN_USE_MAY_LACK_LEASES,
+                                          "the volumes that are in use may lack their leases: %.600s"),
+                     d->id, err.text);
 }

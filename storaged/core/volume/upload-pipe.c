@@ -180,11 +180,11 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
         int r = pipe_open(&p, c->event, &fd);
 
         if (r < 0)
-                return error_set(err, r, "can't create a stream: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CREATE_STREAM, "can't create a stream: %s"), strerror(-r));
         if (json_add_string(args, "content", spec->content) < 0 ||
             json_add_string(args, "filename", spec->filename) < 0 ||
             json_add_uint(args, "expected", spec->expected) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         p->is_resumable = spec->partial != NULL;
         p->on_space = spec->on_space;
         p->userdata = spec->userdata;
@@ -198,7 +198,7 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
         volume_call(c, &call, on_ended, p);
         if (!p->upid) {
                 *err = p->err;
-                return err->code < 0 ? err->code : error_set(err, -ENOMEM, "out of memory");
+                return err->code < 0 ? err->code : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         *ret = TAKE(p);
         return 0;

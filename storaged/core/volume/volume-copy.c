@@ -101,17 +101,21 @@ static int pick_stream(Copy *copy, const Type *from, const Type *to, json_object
         const Feature *f = type_find_feature(from, str_eq(format, "snippet") ? "iso" : format, false); /* plain files */
 
         if (!f)
-                return error_set(err, -EOPNOTSUPP, "volume of format '%s' can't be copied", format ? format : "?");
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(VOLUME_FORMAT_CANNOT_COPIED, "volume of format '%s' can't be copied"),
+                                 format ? format : "?");
         if (!json_get_string(row, "parent") && !copy->is_rebuilt)
                 stream = first_taken(f->exports_with_snapshots, to, true);
         copy->with_snapshots = stream != NULL;
         if (!stream)
                 stream = first_taken(f->exports, to, false);
         if (!stream)
-                return error_set(err, -EOPNOTSUPP, "type '%s' can't import any stream that type '%s' exports for '%s'",
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(TYPE_CANNOT_IMPORT_STREAM_EXPORTS,
+                                     "type '%s' can't import any stream that type '%s' exports for '%s'"),
                                  to->name, from->name, format);
         copy->stream = strndup(stream, strcspn(stream, " "));
-        return copy->stream ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return copy->stream ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 /* The source's name in the target's naming scheme. The copy of a template is an ordinary volume. */
@@ -127,10 +131,11 @@ static int derive_name(Copy *copy, const Type *from, const Type *to, struct stor
         if (!(v.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR))) {
                 if (to->naming != from->naming)
                         return error_set(err, -EOPNOTSUPP,
-                                         "'%s' can only be copied to a file-based storage, not to type '%s'", source,
-                                         to->name);
+                                         MSG(CAN_ONLY_COPIED_FILE_BASED_STORAGE,
+                                             "'%s' can only be copied to a file-based storage, not to type '%s'"),
+                                         source, to->name);
                 copy->target_volname = strdup(source);
-                return copy->target_volname ? 0 : error_set(err, -ENOMEM, "out of memory");
+                return copy->target_volname ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         dot = type_has_files(from) ? strrchr(v.name, '.') : NULL;
         if (dot)
@@ -145,7 +150,7 @@ static int derive_name(Copy *copy, const Type *from, const Type *to, struct stor
                 r = str_printf(&copy->target_volname, "%u/%s%s.%.*s", v.vmid, prefix, rest ? rest : v.name,
                                (int) strcspn(copy->stream, "+"),
                                str_eq(copy->stream, "tar+size") ? "subvol" : copy->stream);
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 /* Containers need raw volumes, and so does saved memory. */
@@ -171,16 +176,22 @@ static const StorageConfig *find_target(const Copy *copy, Core *c, struct storag
                 return core_find_usable(c, copy->target_storage, err);
         to = config_find(c->config, copy->target_storage);
         if (!to)
-                (void) error_set_param(err, -ENOENT, "target", "storage '%s' does not exist", copy->target_storage);
+                (void) error_set_param(err, -ENOENT, "target",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                       copy->target_storage);
         else if (storage_is_foreign(c->schema, to))
                 (void) storage_refuse_unserved(c->schema, to, c->node, err);
         else if (!to->type || !to->type->has_plugin)
                 (void) error_set_param(err, -EOPNOTSUPP, "target",
-                                       "storage '%s': no plugin for type '%s' is installed on node '%s'",
+                                       "storage '%s': " PUBLIC_MSG(NO_PLUGIN_ON_NODE,
+                                                                   "no plugin for type '%s' is installed on node '%s'",
+                                                                   type, node),
                                        copy->target_storage, to->type_name, c->node);
         else if (!storage_config_is_enabled_on(to, copy->node))
-                (void) error_set_param(err, -EINVAL, "target", "storage '%s' is not available on node '%s'",
-                                       copy->target_storage, copy->node);
+                (void) error_set_param(
+                        err, -EINVAL, "target",
+                        PUBLIC_MSG(STORAGE_NOT_ON_NODE, "storage '%s' is not available on node '%s'", storage, node),
+                        copy->target_storage, copy->node);
         else
                 return to;
         return NULL;
@@ -207,9 +218,10 @@ static int parse_target(Copy *copy, Core *c, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (r == NODE_E_OTHER && !(copy->node = strdup(node)))
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!target || !*target)
-                return error_set_param(err, -EINVAL, "target", "no target storage or volume was given");
+                return error_set_param(err, -EINVAL, "target",
+                                       MSG(NO_TARGET_STORAGE_VOLUME_GIVEN, "no target storage or volume was given"));
         if (strchr(target, ':')) {
                 r = volid_split(target, id, &volname, err);
                 if (r < 0) {
@@ -223,7 +235,7 @@ static int parse_target(Copy *copy, Core *c, struct storaged_error *err)
         copy->target_volname = volname ? strdup(volname) : NULL;
         copy->target_storage = strdup(volname ? id : target);
         if (!copy->target_storage || (volname && !copy->target_volname))
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         copy->allow_rename = !volname;
         return find_target(copy, c, err) ? 0 : err->code;
 }
@@ -307,7 +319,7 @@ static int export_here(Job *j, void *data, struct storaged_error *err)
         int r;
 
         if (!from || !args)
-                return from ? error_set(err, -ENOMEM, "out of memory") : err->code;
+                return from ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : err->code;
         r = job_worker(j, from->type, from, &call, NULL, err);
         if (copy->node && (r == -EPIPE || r == -ECONNRESET)) {
                 job_log(j, "%s", err->text);
@@ -341,19 +353,21 @@ static int import_here(Job *j, void *data, struct storaged_error *err)
         int r;
 
         if (!to || !args)
-                return to ? error_set(err, -ENOMEM, "out of memory") : err->code;
+                return to ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : err->code;
         r = job_worker(j, to->type, to, &call, &answer, err);
         call_lock_deinit(&copy->moment);
         if (r < 0)
                 return r;
         if (!json_get_string(answer, "volume"))
-                return error_set(err, -EPROTO, "storage '%s': its worker did not name the new volume",
-                                 copy->target_storage);
+                return error_set(
+                        err, -EPROTO,
+                        "storage '%s': " MSG(WORKER_NOT_NAME_NEW_VOLUME, "its worker did not name the new volume"),
+                        copy->target_storage);
         background_tasks_notify(job_get_core(j),
                                 &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = copy->target_storage, .action = "copy",
                                                      .volname = json_get_string(answer, "volume") });
         r = str_printf(&copy->volid, "%s:%s", copy->target_storage, json_get_string(answer, "volume"));
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static int import_there(Job *j, void *data, struct storaged_error *err)
@@ -379,7 +393,7 @@ static int transfer(Job *j, Copy *copy, struct storaged_error *err)
                 return r < 0 ? r : job_both(j, import_there, export_here, copy, err);
         }
         if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
-                return error_set(err, -errno, "can't create a socket pair: %m");
+                return error_set(err, -errno, MSG(CANNOT_CREATE_SOCKET_PAIR, "can't create a socket pair: %m"));
         copy->out = fds[0];
         copy->in = fds[1];
         return job_both(j, import_here, export_here, copy, err);
@@ -456,7 +470,7 @@ void volume_copy_begin(VolumeJob *request)
         Copy *copy = calloc(1, sizeof(*copy));
 
         if (!copy) {
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 volume_job_end(request, NULL, &err);
                 return;
         }

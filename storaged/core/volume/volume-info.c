@@ -57,9 +57,11 @@ int volume_info(Core *c, const char *volid, json_object **ret, struct storaged_e
         TRY(volid_split(volid, storage, &volname, err));
         s = config_find(c->config, storage);
         if (!s)
-                return error_set_param(err, -ENOENT, "volume", "storage '%s' does not exist", storage);
+                return error_set_param(err, -ENOENT, "volume",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), storage);
         if (!s->type)
-                return error_set_param(err, -EOPNOTSUPP, "volume", "storage '%s' is of the unknown type '%s'", storage,
+                return error_set_param(err, -EOPNOTSUPP, "volume",
+                                       MSG(STORAGE_UNKNOWN_TYPE, "storage '%s' is of the unknown type '%s'"), storage,
                                        s->type_name);
         r = volname_parse(s->type->naming, volname, &name, err);
         if (r < 0) {
@@ -67,5 +69,5 @@ int volume_info(Core *c, const char *volid, json_object **ret, struct storaged_e
                 return r;
         }
         r = info_to_json(volid, storage, &name, ret);
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }

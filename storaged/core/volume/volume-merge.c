@@ -32,8 +32,9 @@ static int relock(Job *j, void *data, json_object **ret, struct storaged_error *
                 return 0;
         if (!lease_holds(&now->lease, v->core->node) || now->lease.generation != v->records->lease.generation)
                 return error_set(err, -ESTALE,
-                                 "volume '%s': node '%s' lost its lease during the merge, so the snapshot was not "
-                                 "removed; check the image, and delete the snapshot again",
+                                 "volume '%s': " MSG(NODE_LOST_LEASE_DURING_MERGE,
+                                                     "node '%s' lost its lease during the merge, so the snapshot was "
+                                                     "not removed; check the image, and delete the snapshot again"),
                                  k->volid, v->core->node);
         v->lock = TAKE(lock);
         return 0;
@@ -65,7 +66,10 @@ int volume_merge_answer(VolumeJob *v, enum worker_question question, struct stor
                 return 0;
         }
         if (question == WORKER_COMMITS)
-                return error_set(err, -ESTALE, "storage '%s': its worker must take the lock again first", v->storage);
+                return error_set(err, -ESTALE,
+                                 "storage '%s': " MSG(WORKER_MUST_TAKE_LOCK_AGAIN_FIRST,
+                                                      "its worker must take the lock again first"),
+                                 v->storage);
         if (v->failure.code < 0)
                 return error_set(err, v->failure.code, "%s", v->failure.text);
         if (!v->merge.relock) {
@@ -77,5 +81,5 @@ int volume_merge_answer(VolumeJob *v, enum worker_question question, struct stor
                 (void) snprintf(k->volid, sizeof(k->volid), "%s", v->volid);
                 job_begin(v->core, &(JobSpec) { v->op->name, v->volid, .run = relock, .data = k }, on_relocked, k);
         }
-        return error_set(err, -EINPROGRESS, "storage '%s': waiting for its lock", v->storage);
+        return error_set(err, -EINPROGRESS, "storage '%s': " MSG(WAITING_LOCK, "waiting for its lock"), v->storage);
 }

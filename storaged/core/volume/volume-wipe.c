@@ -44,7 +44,7 @@ static int run(VolumeJob *j, const char *action, const char *key, const char *va
         if (r >= 0)
                 r = json_add_string(args, "action", action);
         if (r < 0)
-                return error_set(err, r, "%s: out of memory", action);
+                return error_set(err, r, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), action);
         if (!s)
                 return err->code;
         call.args = args;
@@ -101,8 +101,9 @@ static void on_wiped(void *userdata, const char *body, size_t len, const struct 
                 volume_job_step(j, lock_again, reap);
                 return;
         }
-        (void) error_set(&failure, -EPROTO, "storage '%s': its worker's answer to '%s' can't be read", j->storage,
-                         "wipe");
+        (void) error_set(&failure, -EPROTO,
+                         "storage '%s': " MSG(WORKER_ANSWER_CANNOT_READ, "its worker's answer to '%s' can't be read"),
+                         j->storage, "wipe");
         volume_job_end(j, NULL, &failure);
 }
 

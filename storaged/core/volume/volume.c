@@ -157,8 +157,10 @@ static void job_answered(VolumeJob *j, const char *body, size_t len, const struc
                 job_answer(j, &raw, NULL);
                 volume_job_free(j);
         } else if (json_parse(body, len, &result) < 0) {
-                (void) error_set(&failure, -EPROTO, "storage '%s': its worker's answer to '%s' can't be read",
-                                 j->storage, j->op->name);
+                (void) error_set(
+                        &failure, -EPROTO,
+                        "storage '%s': " MSG(WORKER_ANSWER_CANNOT_READ, "its worker's answer to '%s' can't be read"),
+                        j->storage, j->op->name);
                 volume_job_end(j, NULL, &failure);
         } else if (volume_op_has(j->op, OP_GIVES_VOLUME)) {
                 AUTO_JSON *volid = result_volid(j, result);
@@ -310,7 +312,8 @@ static void job_work(VolumeJob *j)
 
         assert(!volume_op_has(j->op, OP_WRITES | OP_READS) || j->lock || j->hold);
         if (j->is_stopped && job_can_stop(j))
-                (void) error_set(&err, -ECANCELED, "storage '%s': '%s' was cancelled", j->storage, j->op->name);
+                (void) error_set(&err, -ECANCELED, "storage '%s': " MSG(WAS_CANCELLED, "'%s' was cancelled"),
+                                 j->storage, j->op->name);
         volume_yield_if_slow(j);
         if (err.code < 0 || submit(j, j->op->name, on_done, &err) < 0)
                 on_done(j, NULL, 0, &err);
@@ -511,7 +514,7 @@ static void job_start(VolumeJob *j)
         } else if (!volume_op_has(j->op, OP_LIMITED) || (!j->task && spec.requested == LIMIT_UNSET)) {
                 job_ask_and_prepare(j);
         } else if (limit_new(j->core, j->task, &spec, on_limit_known, j, &j->limit) < 0) {
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 volume_job_end(j, NULL, &err);
         }
 }
@@ -572,8 +575,9 @@ static int alloc_format(const StorageConfig *s, const char *filename, const char
         uint32_t by_name = dot ? format_from_string(dot + 1) : 0, format;
 
         if (by_name && wish && by_name != format_from_string(wish))
-                return error_set_param(err, -EINVAL, "format", "format '%s' does not match the file name '%s'", wish,
-                                       filename);
+                return error_set_param(err, -EINVAL, "format",
+                                       MSG(FORMAT_NOT_MATCH_FILE_NAME, "format '%s' does not match the file name '%s'"),
+                                       wish, filename);
         if (!by_name && storage_has_raw_by_name(s) && filename && *filename && !wish)
                 by_name = STORAGED_FORMAT_RAW;
         if (by_name)
@@ -583,8 +587,9 @@ static int alloc_format(const StorageConfig *s, const char *filename, const char
         else
                 format = storage_get_default_format(s);
         if (!(format & s->type->formats))
-                return error_set_param(err, -EINVAL, "format", "storage '%s' of type '%s' has no format '%s'", s->id,
-                                       s->type_name,
+                return error_set_param(err, -EINVAL, "format",
+                                       MSG(STORAGE_TYPE_NO_FORMAT, "storage '%s' of type '%s' has no format '%s'"),
+                                       s->id, s->type_name,
                                        wish  ? wish
                                        : dot ? dot + 1
                                              : "");
@@ -603,7 +608,9 @@ static int prepare_alloc(VolumeJob *j, const StorageConfig *s, struct storaged_e
         if (r < 0)
                 return r;
         if (bytes == 0 && !str_eq(format, "subvol"))
-                return error_set_param(err, -EINVAL, "size", "a volume of format '%s' can't have size 0", format);
+                return error_set_param(err, -EINVAL, "size",
+                                       MSG(VOLUME_FORMAT_CANNOT_SIZE, "a volume of format '%s' can't have size 0"),
+                                       format);
         r = json_add_int(args, "vmid", json_get_int(j->args, "vmid", 0));
         if (r >= 0 && filename && *filename)
                 r = json_add_string(args, "name", filename);
@@ -614,7 +621,7 @@ static int prepare_alloc(VolumeJob *j, const StorageConfig *s, struct storaged_e
         if (r >= 0 && json_get_bool(j->args, "mostly-empty", false))
                 r = json_add(args, "mostly-empty", json_object_new_boolean(true));
         if (r < 0)
-                return error_set(err, r, "alloc: out of memory");
+                return error_set(err, r, "alloc: " MSG(OUT_OF_MEMORY, "out of memory"));
         json_object_put(j->args);
         j->args = TAKE(args);
         return 0;
@@ -638,7 +645,10 @@ static int prepare_list(VolumeJob *j, struct storaged_error *err)
                 c->n_containers = n;
         }
         if (r < 0)
-                return error_set(err, r, "list: can't read which guests are containers: %s", fs_strerror(r));
+                return error_set(
+                        err, r,
+                        "list: " MSG(CANNOT_READ_GUESTS_CONTAINERS, "can't read which guests are containers: %s"),
+                        fs_strerror(r));
         if (c->n_containers == 0)
                 return 0;
         array = json_object_new_array();
@@ -646,7 +656,7 @@ static int prepare_list(VolumeJob *j, struct storaged_error *err)
                 r = json_object_array_add(array, json_object_new_int64(c->containers[i]));
         if (r >= 0)
                 r = json_add(j->args, "ct_vmids", TAKE(array));
-        return r < 0 ? error_set(err, r, "list: out of memory") : 0;
+        return r < 0 ? error_set(err, r, "list: " MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static void on_protected_set(void *userdata, const char *body, size_t len, const struct storaged_error *err)
@@ -714,7 +724,7 @@ static int volume_check_name(VolumeJob *j, const StorageConfig *s, struct storag
         if (!volume_op_has(j->op, OP_VOLUME))
                 return 0;
         if (!j->volname[0])
-                return error_set_param(err, -EINVAL, "volume", "no volume was given");
+                return error_set_param(err, -EINVAL, "volume", MSG(NO_VOLUME_GIVEN, "no volume was given"));
         r = volume_op_has(j->op, OP_LEASED) || j->access.is_move
                     ? volume_parse_leased(s, j->volname, &name, err)
                     : volname_parse(s->type->naming, j->volname, &name, err);
@@ -732,8 +742,9 @@ int volume_check_snapshot_name(const char *name, struct storaged_error *err)
         if (name && snapshot_name_is_valid(name))
                 return 0;
         return error_set_param(err, -EINVAL, "snapname",
-                               "invalid snapshot name '%s': use 2 to 40 letters, digits, - or _, beginning with a "
-                               "letter; 'current' is reserved",
+                               MSG(INVALID_SNAPSHOT_NAME_CURRENT,
+                                   "invalid snapshot name '%s': use 2 to 40 letters, digits, - or _, "
+                                   "beginning with a letter; 'current' is reserved"),
                                name ? name : "");
 }
 
@@ -753,8 +764,9 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         if (r < 0)
                 return r;
         if (j->op->schema_op >= 0 && !type_has_op(s->type, (unsigned) j->op->schema_op))
-                return error_set(err, -EOPNOTSUPP, "storage '%s': type '%s' does not support '%s'", s->id, s->type_name,
-                                 j->op->name);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(STORAGE_TYPE_NOT_SUPPORT, "storage '%s': type '%s' does not support '%s'"), s->id,
+                                 s->type_name, j->op->name);
         r = call->op == VOLUME_SNAPSHOT ? volume_check_snapshot_name(json_get_string(j->args, "snapshot"), err) : 0;
         if (r >= 0 && (volume_op_has(j->op, OP_LOCKED) || volume_op_has(j->op, OP_USAGE)))
                 r = node_check_quorum(j->core, s, err);
@@ -792,11 +804,11 @@ static int job_open_stream(VolumeJob *j, const VolumeCall *call, struct storaged
         name = strndup(node, (size_t) (slash - node));
         r = name ? stream_pair(&j->stream_fd, &ours) : -ENOMEM;
         if (r < 0)
-                return error_set(err, r, "can't create a stream: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CREATE_STREAM, "can't create a stream: %s"), strerror(-r));
         if (call->op == VOLUME_EXPORT)
                 r = stream_send(j->core, name, slash + 1, ours, err);
         else if ((r = stream_offer(j->core, slash + 1, ours)) < 0)
-                (void) error_set(err, r, "can't receive a stream: %s", strerror(-r));
+                (void) error_set(err, r, MSG(CANNOT_RECEIVE_STREAM, "can't receive a stream: %s"), strerror(-r));
         if (r >= 0)
                 (void) TAKE_FD(ours);
         return r;
@@ -860,7 +872,7 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
         int r;
 
         if (job_new(c, call, fn, userdata, &j) < 0) {
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 fn(userdata, NULL, &err);
                 return;
         }

@@ -69,7 +69,7 @@ static int restart(Fetch *f)
         f->offset = 0;
         free(TAKE(f->if_range));
         if (ftruncate(f->fd, 0) < 0 || lseek(f->fd, 0, SEEK_SET) < 0)
-                return error_set(&f->err, -errno, "can't write to the storage: %m");
+                return error_set(&f->err, -errno, MSG(CANNOT_WRITE_STORAGE, "can't write to the storage: %m"));
         return 0;
 }
 
@@ -109,7 +109,8 @@ static int begin_body(Fetch *f)
                 return f->must_restart ? -ERANGE : 0;
         }
         if (get_status(f) != 200)
-                return error_set(&f->err, -EPROTO, "the server answered with status %ld", get_status(f));
+                return error_set(&f->err, -EPROTO, MSG(SERVER_ANSWERED_STATUS, "the server answered with status %ld"),
+                                 get_status(f));
         (void) curl_easy_getinfo(f->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
         f->total = length > 0 ? length : 0;
         if (restart(f) == 0)
@@ -123,10 +124,11 @@ static int check_free_space(Fetch *f, size_t n)
 
         if (size <= f->max)
                 return 0;
-        return error_set(&f->err, -ENOSPC,
-                         "No space on the storage, which is %s%llu MiB short: it has room for %llu bytes",
-                         f->total > 0 ? "" : "at least ", (unsigned long long) ((size - f->max - 1) >> 20) + 1,
-                         (unsigned long long) f->max);
+        return error_set(
+                &f->err, -ENOSPC,
+                MSG(NO_SPACE_STORAGE, "No space on the storage, which is %s%llu MiB short: it has room for %llu bytes"),
+                f->total > 0 ? "" : "at least ", (unsigned long long) ((size - f->max - 1) >> 20) + 1,
+                (unsigned long long) f->max);
 }
 
 static size_t on_data(char *data, size_t size, size_t n, void *userdata)
@@ -138,7 +140,7 @@ static size_t on_data(char *data, size_t size, size_t n, void *userdata)
                 return 0;
         r = fs_write_all(f->fd, data, size * n);
         if (r < 0) {
-                (void) error_set(&f->err, r, "can't write to the storage: %s", strerror(-r));
+                (void) error_set(&f->err, r, MSG(CANNOT_WRITE_STORAGE, "can't write to the storage: %s"), strerror(-r));
                 return 0;
         }
         f->offset += (off_t) (size * n);
@@ -195,7 +197,9 @@ static bool is_transient(const Fetch *f, CURLcode code)
 static int fail(Fetch *f, CURLcode code)
 {
         if (code == CURLE_UNSUPPORTED_PROTOCOL)
-                return error_set(&f->err, -EPROTO, "only http and https are allowed, also after a redirect");
+                return error_set(
+                        &f->err, -EPROTO,
+                        MSG(ONLY_HTTP_HTTPS_ALLOWED, "only http and https are allowed, also after a redirect"));
         return error_set(&f->err, -EIO, "%s", f->curl_error[0] ? f->curl_error : curl_easy_strerror(code));
 }
 
@@ -262,7 +266,7 @@ static int print_metadata(Fetch *f, const char *url)
                 jsonw_add_string(&out, "mimetype", type);
         jsonw_object_end(&out);
         if (strbuf_error(&out) < 0 || fs_write_all(STDOUT_FILENO, out.data, out.len) < 0)
-                return error_set(&f->err, -EIO, "can't pass the answer on");
+                return error_set(&f->err, -EIO, MSG(CANNOT_PASS_ANSWER, "can't pass the answer on"));
         return 0;
 }
 
@@ -282,7 +286,8 @@ static int query(Fetch *f, const char *url)
         if (code != CURLE_OK && code != CURLE_WRITE_ERROR)
                 return fail(f, code);
         if (get_status(f) != 200)
-                return error_set(&f->err, -EPROTO, "the server answered with status %ld", get_status(f));
+                return error_set(&f->err, -EPROTO, MSG(SERVER_ANSWERED_STATUS, "the server answered with status %ld"),
+                                 get_status(f));
         return print_metadata(f, url);
 }
 
@@ -318,7 +323,7 @@ static bool set_options(Fetch *f, json_object *order)
 static int configure(Fetch *f, json_object *order)
 {
         if (!f->curl || !set_options(f, order))
-                return error_set(&f->err, -EINVAL, "can't set up libcurl");
+                return error_set(&f->err, -EINVAL, MSG(CANNOT_SET_UP_LIBCURL, "can't set up libcurl"));
         return 0;
 }
 
@@ -333,9 +338,10 @@ static int run(Fetch *f)
         f->max = json_get_uint(order, "max", INT64_MAX);
         f->offset = lseek(f->fd, 0, SEEK_END);
         if (f->offset < 0 && !json_get(order, "query"))
-                return error_set(&f->err, -EINVAL, "storaged-fetch is only run by storaged");
+                return error_set(&f->err, -EINVAL,
+                                 MSG(STORAGED_FETCH_ONLY_RUN, "storaged-fetch is only run by storaged"));
         if (syscall(SYS_capset, &header, none) < 0)
-                return error_set(&f->err, -errno, "can't drop capabilities: %m");
+                return error_set(&f->err, -errno, MSG(CANNOT_DROP_CAPABILITIES, "can't drop capabilities: %m"));
         f->curl = curl_easy_init();
         if (configure(f, order) < 0)
                 return f->err.code;

@@ -7,6 +7,7 @@
 #include <storaged/cleanup.h>
 #include <systemd/sd-daemon.h>
 
+#include "base/message.h"
 #include "base/watchdog-timeout.h"
 
 int device_find(void)
@@ -20,7 +21,9 @@ int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, stru
                 *fd = *passed >= 0 ? TAKE_FD(*passed) : open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
                 if (*fd < 0)
                         return error_set(err, -errno,
-                                         "can't open the watchdog %s: %m; name an unused one in cluster.cfg", path);
+                                         MSG(CANNOT_OPEN_WATCHDOG,
+                                             "can't open the watchdog %s: %m; name an unused one in cluster.cfg"),
+                                         path);
                 (void) sd_pid_notify_with_fds(0, false, "FDSTORE=1\nFDNAME=watchdog\nFDPOLL=0", fd, 1);
         }
         return watchdog_timeout_set(*fd, path, timeout_s, err);

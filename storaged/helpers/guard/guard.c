@@ -47,7 +47,8 @@ int guard_save(Guard *g, struct storaged_error *err)
         text = o ? json_text(o) : NULL;
         r = text ? guard_write(g, basename(GUARD_STATE), text) : -ENOMEM;
         g->is_saved = r >= 0;
-        return r < 0 ? error_set(err, r, "can't write %s" GUARD_STATE ": %s", g->root, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE, "can't write %s" GUARD_STATE ": %s"), g->root, strerror(-r))
+                     : 0;
 }
 
 int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, struct storaged_error *err)
@@ -55,7 +56,7 @@ int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, str
         AUTO(freep) char *path = NULL, *name = strdup(device);
 
         if (!name || str_printf(&path, "%s%s", g->root, device) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(device_arm(&g->device, path, passed, &timeout_s, err));
         if (timeout_s != g->rules.timeout_s)
                 log_info("the watchdog %s is armed with %u s", path, timeout_s);
@@ -183,11 +184,11 @@ static int open_files(Guard *g, struct storaged_error *err)
         AUTO(freep) char *path = NULL;
 
         if (str_printf(&path, "%s" GUARD_DIRECTORY, g->root) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         (void) fs_mkdir_p(path, 0700); /* open() reports a failure */
         g->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (g->directory < 0)
-                return error_set(err, -errno, "can't open %s: %m", path);
+                return error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), path);
         if (flock(g->directory, LOCK_EX | LOCK_NB) < 0)
                 return error_set(err, -errno, "another storaged-guard is running in %s", path);
         g->quorum_check_file = openat(g->directory, basename(GUARD_QUORUM_CHECK), O_RDWR | O_CREAT | O_CLOEXEC, 0600);

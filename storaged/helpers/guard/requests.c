@@ -41,7 +41,7 @@ static int put(Guard *g, GuardGuest *guest, struct storaged_error *err)
                 json_struct_deinit(guard_guest_fields, old);
                 *old = *guest;
         } else if (VEC_PUSH(&g->state.guests, *guest) < 0) {
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         *guest = (GuardGuest) { 0 };
         return 0;

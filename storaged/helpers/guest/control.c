@@ -78,7 +78,8 @@ static int begin_release(Qmp *q, json_object *answer, struct storaged_error *err
 
         TRY(qmp_call(q, "query-block-jobs", NULL, &jobs, err));
         if (json_count_rows(jobs) > 0)
-                return error_set(err, -EBUSY, "a block job is running: wait for its task, or stop it");
+                return error_set(err, -EBUSY,
+                                 MSG(BLOCK_JOB_RUNNING, "a block job is running: wait for its task, or stop it"));
         TRY(clear_capabilities(q, err));
         TRY(qmp_call(q, "migrate", args, NULL, err));
         TRY(set_bandwidth(q, RELEASE_BANDWIDTH, err));
@@ -104,7 +105,9 @@ static int release(Qmp *q, bool is_migrating, json_object *answer, struct storag
         if (str_eq(json_get_string(answer, "status"), "finish-migrate"))
                 return begin_release(q, answer, err);
         if (!is_ours)
-                return error_set(err, -EBUSY, "it was migrated: if it has run nowhere else, run `qm resume`");
+                return error_set(err, -EBUSY,
+                                 MSG(MIGRATED_IF_RUN_NOWHERE_ELSE_QM,
+                                     "it was migrated: if it has run nowhere else, run `qm resume`"));
         TRY(qmp_call(q, "cont", NULL, NULL, err));
         TRY(set_bandwidth(q, DEFAULT_BANDWIDTH, err));
         return json_add_string(answer, "status", "io-error");
@@ -137,7 +140,8 @@ static int resume(Qmp *q, json_object *args, json_object **ret, struct storaged_
 static int cancel_migration(Qmp *q, struct storaged_error *err)
 {
         if (TRY(is_releasing(q, err)))
-                return error_set(err, -EBUSY, "QEMU has to read its memory once more: wait for that");
+                return error_set(err, -EBUSY,
+                                 MSG(QEMU_READ_MEMORY_ONCE, "QEMU has to read its memory once more: wait for that"));
         return qmp_call(q, "migrate_cancel", NULL, NULL, err);
 }
 
@@ -180,7 +184,7 @@ static int read_progress(Qmp *q, json_object *args, json_object **ret, struct st
         TRY(qmp_call(q, "query-blockstats", NULL, &disks, err));
         stats = json_get(json_find_row(disks, key, json_get_string(args, key) ?: ""), "stats");
         if (!stats)
-                return error_set(err, -ENOENT, "its state has changed meanwhile");
+                return error_set(err, -ENOENT, MSG(STATE_HAS_CHANGED_MEANWHILE, "its state has changed meanwhile"));
         TRY(qmp_call(q, "query-status", NULL, ret, err));
         JSON_SET(*ret, J_UINT("reads", json_get_uint(stats, "rd_operations", 0)),
                  J_UINT("writes",

@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/procfs.h"
 #include "base/try.h"
 #include "base/vec.h"
@@ -77,7 +78,8 @@ int fill_find_users(const char *root, json_object **ret, struct storaged_error *
         for (size_t i = 0; r >= 0 && i < json_count_rows(processes); i++)
                 r = add_user(json_get_row(processes, i), guests, devices);
         if (r < 0)
-                return error_set(err, r, "can't list the running guests: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_LIST_RUNNING_GUESTS, "can't list the running guests: %s"),
+                                 strerror(-r));
         *ret = TAKE(found);
         return 0;
 }
@@ -173,7 +175,7 @@ static int query_guest(json_object *guest, json_object *disks, json_object **ret
         const pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
 
         if (!socket)
-                return error_set(err, -ENOTSOCK, "it has no QMP socket");
+                return error_set(err, -ENOTSOCK, MSG(HAS_NO_QMP_SOCKET, "it has no QMP socket"));
         TRY(qmp_new(&q, socket, pid, err));
         /* Read the state first: if the guest is paused, the offsets then include the write that has failed. */
         TRY(qmp_call(q, "query-status", NULL, &status, err));
@@ -193,7 +195,7 @@ int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct s
         int r = query_guest(guest, disks, ret, err);
 
         if (r < 0 && guest_process_has_ended(guest, 0))
-                return error_set(err, -ESRCH, "it is no longer running");
+                return error_set(err, -ESRCH, MSG(NO_LONGER_RUNNING, "it is no longer running"));
         return r;
 }
 

@@ -167,14 +167,17 @@ int image_file_inspect(json_object *args, json_object **ret, struct storaged_err
         int writer;
 
         if (stat(path, &file.st) < 0 || !(file.real = realpath(path, NULL)))
-                return error_set(err, -errno, "can't read %s: %m", path);
+                return error_set(err, -errno, MSG(CANNOT_READ, "can't read %s: %m"), path);
         if (!S_ISREG(file.st.st_mode) && !S_ISBLK(file.st.st_mode))
-                return error_set(err, -EINVAL, "%s is neither a file nor a block device", path);
+                return error_set(err, -EINVAL,
+                                 MSG(NEITHER_FILE_NOR_BLOCK_DEVICE, "%s is neither a file nor a block device"), path);
         window.fd = fd = open(path, O_RDONLY | O_CLOEXEC);
         if (fd < 0 || fstat(fd, &file.st) < 0) /* open() makes NFS fetch fresh attributes */
-                return error_set(err, -errno, "can't read %s: %m", path);
+                return error_set(err, -errno, MSG(CANNOT_READ, "can't read %s: %m"), path);
         if (window.offset > 0 && !follows_plain_header(&window))
-                return error_set(err, -EINVAL, "can't read a disk inside %s: unpack it with `tar -xf`", path);
+                return error_set(err, -EINVAL,
+                                 MSG(CANNOT_READ_DISK_INSIDE, "can't read a disk inside %s: unpack it with `tar -xf`"),
+                                 path);
         *ret = json_empty_object();
         writer = TRY(procfs_each_file(find_writer, &file));
         JSON_SET(*ret, J_IF(writer > 0, J_UINT("writer", (uint64_t) writer)));
@@ -209,6 +212,9 @@ int image_file_remove(const char *path, json_object *bases, struct storaged_erro
         JSON_EACH (base, bases)
                 is_needed |= is_same(&file.st, json_object_get_string(base));
         if (is_needed)
-                return error_set(err, -EBUSY, "%s is still open, or a guest or another image needs it", path);
-        return unlink(path) < 0 ? error_set(err, -errno, "can't remove %s: %m", path) : 0;
+                return error_set(
+                        err, -EBUSY,
+                        MSG(OPEN_GUEST_ANOTHER_IMAGE_NEEDS, "%s is still open, or a guest or another image needs it"),
+                        path);
+        return unlink(path) < 0 ? error_set(err, -errno, MSG(CANNOT_REMOVE, "can't remove %s: %m"), path) : 0;
 }

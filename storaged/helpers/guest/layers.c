@@ -96,8 +96,9 @@ int layers_check_access(const char *path, const char *model, bool writes, struct
         if (!layers_is_denied(path, st.st_uid, st.st_gid, writes))
                 return 0;
         return error_set(err, -EPERM,
-                         "the guest could not start on %s: the storage can't keep its owner, and user %u, who "
-                         "owns %s, may not open it. Export it with no_root_squash, or with anonuid=%u",
+                         MSG(GUEST_CANNOT_START,
+                             "the guest could not start on %s: the storage can't keep its owner, and user %u, who owns "
+                             "%s, may not open it. Export it with no_root_squash, or with anonuid=%u"),
                          path, st.st_uid, model, st.st_uid);
 }
 
@@ -310,7 +311,8 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
 {
         int r = (*ret = json_object_new_array()) ? add_tree(dir, 0, *ret) : -ENOMEM;
 
-        return r < 0 ? error_set(err, r, "can't read the images in %s: %s", dir, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_IMAGES, "can't read the images in %s: %s"), dir, strerror(-r))
+                     : 0;
 }
 
 /* --- searching for newer overlays or copies that may have replaced a guest's disk */
@@ -654,6 +656,7 @@ int layers_find_newer(json_object *args, json_object **ret, struct storaged_erro
                 json_object_object_del(args, "format");
         }
         return r < 0 && r != -EACCES && r != -ENOENT
-                       ? error_set(err, r, "can't read the images beside %s: %s", image, strerror(-r))
+                       ? error_set(err, r, MSG(CANNOT_READ_IMAGES_BESIDE, "can't read the images beside %s: %s"), image,
+                                   strerror(-r))
                        : 0;
 }

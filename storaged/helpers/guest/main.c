@@ -5,6 +5,7 @@
  * "guest"?, "args"?}.
  */
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "helpers/guest/block-job.h"
 #include "helpers/guest/control.h"
@@ -84,7 +85,7 @@ static int run_command(const char *op, json_object *guest, json_object *args, js
                 connection = qmp_free(connection);
         may_be_ending = r != -ETIMEDOUT && r != -EBUSY && r != -EOPNOTSUPP;
         if (r < 0 && r != -EREMOTEIO && guest_process_has_ended(guest, may_be_ending ? EXIT_WAIT_MS : 0))
-                return error_set(err, -ESRCH, "it is no longer running");
+                return error_set(err, -ESRCH, MSG(NO_LONGER_RUNNING, "it is no longer running"));
         prune(*ret, 0);
         return r;
 }
@@ -102,7 +103,8 @@ static int scan(const char *root, json_object *args, json_object **ret, struct s
         if (r >= 0)
                 r = guest_process_list_containers(root, containers);
         if (r < 0)
-                return error_set(err, r, "can't list the running guests: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_LIST_RUNNING_GUESTS, "can't list the running guests: %s"),
+                                 strerror(-r));
         *ret = TAKE(found);
         return 0;
 }
@@ -188,7 +190,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                                            json_get(args, "writes"), err);
         if (str_eq(op, "overlays"))
                 return layers_find_overlays(json_get_string(args, "dir") ?: "", ret, err);
-        return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation '%s'", op);
+        return error_set(err, -EOPNOTSUPP, MSG(STORAGED_GUEST_NO_OPERATION, "storaged-guest has no operation '%s'"),
+                         op);
 }
 
 int main(void)

@@ -210,7 +210,7 @@ static int add_loop(Files *files, const char *name)
         r = place_find_open(files->places, backing, false, volids);
         if (r >= 0 && loop_has_subject(files->subject, path))
                 r = json_push_unique(volids, files->subject->volid);
-        (void) snprintf(id, sizeof(id), "loop device %s", path);
+        (void) snprintf(id, sizeof(id), MSG(LOOP_DEVICE, "loop device %s"), path);
         return r >= 0 && has_any(files) ? add_other(files, id) : r;
 }
 
@@ -237,7 +237,7 @@ static int add_mounts(Files *files)
                 if (is_volume_device(m->mnt_fsname))
                         r = place_find(files->places, m->mnt_fsname,
                                        hasmntopt(m, MNTOPT_RO) ? files->read : files->written);
-                (void) snprintf(id, sizeof(id), "the mount at %s", m->mnt_dir);
+                (void) snprintf(id, sizeof(id), MSG(THE_MOUNT_AT, "the mount at %s"), m->mnt_dir);
                 if (r >= 0 && has_any(files))
                         r = add_other(files, id);
         }

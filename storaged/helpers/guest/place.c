@@ -667,7 +667,9 @@ int place_describe(json_object *places, const char *name, json_object *disk)
         if (is_unresolved(json_get_string(file, "path"), volids))
                 TRY(json_add_bool01(disk, "unresolved", true));
         if (json_get(file, "has_offset"))
-                TRY(json_add_string(disk, "pinned", "it sees only a part of the volume: stop the guest first"));
+                TRY(json_add_string(
+                        disk, "pinned",
+                        MSG(SEES_ONLY_PART_VOLUME, "it sees only a part of the volume: stop the guest first")));
         TRY(json_add_string(disk, "volume", json_object_get_string(json_get_row(volids, 0))));
         return json_count_rows(volids) > 1 ? json_add(disk, "aliases", TAKE(volids)) : 0;
 }

@@ -15,6 +15,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -54,7 +55,7 @@ int qm_start(const char *root, json_object *args, struct storaged_error *err)
         int r = json_count_rows(words) > 0 ? 0 : -EINVAL;
 
         if (log < 0 || flock(log, LOCK_EX | LOCK_NB) < 0)
-                return error_set(err, -errno, "can't create %s: %m", path);
+                return error_set(err, -errno, MSG(CANNOT_CREATE, "can't create %s: %m"), path);
         if (r >= 0 && !root[0] && sd_booted() > 0)
                 r = strlist_split(&argv,
                                   "systemd-run --quiet --collect --pipe --property=KillSignal=SIGKILL "
@@ -68,7 +69,7 @@ int qm_start(const char *root, json_object *args, struct storaged_error *err)
                 r = strlist_adds(&argv, json_object_get_string(json_get_row(words, i)));
         if (r >= 0)
                 r = spawn(argv.items, log);
-        return r < 0 ? error_set(err, r, "can't run qm: %s", strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_RUN_QM, "can't run qm: %s"), strerror(-r)) : 0;
 }
 
 int qm_get_status(json_object *args, json_object **ret, struct storaged_error *err)
@@ -80,7 +81,7 @@ int qm_get_status(json_object *args, json_object **ret, struct storaged_error *e
         ssize_t n;
 
         if (log < 0) /* without a log, qm has not been started since the last boot */
-                return errno == ENOENT ? 0 : error_set(err, -errno, "can't open %s: %m", path);
+                return errno == ENOENT ? 0 : error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), path);
         *ret = json_object_new_object();
         JSON_SET(*ret, J_BOOL01("running", flock(log, LOCK_SH | LOCK_NB) < 0));
         size = lseek(log, 0, SEEK_END);

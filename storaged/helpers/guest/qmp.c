@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -111,10 +112,11 @@ static int execute(Qmp *q, const char *command, json_object *args, json_object *
         if (r >= 0)
                 r = receive(q, id, is_query ? QUERY_TIMEOUT_S : COMMAND_TIMEOUT_S, &answer);
         if (r < 0)
-                return error_set(err, r, "QEMU did not answer '%s': %s", command, strerror(-r));
+                return error_set(err, r, MSG(QEMU_NOT_ANSWER, "QEMU did not answer '%s': %s"), command, strerror(-r));
         if (json_get(answer, "error"))
-                return error_set(err, -EREMOTEIO, "QEMU refused '%s': %s", command,
-                                 json_get_string(json_get(answer, "error"), "desc") ?: "no reason given");
+                return error_set(err, -EREMOTEIO, MSG(QEMU_REFUSED, "QEMU refused '%s': %s"), command,
+                                 json_get_string(json_get(answer, "error"), "desc")
+                                         ?: MSG(NO_REASON_GIVEN, "no reason given"));
         if (ret)
                 *ret = json_object_get(json_get(answer, "return"));
         return 0;
@@ -177,20 +179,26 @@ static int open_monitor(Qmp **ret, const char *path, pid_t pid, bool is_waiting,
         q->tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
         r = q->tokener ? connect_to(q, path, is_waiting ? 0 : SOCK_NONBLOCK, &peer) : -ENOMEM;
         if (r >= 0 && peer.pid != pid)
-                return error_set(err, -EPERM, "QMP socket %s belongs to process %d, not %d", path, peer.pid, pid);
+                return error_set(err, -EPERM,
+                                 MSG(QMP_SOCKET_BELONGS_PROCESS, "QMP socket %s belongs to process %d, not %d"), path,
+                                 peer.pid, pid);
         /*
          * Refuse a QEMU that another unprivileged user has started, because its answers decide which volume is deleted.
          * A QEMU that root started with -runas passes, since that option does not change peer.uid.
          */
         if (r >= 0 && peer.uid != 0 && peer.uid != geteuid())
-                return error_set(err, -EPERM, "QEMU was started by user %u, not by root", peer.uid);
+                return error_set(err, -EPERM,
+                                 MSG(QEMU_STARTED_USER_NOT_ROOT, "QEMU was started by user %u, not by root"), peer.uid);
         if (r >= 0 && is_waiting)
                 r = receive(q, NULL, QUERY_TIMEOUT_S, &greeting);
         if (r == -ETIMEDOUT)
-                return error_set(err, r, "QMP socket %s does not answer: another client is connected, or QEMU hangs",
+                return error_set(err, r,
+                                 MSG(QMP_SOCKET_NOT_ANSWER,
+                                     "QMP socket %s does not answer: another client is connected, or QEMU hangs"),
                                  path);
         if (r < 0)
-                return error_set(err, r, "can't connect to QMP socket %s: %s", path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CONNECT_QMP_SOCKET, "can't connect to QMP socket %s: %s"), path,
+                                 strerror(-r));
         r = is_waiting ? qmp_call(q, "qmp_capabilities", NULL, NULL, err)
                        : send_command(q, "qmp_capabilities", NULL, NULL);
         if (r >= 0)

@@ -47,8 +47,9 @@ static void *ask(void *data)
         json_object *monitors = json_get(p->process, "monitors");
 
         (void) error_set(&p->err, -ENOTSOCK,
-                         "it has no QMP socket: start it with -qmp unix:PATH,server=on,wait=off; "
-                         "a guest of libvirt needs libvirtd and the package storaged-libvirt");
+                         MSG(HAS_NO_QMP_SOCKET_START,
+                             "it has no QMP socket: start it with -qmp unix:PATH,server=on,wait=off; a "
+                             "guest of libvirt needs libvirtd and the package storaged-libvirt"));
         /*
          * Try the last monitor first, because a monitor that was added for storaged is listed after the one that the
          * guest's management tool uses.
@@ -165,7 +166,8 @@ static int add_disk(const Probe *p, json_object *places, json_object *block, jso
         json_array_append(disks, disk);
         if (is_encrypted(json_get(medium, "image")))
                 TRY(json_add_string(disk, "pinned",
-                                    "QEMU decrypts it, so a mirror would write clear text: stop the guest first"));
+                                    MSG(QEMU_DECRYPTS_MIRROR_WRITE_CLEAR,
+                                        "QEMU decrypts it, so a mirror would write clear text: stop the guest first")));
         if (make_absolute(p, json_get_string(medium, "file") ?: "", &name) < 0)
                 return -ENOMEM;
         TRY(place_describe(places, name, disk));

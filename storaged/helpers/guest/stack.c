@@ -117,7 +117,8 @@ static int read_graph(Stack *s)
         if (json_find_row(jobs, "type", "stream"))
                 TRY(qmp_call(s->qmp, "query-version", NULL, &version, s->err));
         if (version && json_get_uint(json_get(version, "qemu"), "major", 0) < 10)
-                return error_set(s->err, -EBUSY, "QEMU has a stream job: wait for it, and dismiss it");
+                return error_set(s->err, -EBUSY,
+                                 MSG(QEMU_HAS_STREAM_JOB, "QEMU has a stream job: wait for it, and dismiss it"));
         TRY(qmp_call(s->qmp, "query-blockstats", NULL, &s->devices, s->err));
         return execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
 }
@@ -129,7 +130,7 @@ static int find_top(Stack *s, json_object *args)
         s->top = json_find_row(s->devices, "device", disk);
         if (!s->top)
                 s->top = json_find_row(s->devices, "qdev", disk);
-        return s->top ? 0 : error_set(s->err, -ENODEV, "it no longer has the disk %s", disk);
+        return s->top ? 0 : error_set(s->err, -ENODEV, MSG(NO_LONGER_HAS_DISK, "it no longer has the disk %s"), disk);
 }
 
 static int read_disk(Stack *s)
@@ -178,12 +179,13 @@ static int check_command_line(const Stack *s)
         (void) snprintf(path, sizeof(path), "/proc/%d/cmdline", s->pid);
         r = fs_read_file(path, 4u << 20, &text, &len);
         if (r < 0)
-                return error_set(s->err, r, "can't read %s: %s", path, strerror(-r));
+                return error_set(s->err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, strerror(-r));
         for (const char *word = text; word < text + len; option = word, word += strlen(word) + 1)
                 if ((str_ends_with(option, "-drive") || str_ends_with(option, "-blockdev")) && sets_backing(word))
                         return error_set(s->err, -EOPNOTSUPP,
-                                         "its command line sets 'backing', so its next start would use the wrong "
-                                         "layers: restart it without that option");
+                                         MSG(COMMAND_LINE_SETS_BACKING,
+                                             "its command line sets 'backing', so its next start would use the wrong "
+                                             "layers: restart it without that option"));
         return 0;
 }
 
@@ -212,8 +214,9 @@ static int check_access(const Stack *s)
                             NULL);
         if (r == -EREMOTEIO)
                 return error_set(s->err, -EBUSY,
-                                 "QEMU runs as user %u, who can't open %s: give that user access to the volume group's "
-                                 "devices, or stop the guest",
+                                 MSG(QEMU_RUNS_USER_WHO_CANNOT_OPEN,
+                                     "QEMU runs as user %u, who can't open %s: give that user "
+                                     "access to the volume group's devices, or stop the guest"),
                                  get_user(s), path);
         if (r < 0)
                 return r;
@@ -227,13 +230,15 @@ static int op_check(Stack *s)
         TRY(check_command_line(s));
         TRY(qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err));
         if (json_count_rows(jobs) > 0)
-                return error_set(s->err, -EBUSY, "QEMU has the job '%s': wait for it, and dismiss it",
+                return error_set(s->err, -EBUSY,
+                                 MSG(QEMU_HAS_JOB, "QEMU has the job '%s': wait for it, and dismiss it"),
                                  json_get_string(json_get_row(jobs, 0), "id") ?: "?");
         TRY(read_disk(s));
         if (!str_eq(json_get_string(get_node(s, s->top), "drv"), "qcow2") ||
             !str_eq(json_get_string(get_file(s, s->top), "drv"), "host_device"))
                 return error_set(s->err, -EOPNOTSUPP,
-                                 "its disk %s has a filter, or is not opened as qcow2: stop the guest first",
+                                 MSG(DISK_FILTER_NOT_OPENED_QCOW2,
+                                     "its disk %s has a filter, or is not opened as qcow2: stop the guest first"),
                                  json_get_string(s->args, "disk"));
         JSON_EACH (bitmap, get_bitmaps(s, get_name(s->top)))
                 /*
@@ -242,7 +247,8 @@ static int op_check(Stack *s)
                  */
                 if (json_get_bool(bitmap, "busy", false))
                         return error_set(s->err, -EBUSY,
-                                         "its disk %s has a dirty bitmap in use: wait for the end of the backup",
+                                         MSG(DISK_DIRTY_BITMAP_IN_USE,
+                                             "its disk %s has a dirty bitmap in use: wait for the end of the backup"),
                                          json_get_string(s->args, "disk"));
         return get_user(s) == 0 ? 0 : check_access(s);
 }
@@ -425,7 +431,8 @@ static int flush_node(const Stack *s, const char *name)
         r = execute(s, "human-monitor-command", TEXTS("command-line", line), &output);
         text = json_object_get_string(output) ?: "";
         if (text[0])
-                return error_set(s->err, -EREMOTEIO, "QEMU can't flush its node '%s': %.*s", name,
+                return error_set(s->err, -EREMOTEIO,
+                                 MSG(QEMU_CANNOT_FLUSH_NODE, "QEMU can't flush its node '%s': %.*s"), name,
                                  (int) strcspn(text, "\r\n"), text);
         return r;
 }
@@ -518,7 +525,10 @@ static int unpark(Stack *s)
         (void) carry(s, PARKING, get_name(base), true); /* a failure loses only the dirty bitmaps */
         TRY(block_job_finish(s->qmp, "pivot", GUEST_MERGE_JOB, s->err));
         TRY(close_unused(s));
-        return is_parked(s) ? error_set(s->err, -EIO, "QEMU can't return to its disk: check the storage") : 0;
+        return is_parked(s)
+                       ? error_set(s->err, -EIO,
+                                   MSG(QEMU_CANNOT_RETURN_DISK, "QEMU can't return to its disk: check the storage"))
+                       : 0;
 }
 
 static int op_tidy(Stack *s)
@@ -550,7 +560,7 @@ static int park(const Stack *s)
         spec.argv = (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", path, size, NULL };
         TRY(proc_run(&spec, &result, s->err));
         if (result.status != 0)
-                return error_set(s->err, -EIO, "can't create %s: %s", path, result.last_error);
+                return error_set(s->err, -EIO, MSG(CANNOT_CREATE, "can't create %s: %s"), path, result.last_error);
         if (get_user(s) != 0 && lchown(path, get_user(s), (gid_t) -1) < 0)
                 return error_set(s->err, -errno, "can't give %s to QEMU's user: %s", path, strerror(errno));
         TRY(execute(s, "blockdev-add",

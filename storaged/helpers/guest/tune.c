@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "helpers/guest/control.h"
 #include "helpers/guest/stack.h"
@@ -37,7 +38,7 @@ static int read_command_line(pid_t pid, json_object **ret, struct storaged_error
         int r = fs_read_file(path, 4u << 20, &text, &len);
 
         if (r < 0)
-                return error_set(err, r, "can't read %s: %s", path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, strerror(-r));
         return qemu_args_parse(text, len, ret);
 }
 
@@ -120,7 +121,7 @@ static int run_line(void *q, const char *line, struct storaged_error *err)
         if (!text || !text[0])
                 return 0;
         reason = xstrndup(text, strcspn(text, "\r\n"));
-        return error_set(err, -EREMOTEIO, "QEMU refused '%s': %s", line, reason);
+        return error_set(err, -EREMOTEIO, MSG(QEMU_REFUSED, "QEMU refused '%s': %s"), line, reason);
 }
 
 int tune_guest(Qmp *q, pid_t pid, json_object *disks, json_object **ret, struct storaged_error *err)

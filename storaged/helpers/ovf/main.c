@@ -15,6 +15,7 @@
 #include <storaged/error.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/parse.h"
 #include "base/try.h"
 #include "wire/json-literal.h"
@@ -171,7 +172,8 @@ static int pick_slot(Appliance *a, const xmlNode *item, char ret[static 16])
                 if (!json_get(a->disks, ret))
                         return 0;
         }
-        return error_set(&a->err, -EINVAL, "it has more than %u disks on the bus %s", slots, bus);
+        return error_set(&a->err, -EINVAL, MSG(HAS_MORE_THAN_DISKS_BUS, "it has more than %u disks on the bus %s"),
+                         slots, bus);
 }
 
 static int warn(Appliance *a, const char *type, const char *key, const char *text)
@@ -198,7 +200,10 @@ static int add_disk(Appliance *a, const xmlNode *item)
         if (*attribute(disk, "parentRef") && warn(a, "left-out", "parent-disk", attribute(disk, "parentRef")) < 0)
                 return -ENOMEM;
         if (name[0] == '.' || !name[0] || name[strspn(name, NAME_CHARACTERS "_+= ")])
-                return error_set(&a->err, -EINVAL, "its disk '%.128s' is not the plain name of a file beside it", name);
+                return error_set(&a->err, -EINVAL,
+                                 MSG(DISK_NOT_PLAIN_NAME_FILE_BESIDE,
+                                     "its disk '%.128s' is not the plain name of a file beside it"),
+                                 name);
         if (pick_slot(a, item, slot) < 0)
                 return a->err.code;
         strbuf_addf(&a->boot, "%s%s", a->boot.len > 0 ? ";" : "order=", slot);
@@ -306,12 +311,16 @@ static int describe(Appliance *a, const xmlDoc *doc)
         unsigned n = 0;
 
         if (!doc || doc->intSubset) /* refuse a DTD, whose entities could refer to local files */
-                return error_set(&a->err, -EINVAL, "it is not well-formed XML, or has a document type declaration");
+                return error_set(&a->err, -EINVAL,
+                                 MSG(NOT_WELL_FORMED_XML_DOCUMENT_TYPE,
+                                     "it is not well-formed XML, or has a document type declaration"));
         a->envelope = find_from(doc->children, "Envelope");
         system = child(a->envelope, "VirtualSystem");
         a->hardware = child(system, "VirtualHardwareSection");
         if (!a->hardware)
-                return error_set(&a->err, -EINVAL, "it does not describe exactly one virtual machine");
+                return error_set(
+                        &a->err, -EINVAL,
+                        MSG(NOT_DESCRIBE_EXACTLY_ONE_VIRTUAL, "it does not describe exactly one virtual machine"));
         TRY(begin_answer(a));
         TRY(add_name(a, system));
         JSON_SET(a->args,
@@ -320,7 +329,8 @@ static int describe(Appliance *a, const xmlDoc *doc)
                 if (item->type != XML_ELEMENT_NODE)
                         continue;
                 if (++n > ITEMS_MAX)
-                        return error_set(&a->err, -EINVAL, "it has more than %d devices", ITEMS_MAX);
+                        return error_set(&a->err, -EINVAL, MSG(HAS_MORE_THAN_DEVICES, "it has more than %d devices"),
+                                         ITEMS_MAX);
                 TRY(add_item(a, item));
         }
         TRY(add_firmware(a, system));
@@ -344,7 +354,7 @@ int main(int argc, char **argv)
         doc = xmlReadFd(STDIN_FILENO, NULL, NULL, XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
         r = describe(&a, doc);
         if (r < 0)
-                fprintf(stderr, "%s\n", a.err.text[0] ? a.err.text : "out of memory");
+                fprintf(stderr, "%s\n", a.err.text[0] ? a.err.text : MSG(OUT_OF_MEMORY, "out of memory"));
         else
                 (void) puts(json_text(a.answer));
         xmlFreeDoc(doc);

@@ -122,8 +122,8 @@ static int serve_source(const Connection *c, struct storaged_error *err)
         int r;
 
         if (t.far < 0)
-                return error_set(err, t.far, "can't connect to %s port %u: %s", c->relay->address, c->relay->port,
-                                 strerror(-t.far));
+                return error_set(err, t.far, MSG(CANNOT_CONNECT_PORT, "can't connect to %s port %u: %s"),
+                                 c->relay->address, c->relay->port, strerror(-t.far));
         r = tunnel_shake_hands(&t, &c->relay->keys, false, err);
         (void) snprintf(greeting.id, sizeof(greeting.id), "%s", c->relay->id);
         return r < 0 || !tunnel_send(&t, &greeting, sizeof(greeting)) ? r : tunnel_run(&t, NULL, err);
@@ -152,7 +152,7 @@ static int serve_target(const Connection *c, struct storaged_error *err)
                 return 0;
         t.near = connect_near(relay, greeting.channel);
         if (t.near < 0)
-                return error_set(err, t.near, "can't connect to %s: %s",
+                return error_set(err, t.near, MSG(CANNOT_CONNECT, "can't connect to %s: %s"),
                                  greeting.channel == CHANNEL_LIBVIRT ? "libvirt" : "QEMU", strerror(-t.near));
         return tunnel_run(&t, greeting.channel == CHANNEL_LIBVIRT ? relay->uuid : NULL, err);
 }
@@ -231,8 +231,8 @@ static int listen_on_target(Relay *r, struct storaged_error *err)
                 fd = open_tcp(r, true);
         }
         r->listeners[0].fd = fd;
-        return fd < 0 ? error_set(err, fd, "can't listen on %s, ports %u to %u: %s", r->address, PORT_FIRST, PORT_LAST,
-                                  strerror(-fd))
+        return fd < 0 ? error_set(err, fd, MSG(CANNOT_LISTEN_PORTS, "can't listen on %s, ports %u to %u: %s"),
+                                  r->address, PORT_FIRST, PORT_LAST, strerror(-fd))
                       : 0;
 }
 
@@ -242,7 +242,8 @@ static int listen_on_source(Relay *r, struct storaged_error *err)
                 int fd = r->listeners[i].fd = open_unix(r->sockets[i], true);
 
                 if (fd < 0)
-                        return error_set(err, fd, "can't create the socket %s: %s", r->sockets[i], strerror(-fd));
+                        return error_set(err, fd, MSG(CANT_CREATE_SOCKET, "can't create the socket %s: %s"),
+                                         r->sockets[i], strerror(-fd));
         }
         return 0;
 }
@@ -264,9 +265,12 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
         relay.port = (unsigned) json_get_uint(args, "port", 0);
         has_arguments = relay.id && relay.uuid && relay.address && relay.sockets[CHANNEL_MEMORY];
         if (!str_eq(op, "relay") || !has_arguments)
-                return error_set(err, -EOPNOTSUPP, "storaged-relay has no operation '%s' with these arguments", op);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(RELAY_NO_OPERATION_ARGUMENTS, "storaged-relay has no operation '%s' with these arguments"),
+                        op);
         if (chdir(directory) < 0)
-                return error_set(err, -errno, "can't enter %s: %m", directory);
+                return error_set(err, -errno, MSG(CANNOT_ENTER, "can't enter %s: %m"), directory);
         (void) umask(0077);
         TRY(tunnel_keys_load(&relay.keys, json_get_string(args, "cert"), json_get_string(args, "key"),
                              json_get_string(args, "peer"), err));
@@ -276,7 +280,7 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
                 TRY(listen_on_source(&relay, err));
         pid = fork();
         if (pid < 0)
-                return error_set(err, -errno, "can't start the relay: %m");
+                return error_set(err, -errno, MSG(CANNOT_START_RELAY, "can't start the relay: %m"));
         if (pid == 0)
                 run_in_background(&relay, json_get_bool(args, "installed", false));
         (void) setpgid(pid, pid); /* Give the child its own process group, because storaged may kill ours. */

@@ -34,7 +34,10 @@ int tunnel_keys_load(TunnelKeys *ret, const char *cert, const char *key, const c
                 r = gnutls_certificate_set_x509_key_mem(ret->own, &own, &secret, GNUTLS_X509_FMT_PEM);
         if (r >= 0)
                 r = gnutls_pem_base64_decode2("CERTIFICATE", &other, &ret->peer);
-        return r < 0 ? error_set(err, -EINVAL, "can't load the nodes' certificates: %s", gnutls_strerror(r)) : 0;
+        return r < 0 ? error_set(err, -EINVAL,
+                                 MSG(CANNOT_LOAD_NODES_CERTIFICATES, "can't load the nodes' certificates: %s"),
+                                 gnutls_strerror(r))
+                     : 0;
 }
 
 void tunnel_deinit(Tunnel *t)
@@ -91,7 +94,9 @@ int tunnel_shake_hands(Tunnel *t, const TunnelKeys *keys, bool is_server, struct
                         r = gnutls_handshake(t->session);
                 while (r < 0 && !gnutls_error_is_fatal(r));
         }
-        return r < 0 ? error_set(err, -EACCES, "the TLS handshake has failed: %s", gnutls_strerror(r)) : 0;
+        return r < 0 ? error_set(err, -EACCES, MSG(TLS_HANDSHAKE_HAS_FAILED, "the TLS handshake has failed: %s"),
+                                 gnutls_strerror(r))
+                     : 0;
 }
 
 bool tunnel_send(Tunnel *t, const void *data, size_t size)
@@ -201,7 +206,7 @@ int tunnel_run(Tunnel *t, const char *uuid, struct storaged_error *err)
         int r = -pthread_create(&thread, NULL, copy_out, t);
 
         if (r < 0)
-                return error_set(err, r, "can't start a thread: %s", strerror(-r));
+                return error_set(err, r, MSG(CANT_START_THREAD, "can't start a thread: %s"), strerror(-r));
         r = uuid ? copy_calls_in(t, uuid) : copy_in(t);
         if (r < 0)
                 cut(t);
@@ -209,5 +214,8 @@ int tunnel_run(Tunnel *t, const char *uuid, struct storaged_error *err)
                 (void) shutdown(t->near, SHUT_WR);
         (void) pthread_join(thread, NULL);
         /* Report only a refused call, because libvirt reports a lost connection itself. */
-        return r == -EPERM ? error_set(err, r, "refused a call to libvirt that is not part of this migration") : 0;
+        return r == -EPERM ? error_set(err, r,
+                                       MSG(REFUSED_CALL_LIBVIRT_NOT_PART,
+                                           "refused a call to libvirt that is not part of this migration"))
+                           : 0;
 }

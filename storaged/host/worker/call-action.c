@@ -46,9 +46,12 @@ int call_act(Call *c)
                 return r;
         action = find_action(c, name);
         if (!action)
-                return error_set_param(c->err, -EINVAL, "action", "type %s has no action '%.64s'", c->ops->name, name);
+                return error_set_param(c->err, -EINVAL, "action",
+                                       MSG(TYPE_HAS_NO_ACTION, "type %s has no action '%.64s'"), c->ops->name, name);
         if ((action->flags & STORAGED_ACTION_STORAGE) && !c->target->storage)
-                return error_set(c->err, -EINVAL, "action %s of type %s needs a storage", name, c->ops->name);
+                return error_set(c->err, -EINVAL,
+                                 MSG(ACTION_TYPE_NEEDS_STORAGE, "action %s of type %s needs a storage"), name,
+                                 c->ops->name);
         given = json_get(c->args, "params");
         if (!given)
                 given = none = json_object_new_object();

@@ -76,7 +76,8 @@ static int copy_to_entry(Call *c, Attributes *a, int from_dir, int to_dir, const
                         continue;
                 if (n < 0 || lsetxattr(to, name, a->value, (size_t) n, 0) < 0)
                         return error_set(c->err, -EOPNOTSUPP,
-                                         "can't copy attribute %s of '%s' (%m): choose a storage that can keep it",
+                                         MSG(CANNOT_COPY_ATTRIBUTE,
+                                             "can't copy attribute %s of '%s' (%m): choose a storage that can keep it"),
                                          name, entry);
         }
         return 0;
@@ -94,10 +95,12 @@ static int copy_to_directory(Call *c, Attributes *a, int from_parent, const char
         int r = 0;
 
         if (!dir)
-                return error_set(c->err, -errno, "can't open directory '%s' or its copy: %m", from);
+                return error_set(c->err, -errno,
+                                 MSG(CANNOT_OPEN_DIRECTORY_COPY, "can't open directory '%s' or its copy: %m"), from);
         (void) TAKE_FD(source);
         if (host->progress(host->handle, 0, 0) != 0)
-                return error_set(c->err, -ECANCELED, "copying the attributes was stopped");
+                return error_set(c->err, -ECANCELED,
+                                 MSG(COPYING_ATTRIBUTES_STOPPED, "copying the attributes was stopped"));
         while (r >= 0 && (errno = 0, e = readdir(dir))) {
                 struct stat st;
 
@@ -112,14 +115,16 @@ static int copy_to_directory(Call *c, Attributes *a, int from_parent, const char
                 else if (!S_ISSOCK(st.st_mode))
                         r = copy_to_entry(c, a, dirfd(dir), target, e->d_name);
         }
-        return r >= 0 && errno != 0 ? error_set(c->err, -errno, "can't read directory '%s': %m", from) : r;
+        return r >= 0 && errno != 0
+                       ? error_set(c->err, -errno, MSG(CANNOT_READ_DIRECTORY, "can't read directory '%s': %m"), from)
+                       : r;
 }
 
 static int flush_tree(Call *c, const char *path)
 {
         AUTO(closep) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-        return fd < 0 || syncfs(fd) < 0 ? error_set(c->err, -errno, "can't flush %s: %m", path) : 0;
+        return fd < 0 || syncfs(fd) < 0 ? error_set(c->err, -errno, MSG(CANNOT_FLUSH, "can't flush %s: %m"), path) : 0;
 }
 
 /* --- copying the owner, mode and extended attributes of a single file */
@@ -169,7 +174,7 @@ static int copy_to_file(Call *c, Attributes *a, const char *from, struct stat so
         struct stat st;
 
         if (fd < 0 || fstat(fd, &st) < 0)
-                return error_set(c->err, -errno, "can't open %s: %m", to);
+                return error_set(c->err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), to);
         if (!S_ISREG(st.st_mode))
                 return 0; /* udev sets the owner and mode of devices */
         read_libvirt_owner(from, &source);
@@ -181,11 +186,15 @@ static int copy_to_file(Call *c, Attributes *a, const char *from, struct stat so
         if (!(content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
                 (void) futimens(fd, (const struct timespec[]) { source.st_atim, source.st_mtim });
         if (fchown(fd, source.st_uid, source.st_gid) < 0 && errno == EDQUOT)
-                return error_set(c->err, -errno, "can't give %s to user %u: %m", to, source.st_uid);
+                return error_set(c->err, -errno, MSG(CANNOT_GIVE_USER, "can't give %s to user %u: %m"), to,
+                                 source.st_uid);
         if (fsync(fd) < 0 || fstat(fd, &st) < 0)
-                return error_set(c->err, -errno, "can't store the attributes of %s: %m", to);
+                return error_set(c->err, -errno, MSG(CANNOT_STORE_ATTRIBUTES, "can't store the attributes of %s: %m"),
+                                 to);
         if (content == STORAGED_CONTENT_SNIPPETS && (source.st_mode & ~st.st_mode & S_IXUSR))
-                return error_set(c->err, -EOPNOTSUPP, "%s can't be made executable: choose another storage", to);
+                return error_set(c->err, -EOPNOTSUPP,
+                                 MSG(CANNOT_MADE_EXECUTABLE, "%s can't be made executable: choose another storage"),
+                                 to);
         if ((st.st_mode ^ source.st_mode) & ACCESSPERMS)
                 report(c, "mode");
         if (st.st_uid != source.st_uid || st.st_gid != source.st_gid)
@@ -205,14 +214,16 @@ static int copy_log(Call *c, const char *from_archive, const char *to_archive)
                 return 0;
         in = open(from, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
         if (in < 0 || fstat(in, &st) < 0)
-                return errno == ENOENT || errno == ELOOP ? 0 : error_set(c->err, -errno, "can't read %s: %m", from);
+                return errno == ENOENT || errno == ELOOP
+                               ? 0
+                               : error_set(c->err, -errno, MSG(CANNOT_READ, "can't read %s: %m"), from);
         if (!S_ISREG(st.st_mode))
                 return 0;
         out = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, st.st_mode & DEFFILEMODE);
         while (out >= 0 && (n = sendfile(out, in, NULL, 1u << 20)) > 0)
                 ;
         if (out < 0 ? errno != EEXIST : n < 0 || fsync(out) < 0)
-                return error_set(c->err, -errno, "can't copy %s to %s: %m", from, to);
+                return error_set(c->err, -errno, MSG(CANNOT_COPY, "can't copy %s to %s: %m"), from, to);
         return 0;
 }
 
@@ -234,7 +245,8 @@ int call_copy_attributes(Call *c)
         TRY(args_absolute_path(c->args, "from", &from, c->err));
         TRY(args_absolute_path(c->args, "to", &to, c->err));
         if (stat(from, &st) < 0)
-                return error_set(c->err, -errno, "can't read the attributes of %s: %m", from);
+                return error_set(c->err, -errno, MSG(CANNOT_READ_ATTRIBUTES, "can't read the attributes of %s: %m"),
+                                 from);
         jsonw_array_begin(c->reply);
         if (S_ISDIR(st.st_mode))
                 r = copy_to_tree(c, a, from, to, st.st_dev);

@@ -54,7 +54,8 @@ static int get_step(Call *c, uint32_t *ret)
                         *ret = STORAGED_CHAIN_ADD + i;
                         return 0;
                 }
-        return error_set_param(c->err, -EINVAL, "step", "step must be add, drop, rename or resize");
+        return error_set_param(c->err, -EINVAL, "step",
+                               MSG(STEP_MUST_ADD_DROP_RENAME_RESIZE, "step must be add, drop, rename or resize"));
 }
 
 static int check_names(Call *c, const struct storaged_chain_spec *spec)
@@ -63,8 +64,9 @@ static int check_names(Call *c, const struct storaged_chain_spec *spec)
         const char *name = is_rename ? spec->target : spec->image;
 
         if (is_rename && str_eq(spec->image, STORAGED_CHAIN_TOP))
-                return error_set_param(c->err, -EINVAL, "snapname",
-                                       "only snapshots can be renamed; use the step 'add'");
+                return error_set_param(
+                        c->err, -EINVAL, "snapname",
+                        MSG(ONLY_SNAPSHOTS_CAN_RENAMED, "only snapshots can be renamed; use the step 'add'"));
         if (!is_rename && spec->step != STORAGED_CHAIN_ADD)
                 return 0;
         if (name && snapshot_name_is_valid(name))
@@ -73,7 +75,9 @@ static int check_names(Call *c, const struct storaged_chain_spec *spec)
                 return 0;
         return error_set_param(
                 c->err, -EINVAL, is_rename ? "target" : "snapname",
-                "invalid snapshot name '%s': use 2 to 40 letters, digits, - or _, beginning with a letter", name ?: "");
+                MSG(INVALID_SNAPSHOT_NAME_BEGINNING,
+                    "invalid snapshot name '%s': use 2 to 40 letters, digits, - or _, beginning with a letter"),
+                name ?: "");
 }
 
 int call_step_chain(Call *c)

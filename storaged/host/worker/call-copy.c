@@ -92,7 +92,9 @@ static int copy_stream(Call *c, struct storaged_stream *stream, Copy *copy)
 {
         int r = transfer_copy(c->target->transfer, stream, MIN(stream->bytes, DISK_ENDLESS - 1), copy, c->err);
 
-        return r >= 0 && stream->received < stream->bytes ? error_set(c->err, -EPIPE, "the stream ended too early") : r;
+        return r >= 0 && stream->received < stream->bytes
+                       ? error_set(c->err, -EPIPE, MSG(STREAM_ENDED_TOO_EARLY, "the stream ended too early"))
+                       : r;
 }
 
 /*
@@ -142,8 +144,9 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
         TRY(from ? open_side(c, from, to ? NULL : own, false, &source) : open_stream(c, &stream));
         if (!from && stream.bytes > json_get_uint(c->args, "most", UINT64_MAX))
                 return error_set(c->err, -ERANGE,
-                                 "the source is larger than its storage has reported: enlarge it to %" PRIu64
-                                 " bytes with `pvesm resize` first",
+                                 MSG(SOURCE_LARGER_THAN_STORAGE,
+                                     "the source is larger than its storage has reported: enlarge it to %" PRIu64
+                                     " bytes with `pvesm resize` first"),
                                  stream.bytes);
         if (live_size > 0)
                 source.size = MIN(source.size, live_size);
@@ -198,8 +201,8 @@ int call_compare_tree(Call *c)
         TRY(open_stream(c, &stream));
         r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
         if (r >= 0 && result.status != 0)
-                r = error_set(c->err, -EIO, "the copy in %s differs from its source: %.200s", argv[2],
-                              result.out_len > 0 ? result.out : result.last_error);
+                r = error_set(c->err, -EIO, MSG(COPY_DIFFERS_SOURCE, "the copy in %s differs from its source: %.200s"),
+                              argv[2], result.out_len > 0 ? result.out : result.last_error);
         free(result.out);
         return r;
 }

@@ -36,7 +36,8 @@ static int check_program(Partial *p, int r, struct storaged_proc_result *result,
         if (r < 0 || result->status == 0)
                 return r;
         return error_set(p->call->err, result->status == ENOSPC ? -ENOSPC : -EIO, "can't %s '%s': %s", action,
-                         p->spec.filename, result->last_error[0] ? result->last_error : "the program was killed");
+                         p->spec.filename,
+                         result->last_error[0] ? result->last_error : MSG(PROGRAM_KILLED, "the program was killed"));
 }
 
 /* Runs storaged-fetch with the call's arguments as its standard input. */
@@ -119,7 +120,8 @@ static int keep_existing(Partial *p)
 
         if (r == -EBADMSG)
                 return error_set_param(p->call->err, -EEXIST, "filename",
-                                       "refusing to override existing file '%s': remove it or choose another name",
+                                       MSG(REFUSING_OVERRIDE_EXISTING_FILE,
+                                           "refusing to override existing file '%s': remove it or choose another name"),
                                        p->volname);
         if (r < 0)
                 return r;

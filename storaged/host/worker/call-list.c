@@ -39,7 +39,8 @@ static int list_filter_contents(ListFilter *f, json_object *words, struct storag
                 uint32_t bit = word ? content_from_string(word) : 0;
 
                 if (bit == 0)
-                        return error_set_param(err, -EINVAL, "contents", "unknown content type '%.64s'",
+                        return error_set_param(err, -EINVAL, "contents",
+                                               MSG(UNKNOWN_CONTENT_TYPE, "unknown content type '%.64s'"),
                                                word ? word : "");
                 if (!content_is_volume_type(word))
                         f->whole_contents |= bit;
@@ -73,7 +74,7 @@ static int list_filter_init(ListFilter *f, json_object *args, struct storaged_er
 
         f->filter.size = sizeof(f->filter);
         if (vmid > 999999999)
-                return error_set_param(err, -EINVAL, "vmid", "vmid must be from 100 to 999999999");
+                return error_set_param(err, -EINVAL, "vmid", MSG(VMID_MUST, "vmid must be from 100 to 999999999"));
         f->filter.vmid = (uint32_t) vmid;
         f->vmids = calloc(n + 1, sizeof(*f->vmids));
         if (!f->vmids)
@@ -118,7 +119,9 @@ static int list_row(void *userdata, const struct storaged_volume *volume)
 static int row_error(Call *c, int r)
 {
         if (r == -EBADMSG && !c->err->text[0])
-                return error_set(c->err, -EIO, "plugin %s returned a row without size, volume name, format or content",
+                return error_set(c->err, -EIO,
+                                 MSG(PLUGIN_RETURNED_ROW_WITHOUT_SIZE,
+                                     "plugin %s returned a row without size, volume name, format or content"),
                                  c->ops->name);
         return r;
 }
@@ -221,7 +224,8 @@ int call_stat(Call *c)
         if (r < 0)
                 return row_error(c, r);
         if (!row.is_found)
-                return error_set(c->err, -EIO, "plugin %s returned no row for volume '%.200s'", c->ops->name,
-                                 vol.volname);
+                return error_set(c->err, -EIO,
+                                 MSG(PLUGIN_RETURNED_NO_ROW_VOLUME, "plugin %s returned no row for volume '%.200s'"),
+                                 c->ops->name, vol.volname);
         return 0;
 }

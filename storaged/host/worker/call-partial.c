@@ -59,13 +59,16 @@ static int reserve(Partial *p)
         if (fstat(p->call->fd, &piece) < 0)
                 return -errno;
         if (size > 0 && p->bytes + (uint64_t) piece.st_size > size)
-                r = error_set_param(p->call->err, -EINVAL, "size", "this piece ends after the %llu bytes of '%s'",
+                r = error_set_param(p->call->err, -EINVAL, "size",
+                                    MSG(PIECE_ENDS_AFTER_BYTES, "this piece ends after the %llu bytes of '%s'"),
                                     (unsigned long long) size, p->spec.filename);
         else
                 r = partial_reserve(p, size, p->call->err);
         if (r >= 0 && (uint64_t) piece.st_size > p->free_space)
-                r = error_set(p->call->err, -ENOSPC, "No space for more of '%s' on storage '%s': %llu bytes are left",
-                              p->spec.filename, p->call->target->storage, (unsigned long long) p->free_space);
+                r = error_set(
+                        p->call->err, -ENOSPC,
+                        MSG(NO_SPACE_MORE_STORAGE, "No space for more of '%s' on storage '%s': %llu bytes are left"),
+                        p->spec.filename, p->call->target->storage, (unsigned long long) p->free_space);
         if (r < 0 && p->bytes == 0)
                 partial_discard(p);
         return r;
@@ -73,15 +76,18 @@ static int reserve(Partial *p)
 
 static int refuse_offset(const Partial *p, uint64_t offset)
 {
-        return error_set_param(p->call->err, -EBUSY, "offset",
-                               "%llu bytes of '%s' have arrived, not %llu: continue from there",
-                               (unsigned long long) p->bytes, p->spec.filename, (unsigned long long) offset);
+        return error_set_param(
+                p->call->err, -EBUSY, "offset",
+                MSG(BYTES_HAVE_ARRIVED_CONTINUE, "%llu bytes of '%s' have arrived, not %llu: continue from there"),
+                (unsigned long long) p->bytes, p->spec.filename, (unsigned long long) offset);
 }
 
 static int fail_to_write(const Partial *p, int code)
 {
-        return error_set(p->call->err, code, "can't write '%s' to storage '%s' after %llu bytes: %s", p->spec.filename,
-                         p->call->target->storage, (unsigned long long) p->bytes, strerror(-code));
+        return error_set(p->call->err, code,
+                         PUBLIC_MSG(UPLOAD_NOT_WRITTEN, "can't write '%s' to storage '%s' after %llu bytes: %s", name,
+                                    storage, bytes, reason),
+                         p->spec.filename, p->call->target->storage, (unsigned long long) p->bytes, strerror(-code));
 }
 
 static int append(Partial *p, uint64_t offset)
@@ -119,7 +125,8 @@ static int finish(Partial *p, uint64_t size)
         int r;
 
         if (p->bytes != size)
-                return error_set_param(p->call->err, -EINVAL, "size", "%llu bytes of '%s' have arrived, not %llu",
+                return error_set_param(p->call->err, -EINVAL, "size",
+                                       MSG(BYTES_HAVE_ARRIVED, "%llu bytes of '%s' have arrived, not %llu"),
                                        (unsigned long long) p->bytes, p->spec.filename, (unsigned long long) size);
         r = partial_verify(p);
         if (r >= 0)
@@ -137,7 +144,8 @@ int call_partial_finish(Call *c)
         TRY(partial_init(&p, c, "upload"));
         TRY(partial_open(&p, STORAGED_PARTIAL_OPEN));
         if (p.fd < 0)
-                return error_set_param(c->err, -ENOENT, "key", "no upload of '%s' has this key: send the file first",
+                return error_set_param(c->err, -ENOENT, "key",
+                                       MSG(NO_UPLOAD_HAS_KEY, "no upload of '%s' has this key: send the file first"),
                                        p.spec.filename);
         return finish(&p, size);
 }
@@ -150,7 +158,8 @@ static int store(Partial *p, const char *data, size_t n, uint64_t size)
         int r;
 
         if (n > size - p->bytes)
-                return error_set_param(p->call->err, -EINVAL, "size", "'%s' has more than %llu bytes", p->spec.filename,
+                return error_set_param(p->call->err, -EINVAL, "size",
+                                       MSG(HAS_MORE_THAN_BYTES, "'%s' has more than %llu bytes"), p->spec.filename,
                                        (unsigned long long) size);
         r = fs_write_all(p->fd, data, n);
         if (r < 0)
@@ -176,7 +185,7 @@ static int receive(Partial *p, uint64_t size)
                 if (n == 0)
                         return fdatasync(p->fd) < 0 ? fail_to_write(p, -errno) : 0;
                 if (n == -ECONNABORTED || host->progress(host->handle, p->bytes, size) != 0)
-                        return error_set(p->call->err, -ECANCELED, "received interrupt");
+                        return error_set(p->call->err, -ECANCELED, PUBLIC_MSG(TASK_STOPPED, "received interrupt"));
                 if (n > 0)
                         r = store(p, block, (size_t) n, size);
         }

@@ -31,7 +31,8 @@ static int place_secret(Call *c, json_object *to, const char *key, const char *t
         if (r >= 0)
                 r = VEC_PUSH(files, fd);
         if (r < 0)
-                return error_set(c->err, r, "can't keep the %s in memory: %s", key, strerror(-r));
+                return error_set(c->err, r, MSG(CANNOT_KEEP_MEMORY, "can't keep the %s in memory: %s"), key,
+                                 strerror(-r));
         (void) TAKE_FD(fd);
         return 0;
 }

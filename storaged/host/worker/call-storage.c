@@ -101,9 +101,12 @@ static int survey_one(const Call *c, json_object *start)
 int call_survey(Call *c)
 {
         if (!(c->ops->flags & STORAGED_PLUGIN_POOLED))
-                return error_set(c->err, -EOPNOTSUPP, "type %s does not support survey", c->ops->name);
+                return error_set(c->err, -EOPNOTSUPP, MSG(TYPE_NOT_SUPPORT_SURVEY, "type %s does not support survey"),
+                                 c->ops->name);
         if (c->target->storage || !json_object_is_type(c->args, json_type_array))
-                return error_set(c->err, -EINVAL, "survey needs an array of storages, and a worker without a storage");
+                return error_set(c->err, -EINVAL,
+                                 MSG(SURVEY_NEEDS_ARRAY_STORAGES,
+                                     "survey needs an array of storages, and a worker without a storage"));
         jsonw_array_begin(c->reply);
         for (size_t i = 0; i < json_object_array_length(c->args); i++)
                 if (survey_one(c, json_object_array_get_idx(c->args, i)) < 0)
@@ -155,7 +158,8 @@ static int find_codes(Call *c, StrList *ret)
                 if (!c->ops->health)
                         return error_set_param(
                                 c->err, -EINVAL, "code",
-                                "this type of storage has no health check: a code to repair is required");
+                                MSG(TYPE_STORAGE_NO_HEALTH_CHECK,
+                                    "this type of storage has no health check: a code to repair is required"));
                 return c->ops->health(c->self, note_repairable, ret, c->err);
         }
         r = args_string(c->args, "code", &code, c->err);
@@ -203,7 +207,9 @@ int call_get_mark(Call *c, bool needs_name, struct storaged_identify_spec *ret)
                 return 0;
         ret->name = json_get_string(c->args, "name");
         if (!is_mark_name(ret->name))
-                return error_set_param(c->err, -EINVAL, "name", "the name of a mark must be 32 hexadecimal digits");
+                return error_set_param(
+                        c->err, -EINVAL, "name",
+                        MSG(NAME_MARK_MUST_HEXADECIMAL_DIGITS, "the name of a mark must be 32 hexadecimal digits"));
         return 0;
 }
 

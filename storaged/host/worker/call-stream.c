@@ -29,12 +29,13 @@ static int connect_unix(const char *key, const char *path, int type, int *ret, s
                 return -errno;
         if (path[0] != '/' || strlen(path) >= sizeof(a.sun_path))
                 return error_set_param(err, -EINVAL, key,
-                                       "%s must be unix:// with an absolute path of at most %zu bytes", key,
-                                       sizeof(a.sun_path) - 1);
+                                       MSG(MUST_UNIX_ABSOLUTE_PATH_MOST_BYTES,
+                                           "%s must be unix:// with an absolute path of at most %zu bytes"),
+                                       key, sizeof(a.sun_path) - 1);
         memcpy(a.sun_path, path, strlen(path) + 1);
         if (connect(fd, (struct sockaddr *) &a, sizeof(a)) < 0) {
                 r = -errno;
-                return error_set_param(err, r, key, "can't connect to %s: %s", path, strerror(-r));
+                return error_set_param(err, r, key, MSG(CANNOT_CONNECT, "can't connect to %s: %s"), path, strerror(-r));
         }
         *ret = TAKE_FD(fd);
         return 0;
@@ -64,7 +65,8 @@ static int take_file(Call *c, const char *key, const char *path, const char *for
                 return r;
         if (!is_copied_by_host(c, format)) {
                 if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
-                        return error_set(c->err, -errno, "can't create a socket pair: %m");
+                        return error_set(c->err, -errno,
+                                         MSG(CANNOT_CREATE_SOCKET_PAIR, "can't create a socket pair: %m"));
                 c->opened = fds[0];
                 theirs = fds[1];
         }
@@ -74,7 +76,8 @@ static int take_file(Call *c, const char *key, const char *path, const char *for
                 c->target->transfer->peer = c->peer;
         }
         if (r < 0 || c->opened < 0)
-                return error_set_param(c->err, r < 0 ? r : -EPIPE, key, "the caller did not hand over its file");
+                return error_set_param(c->err, r < 0 ? r : -EPIPE, key,
+                                       MSG(CALLER_NOT_HAND_OVER_FILE, "the caller did not hand over its file"));
         return 0;
 }
 
@@ -92,7 +95,9 @@ static int call_stream(Call *c, const char *key, const char *format, int *ret)
         }
         if (!path)
                 return error_set_param(c->err, -EINVAL, key,
-                                       "%s must be a unix:// address if no descriptor comes with the call", key);
+                                       MSG(MUST_UNIX_ADDRESS_IF_NO_DESCRIPTOR,
+                                           "%s must be a unix:// address if no descriptor comes with the call"),
+                                       key);
         r = str_ends_with(path, FILE_OFFER_SUFFIX) ? take_file(c, key, path, format)
                                                    : connect_unix(key, path, SOCK_STREAM, &c->opened, c->err);
         if (r < 0)
@@ -107,7 +112,7 @@ static int relay_program(Call *c, const char *format, bool is_output, PaceRelay 
         const PaceRate *rate = c->target->transfer->control.rate;
         int r = rate && is_copied_by_program(format) ? pace_relay_begin(relay, rate, is_output, fd) : 0;
 
-        return r < 0 ? error_set(c->err, r, "can't relay the stream: %s", strerror(-r)) : 0;
+        return r < 0 ? error_set(c->err, r, MSG(CANNOT_RELAY_STREAM, "can't relay the stream: %s"), strerror(-r)) : 0;
 }
 
 /* The snapshot that the argument `key` names; NULL if absent. */
@@ -117,7 +122,8 @@ static int call_named_snapshot(Call *c, const char *key, const char **ret)
         int r = json_get(c->args, key) ? args_string(c->args, key, &name, c->err) : 0;
 
         if (r >= 0 && name && !args_is_snapshot(name))
-                r = error_set_param(c->err, -EINVAL, key, "invalid snapshot name '%.140s'", name);
+                r = error_set_param(c->err, -EINVAL, key, MSG(INVALID_SNAPSHOT_NAME, "invalid snapshot name '%.140s'"),
+                                    name);
         if (r >= 0)
                 *ret = name;
         return r;
@@ -125,7 +131,8 @@ static int call_named_snapshot(Call *c, const char *key, const char **ret)
 
 static int no_differences(Call *c)
 {
-        return error_set_param(c->err, -EOPNOTSUPP, "base", "type %s does not support incremental streams",
+        return error_set_param(c->err, -EOPNOTSUPP, "base",
+                               MSG(TYPE_NOT_SUPPORT_INCREMENTAL, "type %s does not support incremental streams"),
                                c->ops->name);
 }
 
@@ -156,7 +163,9 @@ int call_export(Call *c)
                       : c->ops->export_stream(c->self, &vol, spec.stream_format, spec.snapshot, spec.with_snapshots, fd,
                                               c->err);
         sent = pace_relay_end(&relay, r >= 0);
-        return sent < 0 ? error_set(c->err, sent, "the receiver stopped before the end of the stream: %s",
+        return sent < 0 ? error_set(c->err, sent,
+                                    MSG(RECEIVER_STOPPED_BEFORE_END_STREAM,
+                                        "the receiver stopped before the end of the stream: %s"),
                                     strerror(-sent))
                         : r;
 }
@@ -191,7 +200,8 @@ int call_import(Call *c)
         if (r >= 0 && spec.base && !c->ops->export_difference)
                 return no_differences(c);
         if (r >= 0 && unwanted && !c->ops->delete_snapshot)
-                return error_set_param(c->err, -EOPNOTSUPP, "delete-snapshot", "type %s can't delete snapshots",
+                return error_set_param(c->err, -EOPNOTSUPP, "delete-snapshot",
+                                       MSG(TYPE_CANNOT_DELETE_SNAPSHOTS, "type %s can't delete snapshots"),
                                        c->ops->name);
         if (r >= 0)
                 r = call_stream(c, "from", spec.stream_format, &fd);
@@ -221,13 +231,15 @@ int call_file_name(Call *c, uint32_t *ret_content, const char **ret_name)
                 return r;
         *ret_content = content_from_string(content);
         if (!(*ret_content & c->ops->contents & ~(uint32_t) (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
-                return error_set_param(c->err, -EINVAL, "content", "type %s does not accept files of content '%.32s'",
-                                       c->ops->name, content);
+                return error_set_param(
+                        c->err, -EINVAL, "content",
+                        MSG(TYPE_NOT_ACCEPT_FILES_CONTENT, "type %s does not accept files of content '%.32s'"),
+                        c->ops->name, content);
         r = args_name(c->args, "filename", ret_name, c->err);
         if (r < 0)
                 return r;
         if (!*ret_name)
-                return error_set_param(c->err, -EINVAL, "filename", "a filename is required");
+                return error_set_param(c->err, -EINVAL, "filename", MSG(FILENAME_REQUIRED, "a filename is required"));
         return 0;
 }
 
@@ -245,14 +257,15 @@ static int call_upload_file(Call *c, int *ret, uint64_t *ret_bytes)
                 fd = c->opened = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
                 if (fd < 0) {
                         r = -errno;
-                        return error_set_param(c->err, r, "path", "can't open %s: %s", path, strerror(-r));
+                        return error_set_param(c->err, r, "path", MSG(CANNOT_OPEN, "can't open %s: %s"), path,
+                                               strerror(-r));
                 }
         }
         if (fstat(fd, &st) < 0)
                 return -errno;
         if (!S_ISREG(st.st_mode))
-                return error_set_param(c->err, -EINVAL, "path", "%s is not a regular file",
-                                       path ? path : "the descriptor");
+                return error_set_param(c->err, -EINVAL, "path", MSG(NOT_REGULAR_FILE, "%s is not a regular file"),
+                                       path ? path : MSG(THE_DESCRIPTOR, "the descriptor"));
         *ret = fd;
         *ret_bytes = (uint64_t) st.st_size;
         return 0;

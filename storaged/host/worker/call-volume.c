@@ -22,8 +22,8 @@ int call_alloc(Call *c)
         spec.is_mostly_empty = json_get_bool(c->args, "mostly-empty", false);
         spec.format = format ? format_from_string(format) : c->ops->default_format;
         if (!(spec.format & c->ops->formats))
-                return error_set_param(c->err, -EINVAL, "format", "type %s has no format '%.32s'", c->ops->name,
-                                       format);
+                return error_set_param(c->err, -EINVAL, "format",
+                                       MSG(TYPE_HAS_NO_FORMAT, "type %s has no format '%.32s'"), c->ops->name, format);
         r = args_vmid(c->args, &spec.vmid, c->err);
         if (r >= 0)
                 r = args_name(c->args, "name", &spec.name, c->err);
@@ -109,7 +109,8 @@ static int call_mode(Call *c, uint32_t *ret)
                         *ret = STORAGED_ACTIVATION_EXCLUSIVE + i;
                         return 0;
                 }
-        return error_set_param(c->err, -EINVAL, "mode", "mode must be exclusive, shared or read-only");
+        return error_set_param(c->err, -EINVAL, "mode",
+                               MSG(MODE_MUST_EXCLUSIVE_SHARED_READ, "mode must be exclusive, shared or read-only"));
 }
 
 /* Replies to an activation with {"client": {…}}, or with nothing. */
@@ -123,8 +124,10 @@ static int call_add_client(Call *c, STORAGED_VOL)
                 return r;
         if (!memchr(text, '\0', sizeof(text)) || json_parse(text, strlen(text), &client) < 0 ||
             !json_object_is_type(client, json_type_object))
-                return error_set(c->err, -EIO, "plugin %s: the client of volume '%s' is not a JSON object",
-                                 c->ops->name, vol->volname);
+                return error_set(
+                        c->err, -EIO,
+                        MSG(PLUGIN_CLIENT_VOLUME_NOT_JSON, "plugin %s: the client of volume '%s' is not a JSON object"),
+                        c->ops->name, vol->volname);
         strbuf_addf(c->reply, "{\"client\":%s}", json_text(client));
         return strbuf_error(c->reply);
 }
@@ -222,7 +225,7 @@ int call_fence(Call *c)
         int r = get_leased(c, &vol);
 
         if (r >= 0 && (!node || !*node))
-                r = error_set(c->err, -EINVAL, "fence: a node is required");
+                r = error_set(c->err, -EINVAL, MSG(FENCE_NODE_REQUIRED, "fence: a node is required"));
         return r < 0 ? r : c->ops->fence(c->self, &vol, node, client ? json_text(client) : NULL, c->err);
 }
 
@@ -381,6 +384,7 @@ int call_set_protected(Call *c)
                 return r;
         is_protected = json_get_bool(c->args, "protected", false);
         if (is_protected != json_get_bool(c->args, "protected", true))
-                return error_set_param(c->err, -EINVAL, "protected", "protected is missing or not a boolean");
+                return error_set_param(c->err, -EINVAL, "protected",
+                                       MSG(PROTECTED_MISSING_NOT_BOOLEAN, "protected is missing or not a boolean"));
         return c->ops->set_protected(c->self, &vol, is_protected, c->err);
 }

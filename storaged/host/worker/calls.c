@@ -19,8 +19,10 @@ int call_reply_volume(Call *c, const char *volname)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (!memchr(volname, '\0', STORAGED_VOLNAME_MAX) || volname_parse(c->ops->naming, volname, &v, &why) < 0)
-                return error_set(c->err, -EIO, "plugin %s made volume '%.200s', but can't read this name: %s",
-                                 c->ops->name, volname, why.text);
+                return error_set(
+                        c->err, -EIO,
+                        MSG(PLUGIN_MADE_VOLUME, "plugin %s made volume '%.200s', but can't read this name: %s"),
+                        c->ops->name, volname, why.text);
         jsonw_object_begin(c->reply);
         call_add_text(c->reply, "volume", volname);
         if (c->target->transfer->has_sums)
@@ -38,7 +40,8 @@ int call_reply_output(Call *c, int r, struct storaged_proc_result *result, const
                 return r;
         if (result->status != 0 || json_parse(out, result->out_len, &value) < 0)
                 return error_set(c->err, -EIO, "can't %s: %s", action,
-                                 result->last_error[0] ? result->last_error : "the program gave no answer");
+                                 result->last_error[0] ? result->last_error
+                                                       : MSG(PROGRAM_GAVE_NO_ANSWER, "the program gave no answer"));
         jsonw_raw(c->reply, out, result->out_len);
         return 0;
 }
@@ -110,7 +113,7 @@ static const struct {
 static int call_failed(Call *c, const char *op, int r)
 {
         if (!c->err->text[0])
-                (void) error_set(c->err, r, "type %s: %s failed: %s", c->ops->name, op, strerror(-r));
+                (void) error_set(c->err, r, MSG(TYPE_FAILED, "type %s: %s failed: %s"), c->ops->name, op, strerror(-r));
         c->err->code = r;
         return r;
 }
@@ -147,7 +150,9 @@ int call_run(const CallTarget *target, const char *op, json_object *args, int fd
                 if (!target_has(target, calls[i].operation))
                         break;
                 if (calls[i].needs_storage && !target->storage)
-                        return error_set(err, -EINVAL, "%s needs a storage, and this worker was started without one",
+                        return error_set(err, -EINVAL,
+                                         MSG(NEEDS_STORAGE_WORKER_STARTED,
+                                             "%s needs a storage, and this worker was started without one"),
                                          op);
                 r = calls[i].run(&c);
                 transfer_reset(target->transfer);
@@ -161,5 +166,5 @@ int call_run(const CallTarget *target, const char *op, json_object *args, int fd
                         jsonw_raw(reply, "null", 4);
                 return strbuf_error(reply) < 0 ? call_failed(&c, op, -ENOMEM) : 0;
         }
-        return error_set(err, -EOPNOTSUPP, "type %s does not support %s", target->ops->name, op);
+        return error_set(err, -EOPNOTSUPP, MSG(TYPE_NOT_SUPPORT, "type %s does not support %s"), target->ops->name, op);
 }

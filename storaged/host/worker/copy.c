@@ -23,6 +23,7 @@
 #include <storaged/cleanup.h>
 
 #include "base/fault.h"
+#include "base/message.h"
 #include "base/try.h"
 
 #define THREADS 8
@@ -662,8 +663,10 @@ static int explain(const Copy *c, int r, struct storaged_error *err)
                 return error_set(err, r, "can't %s %s at byte %" PRIu64 ": %s", c->is_write_failure ? "write" : "read",
                                  d->name, c->failed_at, strerror(-r));
         if (c->is_write_failure)
-                return error_set(err, r, "the source has data beyond the end of %s", c->target->name);
-        return error_set(err, r, "the copy stopped at byte %" PRIu64 ": %s", c->failed_at, strerror(-r));
+                return error_set(err, r, MSG(SOURCE_DATA_BEYOND_END, "the source has data beyond the end of %s"),
+                                 c->target->name);
+        return error_set(err, r, MSG(COPY_STOPPED_BYTE, "the copy stopped at byte %" PRIu64 ": %s"), c->failed_at,
+                         strerror(-r));
 }
 
 static bool reads_back_while_writing(const Copy *c)

@@ -3,6 +3,7 @@
  * Raw files and devices. A copy must not evict the data of guests, and a check must read from the storage, so they are
  * accessed with O_DIRECT. Where that is not possible, pages are written back and dropped as the copy advances.
  */
+#include "base/message.h"
 #include "base/try.h"
 #include "host/worker/disk.h"
 
@@ -178,7 +179,7 @@ static int describe(Disk *d, struct storaged_error *err)
         bool is_open = d->fd >= 0 && fstat(d->fd, &st) >= 0;
 
         if (!is_open || (S_ISBLK(st.st_mode) && ioctl(d->fd, BLKGETSIZE64, &end) < 0))
-                return error_set(err, -errno, "can't open %s: %m", d->name);
+                return error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), d->name);
         d->ops = &ops;
         d->is_device = S_ISBLK(st.st_mode);
         d->is_file = S_ISREG(st.st_mode);
@@ -211,7 +212,9 @@ int disk_lock_out_writers(const Disk *d, struct storaged_error *err)
 
         (void) fcntl(d->fd, F_OFD_SETLK, &lock); /* not every file system has locks */
         if (fcntl(d->fd, F_OFD_GETLK, &writer) == 0 && writer.l_type != F_UNLCK)
-                return error_set(err, -EBUSY, "another process, such as qemu-nbd, has %s open for writing: stop it",
+                return error_set(err, -EBUSY,
+                                 MSG(ANOTHER_PROCESS_SUCH_QEMU_NBD_OPEN,
+                                     "another process, such as qemu-nbd, has %s open for writing: stop it"),
                                  d->name);
         return 0;
 }

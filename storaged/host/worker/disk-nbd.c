@@ -20,6 +20,7 @@
 #include <storaged/cleanup.h>
 
 #include "base/libnbd.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "wire/image/image.h"
 
@@ -123,8 +124,9 @@ static int add_connection(Disk *d, const char **argv, const char *socket, struct
                 size = nbd.get_size(h);
         if (size < 0) {
                 (void) error_set(err, -EIO,
-                                 "qemu-nbd can't open %s (%s): are qemu-utils and qemu-block-extra installed? Is the "
-                                 "image in use or damaged?",
+                                 MSG(QEMU_NBD_CANNOT_OPEN,
+                                     "qemu-nbd can't open %s (%s): are qemu-utils and qemu-block-extra "
+                                     "installed? Is the image in use or damaged?"),
                                  d->name, nbd.get_error());
                 if (h)
                         nbd.close(h);
@@ -294,11 +296,13 @@ static int fit_to_snapshot(Disk *d, const char *snapshot, struct storaged_error 
         int r = fd < 0 ? -errno : image_qcow2_snapshots(read_file, &fd, note_size, &size);
 
         if (r < 0)
-                return error_set(err, r, "can't read the snapshots of %s: %s", d->name, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ_SNAPSHOTS_OF, "can't read the snapshots of %s: %s"), d->name,
+                                 strerror(-r));
         if (size.bytes > d->size)
                 return error_set(err, -EOPNOTSUPP,
-                                 "snapshot '%s' of %s is larger than the volume is now, so QEMU can't read all of it: "
-                                 "resize the volume to %" PRIu64 " KiB, or remove the snapshot",
+                                 MSG(SNAPSHOT_LARGER_THAN_VOLUME_NOW,
+                                     "snapshot '%s' of %s is larger than the volume is now, so QEMU can't read all of "
+                                     "it: resize the volume to %" PRIu64 " KiB, or remove the snapshot"),
                                  snapshot, d->name, howmany(size.bytes, 1024));
         d->size = size.bytes ?: d->size;
         return 0;

@@ -42,9 +42,10 @@ static int take_lock(Partial *p)
         if (p->lock_fd >= 0 && fcntl(p->lock_fd, F_OFD_SETLK, &lock) == 0)
                 return 0;
         if (errno == EAGAIN)
-                return error_set(p->call->err, -EBUSY, "another task is working on '%s': wait until it has ended",
+                return error_set(p->call->err, -EBUSY,
+                                 MSG(ANOTHER_TASK_WORKING, "another task is working on '%s': wait until it has ended"),
                                  p->spec.filename);
-        return error_set(p->call->err, -errno, "can't lock %s: %m", path);
+        return error_set(p->call->err, -errno, MSG(CANNOT_LOCK, "can't lock %s: %m"), path);
 }
 
 int partial_init(Partial *p, Call *c, const char *role)
@@ -98,7 +99,8 @@ int partial_remove(Call *c, const char *key)
         AUTO(partial_deinit) Partial p = PARTIAL_INIT;
 
         if (!key || strspn(key, "0123456789abcdef") != sizeof(p.key) - 1 || key[sizeof(p.key) - 1])
-                return error_set_param(c->err, -EINVAL, "id", "invalid id of an upload: see `pvesm transfer list`");
+                return error_set_param(c->err, -EINVAL, "id",
+                                       MSG(INVALID_ID_UPLOAD, "invalid id of an upload: see `pvesm transfer list`"));
         p.call = c;
         p.spec.filename = key;
         (void) memcpy(p.key, key, sizeof(p.key));
@@ -146,8 +148,9 @@ int partial_verify(Partial *p)
                 (void) snprintf(hex + 2 * i, 3, "%02x", digest[i]);
         if (strcasecmp(hex, expected) != 0)
                 return error_set_param(p->call->err, -EBADMSG, "checksum",
-                                       "checksum mismatch: the %s of '%s' is %s, not %s", algorithm, p->spec.filename,
-                                       hex, expected);
+                                       PUBLIC_MSG(CHECKSUM_MISMATCH, "checksum mismatch: the %s of '%s' is %s, not %s",
+                                                  algorithm, name, found, value),
+                                       algorithm, p->spec.filename, hex, expected);
         return 0;
 }
 

@@ -193,7 +193,8 @@ static int judge_answer(const char *text, size_t len, struct storaged_error *err
         int r = json_parse(text, len, &answer);
 
         if (r < 0)
-                return error_set(err, r, "can't read storaged's answer about the lock");
+                return error_set(err, r,
+                                 MSG(CANNOT_READ_STORAGED_ANSWER, "can't read storaged's answer about the lock"));
         r = (int) json_get_int(answer, "code", 0);
         if (r < 0)
                 return error_set(err, r, "%s", json_get_string(answer, "text"));
@@ -204,11 +205,10 @@ static int judge_answer(const char *text, size_t len, struct storaged_error *err
         if (fileid_parse(id, &held) >= 0 && fileid_get(path, &now) >= 0 && fileid_equal(&held, &now) &&
             clock_usec(CLOCK_BOOTTIME) < json_get_uint(answer, "ends", UINT64_MAX))
                 return 0;
-        return error_set(
-                err, -ESTALE,
-                "the cluster lock %s was lost, so this step changed nothing: check what was done before it, and "
-                "try again",
-                path);
+        return error_set(err, -ESTALE,
+                         MSG(CLUSTER_LOCK_LOST, "the cluster lock %s was lost, so this step changed nothing: check "
+                                                "what was done before it, and try again"),
+                         path);
 }
 
 /* The daemon never waits for the lock before it answers, so the worker asks again after this time. */
@@ -231,7 +231,10 @@ static int service_lock(void *handle, bool take, struct storaged_error *err)
                 if (r >= 0)
                         r = receive_answer(s, &answer);
                 if (r < 0)
-                        return error_set(err, r, "can't get the storage's lock from storaged: %s", strerror(-r));
+                        return error_set(
+                                err, r,
+                                MSG(CANNOT_GET_STORAGE_LOCK_STORAGED, "can't get the storage's lock from storaged: %s"),
+                                strerror(-r));
                 r = judge_answer(answer.data, answer.len, &why);
                 if (r != -EINPROGRESS)
                         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
@@ -246,7 +249,9 @@ static int service_may_commit(void *handle, struct storaged_error *err)
         int r = fault_point("commit.before-ask");
 
         if (r < 0)
-                return error_set(err, r, "can't ask whether the lock still holds: %s", strerror(-r));
+                return error_set(err, r,
+                                 MSG(CANNOT_ASK_WHETHER_LOCK_HOLDS, "can't ask whether the lock still holds: %s"),
+                                 strerror(-r));
         if (s->socket < 0)
                 return 0;
         r = frame_send(s->socket, FRAME_ASK, s->call, "{}", 2, -1);
@@ -255,7 +260,10 @@ static int service_may_commit(void *handle, struct storaged_error *err)
         if (r >= 0 && is_cancelled(s))
                 r = -ECANCELED;
         if (r < 0)
-                return error_set(err, r, "storaged did not confirm that the lock still holds: %s", strerror(-r));
+                return error_set(
+                        err, r,
+                        MSG(NOT_CONFIRM_LOCK_STILL_HOLDS, "storaged did not confirm that the lock still holds: %s"),
+                        strerror(-r));
         return judge_answer(answer.data, answer.len, err);
 }
 
@@ -271,13 +279,16 @@ static int service_may_change_group(void *handle, const char *group, struct stor
         if (s->socket < 0)
                 return 0;
         if (json_add_string(question, "group", group) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         text = json_text(question);
         r = frame_send(s->socket, FRAME_ASK, s->call, text, strlen(text), -1);
         if (r >= 0)
                 r = receive_answer(s, &answer);
         if (r < 0)
-                return error_set(err, r, "storaged did not confirm that the lock still holds: %s", strerror(-r));
+                return error_set(
+                        err, r,
+                        MSG(NOT_CONFIRM_LOCK_STILL_HOLDS, "storaged did not confirm that the lock still holds: %s"),
+                        strerror(-r));
         return judge_answer(answer.data, answer.len, err);
 }
 

@@ -25,6 +25,7 @@
 
 #include "base/alloc.h"
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "wire/json.h"
@@ -83,8 +84,10 @@ int transfer_run(Transfer *t, Copy *c, struct storaged_error *err)
         c->control = (CopyControl) { report, t, t->control.rate };
         r = copy_run(c, err);
         if (r == -ECANCELED && has_hung_up(t->peer, 0))
-                return error_set(err, -EPIPE, "the other end of the stream stopped after %" PRIu64 " bytes",
-                                 c->failed_at);
+                return error_set(
+                        err, -EPIPE,
+                        MSG(OTHER_END_STREAM_STOPPED, "the other end of the stream stopped after %" PRIu64 " bytes"),
+                        c->failed_at);
         if (r >= 0 && c->offloaded > 0)
                 t->host->log(t->host->handle, STORAGED_LOG_INFO, "the storage has copied %" PRIu64 " MiB itself",
                              howmany(c->offloaded, 1u << 20));
@@ -96,7 +99,9 @@ int transfer_run(Transfer *t, Copy *c, struct storaged_error *err)
 
 static int fail_cancelled(const struct storaged_stream *s, uint64_t done, struct storaged_error *err)
 {
-        return error_set(err, -ECANCELED, "storage \"%s\": the stream was cancelled after %" PRIu64 " bytes",
+        return error_set(err, -ECANCELED,
+                         "storage \"%s\": " MSG(STREAM_CANCELLED_AFTER_BYTES,
+                                                "the stream was cancelled after %" PRIu64 " bytes"),
                          s->storage, done);
 }
 
@@ -104,14 +109,17 @@ static int fail_send(const struct storaged_stream *s, int r, uint64_t done, stru
 {
         if (r == -EPIPE || r == -ECONNRESET)
                 return error_set(err, r,
-                                 "storage \"%s\": the receiver stopped after %" PRIu64 " bytes of the stream: %s",
+                                 "storage \"%s\": " MSG(RECEIVER_STOPPED_AFTER_BYTES,
+                                                        "the receiver stopped after %" PRIu64
+                                                        " bytes of the stream: %s"),
                                  s->storage, done, strerror(-r));
-        return error_set(err, r, "can't write the stream: %s", strerror(-r));
+        return error_set(err, r, MSG(CANNOT_WRITE_STREAM, "can't write the stream: %s"), strerror(-r));
 }
 
 static int fail_receive(const struct storaged_stream *s, int r, struct storaged_error *err)
 {
-        return error_set(err, r, "storage \"%s\": cannot read the stream: %s", s->storage, strerror(-r));
+        return error_set(err, r, "storage \"%s\": " MSG(CANT_READ_STREAM, "cannot read the stream: %s"), s->storage,
+                         strerror(-r));
 }
 
 /* Returns the position in a stream that is a regular file, or -1. A file to be written must end at that position. */
@@ -319,15 +327,18 @@ int transfer_open(Transfer *t, struct storaged_stream *s, struct storaged_error 
         if (r < 0)
                 return fail_receive(s, r, err);
         if (header.size < sizeof(bytes))
-                return error_set(err, -EIO,
-                                 "storage \"%s\": the stream ends within its first 8 bytes, which contain the size",
-                                 s->storage);
+                return error_set(
+                        err, -EIO,
+                        "storage \"%s\": " MSG(STREAM_ENDS_WITHIN_FIRST_BYTES,
+                                               "the stream ends within its first 8 bytes, which contain the size"),
+                        s->storage);
         s->bytes = le64toh(bytes);
         r = t->is_local && s->bytes == OFFER_MAGIC ? receive_offer(t, s, err) : 0;
         if (r >= 0 && s->bytes > INT64_MAX)
                 return error_set(err, -EINVAL,
-                                 "storage \"%s\": the stream announces a size of %" PRIu64
-                                 " bytes, so it isn't a …+size stream",
+                                 "storage \"%s\": " MSG(STREAM_ANNOUNCES_SIZE_BYTES,
+                                                        "the stream announces a size of %" PRIu64
+                                                        " bytes, so it isn't a …+size stream"),
                                  s->storage, s->bytes);
         return r;
 }
@@ -363,7 +374,7 @@ static int fit_target(Disk *target, const Disk *source, struct storaged_error *e
         target->size = source->size;
         if (source->size == DISK_ENDLESS || ftruncate(target->fd, (off_t) source->size) == 0)
                 return 0;
-        return error_set(err, -errno, "can't write %s: %m", target->name);
+        return error_set(err, -errno, MSG(CANNOT_WRITE, "can't write %s: %m"), target->name);
 }
 
 /* Reads the last record of a sparse stream, so that the sender does not find the stream closed too early. */

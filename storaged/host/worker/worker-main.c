@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/message.h"
 #include "base/parse.h"
 #include "host/args.h"
 #include "host/worker/calls.h"
@@ -170,7 +171,8 @@ static int worker_handle(Worker *w, const Frame *f)
         if (!w->plugin)
                 return worker_refuse(w, f->call, w->load_error.code, &w->load_error);
         if (json_parse(f->body.data ? f->body.data : "", f->body.len, &body) < 0 || !json_get_string(body, "op")) {
-                (void) error_set(&err, -EINVAL, "the call is not a JSON object with an \"op\"");
+                (void) error_set(&err, -EINVAL,
+                                 MSG(CALL_NOT_JSON_OBJECT_OP, "the call is not a JSON object with an \"op\""));
                 return worker_send_error(w, f->call, -EINVAL, &err);
         }
         op = json_get_string(body, "op");
@@ -178,7 +180,8 @@ static int worker_handle(Worker *w, const Frame *f)
         if (str_eq(op, "start") && !w->is_ready)
                 return worker_start(w, f->call, json_get(body, "args"));
         if (!w->is_ready) {
-                (void) error_set(&err, -EINVAL, "the first call must be start, not %.64s", op);
+                (void) error_set(&err, -EINVAL, MSG(FIRST_CALL_MUST_START, "the first call must be start, not %.64s"),
+                                 op);
                 return worker_refuse(w, f->call, -EINVAL, &err);
         }
         if (str_eq(op, "switch") && (w->plugin->ops.flags & STORAGED_PLUGIN_POOLED))
@@ -241,7 +244,9 @@ static int limit_powers(const char *capabilities, struct storaged_error *err)
         if (r < 0 || !capabilities)
                 return r;
         r = capabilities_keep(mask);
-        return r < 0 ? error_set(err, r, "can't give up capabilities: %s", strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_GIVE_UP_CAPABILITIES, "can't give up capabilities: %s"),
+                                 strerror(-r))
+                     : 0;
 }
 
 static int worker_run(const char *plugin, int plugin_fd, int socket, int log_level, const char *capabilities)

@@ -48,7 +48,7 @@ static int check_mounted(Core *c, void *unused, struct storaged_error *err)
         int r = fs_exists(c->paths.config);
 
         (void) unused;
-        return r < 0 ? error_set(err, r, "can't read %s: %s", c->paths.cluster, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), c->paths.cluster, fs_strerror(r)) : 0;
 }
 
 int job_backup_list(Job *j, StrList *ret, struct storaged_error *err)
@@ -63,7 +63,7 @@ int job_backup_list(Job *j, StrList *ret, struct storaged_error *err)
         TRY(job_in_io_thread(j, check_mounted, NULL, err));
         TRY(job_run(j, argv, LIST_TIMEOUT_S, &found, err));
         if (found.status != 0)
-                return error_set(err, -EIO, "can't list %s: %s", dir, found.last_error);
+                return error_set(err, -EIO, MSG(CANNOT_LIST, "can't list %s: %s"), dir, found.last_error);
         for (size_t at = 0; at < found.out_len; at += strlen(found.out + at) + 1)
                 strlist_append(ret, found.out + at);
         strlist_sort(ret);
@@ -92,7 +92,9 @@ static int compress_all(void *data, atomic_bool *is_ending, struct storaged_erro
 /* Refuses to make a backup that is too large for a restore to accept. */
 static int refuse_size(Job *j, struct storaged_error *err)
 {
-        return error_set(err, -EFBIG, "%s has more than %u MiB, or %u MiB when compressed: move large files elsewhere",
+        return error_set(err, -EFBIG,
+                         MSG(MORE_THAN_MIB_WHEN_COMPRESSED,
+                             "%s has more than %u MiB, or %u MiB when compressed: move large files elsewhere"),
                          job_get_core(j)->paths.cluster, BACKUP_PLAIN_MAX >> 20, BACKUP_PACKED_MAX >> 20);
 }
 

@@ -71,7 +71,8 @@ static int read_present(Job *j, const Tar *backup, PresentGuests *now, struct st
 
         for (size_t i = 0; i < n; i++)
                 if (!members[i].is_online && !members[i].is_local)
-                        r = error_set(&why, -EHOSTDOWN, "node '%s' is offline", members[i].name);
+                        r = error_set(&why, -EHOSTDOWN, PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node),
+                                      members[i].name);
         if (r >= 0)
                 r = job_inventory(j, &all, &now->inventory, &why);
         if (r < 0) {

@@ -146,7 +146,9 @@ static int collect_erasure(Pairs *pairs, char *text, struct storaged_error *err)
                     strlen(value) > 64)
                         return error_set_param(
                                 err, -EINVAL, "erasure-coding",
-                                "invalid value '%.64s': expected k=N,m=N and optionally failure-domain=TYPE", word);
+                                MSG(INVALID_VALUE_EXPECTED_K_N_M,
+                                    "invalid value '%.64s': expected k=N,m=N and optionally failure-domain=TYPE"),
+                                word);
                 if (VEC_PUSH(pairs, pair) < 0)
                         return -ENOMEM;
         }
@@ -173,8 +175,10 @@ static void create_pool(Request *r)
         if (n >= 0 && words)
                 n = collect_erasure(&pairs, words, &err);
         if (n >= 0 && create.add_storage && !storage_id_is_valid(create.add_storage, strlen(create.add_storage)))
-                n = error_set_param(&err, -EINVAL, "add-storage", "invalid storage id '%s': " STORAGE_ID_RULE,
-                                    create.add_storage);
+                n = error_set_param(
+                        &err, -EINVAL, "add-storage",
+                        PUBLIC_MSG(STORAGE_ID_INVALID, "invalid storage id '%s': " STORAGE_ID_RULE, value, reason),
+                        create.add_storage);
         if (n < 0) {
                 request_fail(r, n, &err);
         } else {

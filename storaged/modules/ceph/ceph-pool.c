@@ -158,7 +158,8 @@ static int prepare_storage(Core *c, NewPool *p, const CephPoolCreate *create, st
         if (!id)
                 return 0;
         if (config_find(c->config, id))
-                return error_set_param(err, -EEXIST, "add-storage", "storage '%s' exists already", id);
+                return error_set_param(err, -EEXIST, "add-storage",
+                                       MSG(STORAGE_EXISTS_ALREADY, "storage '%s' exists already"), id);
         r = prepare_user(c, p, id);
         if (r >= 0)
                 r = pairs_add(&p->args, "keep-note", "1");
@@ -166,7 +167,9 @@ static int prepare_storage(Core *c, NewPool *p, const CephPoolCreate *create, st
                 r = str_printf(&p->storage, "%s", id);
         if (r >= 0 && create->content)
                 r = str_printf(&p->content, "%s", create->content);
-        return r < 0 ? error_set_param(err, r, "add-storage", "storage '%s': %s", id, strerror(-r)) : 0;
+        return r < 0 ? error_set_param(err, r, "add-storage",
+                                       PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), id, strerror(-r))
+                     : 0;
 }
 
 static int new_pool_init(Core *c, NewPool *p, const CephPoolCreate *create, struct storaged_error *err)
@@ -194,7 +197,7 @@ void ceph_pool_create(Core *c, const CephPoolCreate *spec, reply_fn fn, void *us
 
         if (r < 0) {
                 if (err.code == 0)
-                        (void) error_set(&err, r, "out of memory");
+                        (void) error_set(&err, r, MSG(OUT_OF_MEMORY, "out of memory"));
                 if (p)
                         new_pool_free(p);
                 fn(userdata, NULL, &err);
@@ -219,9 +222,10 @@ void ceph_pool_destroy(Core *c, const CephCall *call, const char *pool, reply_fn
         int r = ceph_get_args(c, &p, call, &err);
 
         if (r >= 0 && ceph_get_storages(c, &p, pool, &users) < 0)
-                r = error_set(&err, -ENOMEM, "%s: out of memory", call->action);
+                r = error_set(&err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), call->action);
         if (r >= 0 && users.len > 0)
-                r = error_set_param(&err, -EBUSY, "name", "pool '%s' is used by storage %s: remove that first", pool,
+                r = error_set_param(&err, -EBUSY, "name",
+                                    MSG(POOL_USED_STORAGE, "pool '%s' is used by storage %s: remove that first"), pool,
                                     users.data);
         if (r < 0) {
                 fn(userdata, NULL, &err);

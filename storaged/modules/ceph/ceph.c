@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "base/message.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/config/secret.h"
@@ -73,13 +74,14 @@ int ceph_get_args(Core *c, Pairs *p, const CephCall *call, struct storaged_error
 
         if (call->storage && (!s || !(str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs"))))
                 return error_set_param(err, s ? -EINVAL : -ENOENT, "storage",
-                                       s ? "storage '%s' is not on Ceph" : "storage '%s' does not exist",
+                                       s ? MSG(STORAGE_NOT_CEPH, "storage '%s' is not on Ceph")
+                                         : PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
                                        call->storage);
         for (size_t i = 0; i < call->n_pairs && r >= 0; i++)
                 r = add_new(p, call->pairs[i].key, call->pairs[i].value);
         if (r >= 0 && s)
                 r = add_connection(c, p, s);
-        return r < 0 ? error_set(err, r, "%s: out of memory", call->action) : 0;
+        return r < 0 ? error_set(err, r, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), call->action) : 0;
 }
 
 static int add_storages(Core *c, Pairs *p)
@@ -98,7 +100,7 @@ void ceph_run(Core *c, const CephCall *call, reply_fn fn, void *userdata)
 
         if (r >= 0 && (str_eq(call->action, "ceph-health") || str_eq(call->action, "ceph-repair")) &&
             add_storages(c, &p) < 0)
-                r = error_set(&err, -ENOMEM, "%s: out of memory", call->action);
+                r = error_set(&err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), call->action);
         if (r < 0) {
                 fn(userdata, NULL, &err);
                 return;

@@ -34,9 +34,12 @@ static int drain_new(Drain **ret, const Core *c, json_object *request, struct st
         int r = drain_record_from_json(request, &d->record);
 
         if (r < 0)
-                return error_set(err, r, "can't read the request for a drain: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ_REQUEST_DRAIN, "can't read the request for a drain: %s"),
+                                 strerror(-r));
         if (!config_find(c->config, d->record.storage))
-                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", d->record.storage);
+                return error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                       d->record.storage);
         d->failure = (struct storaged_error) STORAGED_ERROR_INIT;
         d->storage = d->record.storage;
         *ret = TAKE(d);
@@ -120,10 +123,14 @@ static int give_up(const Job *j, const Drain *d, const DrainPlan *plan, struct s
 {
         log_blocked(j, plan);
         if (d->failure.code < 0)
-                return error_set(err, -EIO, "the drain of storage '%s' is incomplete: %s", d->storage, d->failure.text);
-        return error_set(err, -EBUSY,
-                         "storage '%s' is not empty: %zu volume(s) can't move; apply the remedies and drain it again",
-                         d->storage, plan->blocked.n);
+                return error_set(err, -EIO,
+                                 MSG(DRAIN_STORAGE_INCOMPLETE, "the drain of storage '%s' is incomplete: %s"),
+                                 d->storage, d->failure.text);
+        return error_set(
+                err, -EBUSY,
+                MSG(STORAGE_NOT_EMPTY,
+                    "storage '%s' is not empty: %zu volume(s) can't move; apply the remedies and drain it again"),
+                d->storage, plan->blocked.n);
 }
 
 /*
@@ -225,13 +232,15 @@ static int check_plan(const Job *j, const Drain *d, const DrainPlan *plan, struc
          */
         if (drain_find_obstacle(plan, CAUSE_MOVED))
                 return error_set(err, -EBUSY,
-                                 "storage '%s' has old volumes that earlier moves have kept: remove them first; "
-                                 "nothing was changed",
+                                 MSG(OLD_VOLUMES_EARLIER_MOVES_KEPT,
+                                     "storage '%s' has old volumes that earlier moves have "
+                                     "kept: remove them first; nothing was changed"),
                                  d->storage);
         if (plan->blocked.n > 0 && !d->record.is_partial)
                 return error_set(err, -EBUSY,
-                                 "storage '%s': %zu volume(s) can't move, so nothing was changed: apply the remedies, "
-                                 "or use --partial to move the others",
+                                 MSG(STORAGE_VOLUMES_CANNOT_MOVE,
+                                     "storage '%s': %zu volume(s) can't move, so nothing was changed: apply the "
+                                     "remedies, or use --partial to move the others"),
                                  d->storage, plan->blocked.n);
         job_log(j, "%zu volume(s) to move", plan->moves.n);
         return 0;
@@ -254,8 +263,9 @@ int job_drain_run(Job *j, json_object *request, json_object **ret, struct storag
         TRY(open_limit(j, d, err));
         TRY(drain_read(j, d->storage, &previous, err));
         if (is_running(j, &previous))
-                return error_set(err, -EBUSY, "storage '%s' is already being drained by task %s", d->storage,
-                                 previous.upid);
+                return error_set(err, -EBUSY,
+                                 MSG(STORAGE_ALREADY_DRAINED_TASK, "storage '%s' is already being drained by task %s"),
+                                 d->storage, previous.upid);
         d->is_begun = previous.upid != NULL;
         TRY(drain_plan(j, d, &plan, err));
         TRY(check_plan(j, d, &plan, err));

@@ -18,10 +18,10 @@ int draining_check(const Core *c, const char *storage, struct storaged_error *er
         if (guard_get_silence_usec() > 0 || record_path(&c->paths, &drain_record_kind, storage, &path) < 0 ||
             fs_glance_exists(path) <= 0)
                 return 0;
-        return error_set(
-                err, -EBUSY,
-                "storage '%s' is being drained and takes no new volumes: use another one, or run 'pvesm undrain %s'",
-                storage, storage);
+        return error_set(err, -EBUSY,
+                         MSG(DRAINED_TAKES_NO_NEW_VOLUMES, "storage '%s' is being drained and takes no new volumes: "
+                                                           "use another one, or run 'pvesm undrain %s'"),
+                         storage, storage);
 }
 
 int draining_has_record(const Paths *p, const char *storage)

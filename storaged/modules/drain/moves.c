@@ -39,7 +39,8 @@ static void end_move(Job *j, Round *round, DrainMove *m, const char *failure)
         m->state = failure ? DRAIN_MOVE_FAILED : DRAIN_MOVE_DONE;
         m->done = 0;
         if (failure) {
-                (void) error_set(&d->failure, -EIO, "moving '%s' failed: %s", m->volume.volid, failure);
+                (void) error_set(&d->failure, -EIO, MSG(MOVING_FAILED, "moving '%s' failed: %s"), m->volume.volid,
+                                 failure);
                 job_log(j, "%s", d->failure.text);
                 return;
         }
@@ -72,7 +73,8 @@ static void note_result(Job *j, Round *round, DrainMove *m, const TaskStatus *st
         const char *todo = json_get_string(result, "todo");
 
         if (status->state != TASK_SUCCEEDED) {
-                end_move(j, round, m, status->exit_status ?: "its task ended without a status");
+                end_move(j, round, m,
+                         status->exit_status ?: MSG(TASK_ENDED_WITHOUT_STATUS, "its task ended without a status"));
                 return;
         }
         job_log(j, "moved '%s' to '%s'", m->volume.volid, json_get_string(result, "to") ?: m->target);

@@ -20,7 +20,7 @@ bool drain_is_unreachable(const Core *c, const char *node, int code)
 static int check_online(const Job *j, const char *node, struct storaged_error *err)
 {
         if (drain_is_unreachable(job_get_core(j), node, 0))
-                return error_set(err, -EHOSTDOWN, "node '%s' is offline", node);
+                return error_set(err, -EHOSTDOWN, PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node), node);
         return 0;
 }
 
@@ -111,7 +111,8 @@ int drain_try_move(Job *j, const Drain *d, DrainScan *scan, const DrainVolume *v
                 TRY(plan_there(j, d, scan->round, v, target, &rows, err));
         r = drain_offer_from_json(json_get_row(rows, 0), ret);
         if (r == -EBADMSG)
-                return error_set(err, -EPROTO, "node '%s' has no plan for a move to '%s'", v->node, target);
+                return error_set(err, -EPROTO, MSG(NODE_NO_PLAN_MOVE, "node '%s' has no plan for a move to '%s'"),
+                                 v->node, target);
         return r < 0 ? error_oom(err) : 0;
 }
 

@@ -29,9 +29,11 @@ static void planner_deinit(Planner *p)
 static void block_by_error(const Core *c, Planner *p, DrainVolume *v, const struct storaged_error *why)
 {
         if (drain_is_unreachable(c, v->node, why->code))
-                drain_plan_block(&p->plan, v, NULL, CAUSE_UNREACHABLE, why->text, "bring the node back");
+                drain_plan_block(&p->plan, v, NULL, CAUSE_UNREACHABLE, why->text,
+                                 MSG(BRING_NODE_BACK, "bring the node back"));
         else
-                drain_plan_block(&p->plan, v, NULL, CAUSE_UNREADABLE, why->text, "run 'pvesm doctor' on that node");
+                drain_plan_block(&p->plan, v, NULL, CAUSE_UNREADABLE, why->text,
+                                 MSG(RUN_DOCTOR_NODE, "run 'pvesm doctor' on that node"));
 }
 
 /* --- listing the volumes on the drained storage */
@@ -47,14 +49,19 @@ static int find_nodes(const Core *c, const Drain *d, StrList *nodes, struct stor
         const Member *members = membership_get_members(c->members, &n);
 
         if (!s)
-                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", d->storage);
+                return error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                       d->storage);
         if (s->is_disabled)
-                return error_set(err, -EINVAL, "storage '%s' is disabled: run 'pvesm undrain %s' first", s->id, s->id);
+                return error_set(err, -EINVAL,
+                                 MSG(STORAGE_DISABLED_RUN_UNDRAIN_FIRST,
+                                     "storage '%s' is disabled: run 'pvesm undrain %s' first"),
+                                 s->id, s->id);
         if (s->type && s->type->has_plugin && !type_has_op(s->type, SCHEMA_OP_FREE))
-                return error_set(
-                        err, -EOPNOTSUPP,
-                        "storage '%s' can't remove volumes, so it can't be emptied: use `pvesm move` for each disk",
-                        s->id);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(STORAGE_CANNOT_REMOVE_VOLUMES, "storage '%s' can't remove volumes, so it can't be "
+                                                                    "emptied: use `pvesm move` for each disk"),
+                                 s->id);
         if (storage_config_is_enabled_on(s, c->node))
                 strlist_append(nodes, c->node);
         for (size_t i = 0; i < n; i++) {
@@ -64,7 +71,8 @@ static int find_nodes(const Core *c, const Drain *d, StrList *nodes, struct stor
                         strlist_append(nodes, members[i].name);
         }
         if (nodes->n == 0)
-                return error_set(err, -EHOSTDOWN, "storage '%s' is on no node that is online", s->id);
+                return error_set(err, -EHOSTDOWN,
+                                 MSG(STORAGE_NO_NODE_ONLINE, "storage '%s' is on no node that is online"), s->id);
         return 0;
 }
 
@@ -111,9 +119,11 @@ static int ask_node(Job *j, Planner *p, const DrainVolume *v, const char *target
         const StorageConfig *s;
 
         if (!is_enabled_on(c, target, v->node)) {
-                (void) snprintf(text, sizeof(text), "storage '%s' is not enabled on node '%s'", target, v->node);
+                (void) snprintf(text, sizeof(text),
+                                MSG(STORAGE_NOT_ENABLED_NODE, "storage '%s' is not enabled on node '%s'"), target,
+                                v->node);
                 drain_refusal_set(&ret->refusal, CAUSE_UNUSABLE, text,
-                                  "enable it there, or add a target that this node has");
+                                  MSG(ENABLE_ADD_TARGET_NODE, "enable it there, or add a target that this node has"));
         } else {
                 TRY(drain_try_move(j, p->drain, &p->scan, v, target, ret, err));
         }
@@ -176,14 +186,18 @@ static int place_volume(Job *j, Planner *p, DrainVolume *v)
 static int check_targets(const Core *c, const Drain *d, struct storaged_error *err)
 {
         if (d->record.targets.n == 0)
-                return error_set_param(err, -EINVAL, "to", "no target storage was given");
+                return error_set_param(err, -EINVAL, "to", MSG(NO_TARGET_STORAGE_GIVEN, "no target storage was given"));
         for (size_t i = 0; i < d->record.targets.n; i++) {
                 const char *id = d->record.targets.items[i];
 
                 if (!config_find(c->config, id))
-                        return error_set_param(err, -EINVAL, "to", "storage '%s' does not exist", id);
+                        return error_set_param(err, -EINVAL, "to",
+                                               PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                               id);
                 if (str_eq(id, d->storage))
-                        return error_set_param(err, -EINVAL, "to", "storage '%s' can't be drained to itself", id);
+                        return error_set_param(
+                                err, -EINVAL, "to",
+                                MSG(STORAGE_CANNOT_DRAINED_ITSELF, "storage '%s' can't be drained to itself"), id);
         }
         return 0;
 }
@@ -209,7 +223,8 @@ int drain_plan(Job *j, const Drain *d, DrainPlan *ret, struct storaged_error *er
         TRY(check_targets(job_get_core(j), d, err));
         r = fill_plan(j, &p, &nodes);
         if (r < 0)
-                return error_set(err, r, "can't plan the drain of storage '%s': %s", d->storage, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_PLAN_DRAIN_STORAGE, "can't plan the drain of storage '%s': %s"),
+                                 d->storage, strerror(-r));
         *ret = p.plan;
         ret->is_complete = true;
         p.plan = (DrainPlan) { 0 };

@@ -23,6 +23,7 @@ void problems_of_drains(Problems *list)
                                                            drain->name) };
 
                 if (str_eq(json_get_string(drain->data, "state"), "stopped"))
-                        problem_add(list, &p, "the drain of storage '%s' has stopped", drain->name);
+                        problem_add(list, &p, MSG(DRAIN_STORAGE_HAS_STOPPED, "the drain of storage '%s' has stopped"),
+                                    drain->name);
         }
 }

@@ -37,7 +37,7 @@ const RecordKind drain_record_kind = {
         .name_key = "storage",
         .required = KEYS("user", "node", "upid", "state"),
         .is_valid = is_drain,
-        .damage = "storage '{name}': the record of its drain is damaged",
+        .damage = "storage '{name}': " MSG(RECORD_DRAIN_DAMAGED, "the record of its drain is damaged"),
         .remedy = "run 'pvesm undrain {name}' and drain it again",
         WORK("drain", work_of_drain, 80),
         SETTLED(BY_COMMAND, "`pvesm drain` continues it. The disk that was being moved is settled like any move."),

@@ -81,8 +81,12 @@ static int check_owner(Job *j, const Drain *d, const char *upid, struct storaged
         if (str_eq(now.upid, upid))
                 return 0;
         if (!now.upid)
-                return error_set(err, -ESRCH, "the drain of storage '%s' was ended by another command", d->storage);
-        return error_set(err, -ESRCH, "the drain of storage '%s' now belongs to task %s", d->storage, now.upid);
+                return error_set(err, -ESRCH,
+                                 MSG(DRAIN_STORAGE_ENDED, "the drain of storage '%s' was ended by another command"),
+                                 d->storage);
+        return error_set(err, -ESRCH,
+                         MSG(DRAIN_STORAGE_NOW_BELONGS_TASK, "the drain of storage '%s' now belongs to task %s"),
+                         d->storage, now.upid);
 }
 
 int drain_check_owner(Job *j, const Drain *d, struct storaged_error *err)

@@ -76,8 +76,9 @@ static void review_offer(const DrainPlan *plan, DrainOffer *o)
         if (o->snapshots.are_referenced && (o->is_possible || o->refusal.cause == CAUSE_SNAPSHOTS)) {
                 o->is_possible = false;
                 drain_refusal_set(&o->refusal, CAUSE_SNAPSHOTS,
-                                  "its snapshots can't go along, and its guest still refers to them",
-                                  "delete the guest's snapshots first");
+                                  MSG(SNAPSHOTS_CANNOT_GO_ALONG_GUEST,
+                                      "its snapshots can't go along, and its guest still refers to them"),
+                                  MSG(DELETE_GUEST_SNAPSHOTS_FIRST, "delete the guest's snapshots first"));
                 return;
         }
         left = get_space_left(plan, o);
@@ -85,9 +86,12 @@ static void review_offer(const DrainPlan *plan, DrainOffer *o)
                 return;
         o->is_possible = false;
         (void) snprintf(text, sizeof(text),
-                        "it needs %" PRIu64 " KiB, but the other volumes leave only %" PRIu64 " KiB on storage '%s'",
+                        MSG(NEEDS_KIB_BUT_OTHER_VOLUMES_LEAVE,
+                            "it needs %" PRIu64 " KiB, but the other volumes leave only %" PRIu64
+                            " KiB on storage '%s'"),
                         o->needed / 1024, left / 1024, o->target);
-        drain_refusal_set(&o->refusal, CAUSE_SPACE, text, "free some space, or add a target");
+        drain_refusal_set(&o->refusal, CAUSE_SPACE, text,
+                          MSG(FREE_SOME_SPACE_ADD_TARGET, "free some space, or add a target"));
 }
 
 static void add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
@@ -125,10 +129,11 @@ static int score_refusal(const DrainRefusal *why)
 static void add_obstacle(DrainPlan *plan, DrainVolume *v, const DrainOffers *offers, const DrainRefusal *why)
 {
         AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
-        const char *remedy = why->remedy ?: "add another target, or remove the volume";
+        const char *remedy =
+                why->remedy ?: MSG(ADD_ANOTHER_TARGET_REMOVE_VOLUME, "add another target, or remove the volume");
 
         if (why->cause == CAUSE_MOVED)
-                remedy = "remove it with 'pvesm free' if you no longer need it";
+                remedy = MSG(REMOVE_FREE_IF_NO_LONGER_NEED, "remove it with 'pvesm free' if you no longer need it");
         VEC_EACH (o, offers) {
                 const char *reason = o->refusal.reason;
 
@@ -136,7 +141,7 @@ static void add_obstacle(DrainPlan *plan, DrainVolume *v, const DrainOffers *off
                         strbuf_addf(&reasons, "%s%s", reasons.len > 0 ? "; " : "", reason);
         }
         drain_plan_block(plan, v, NULL, why->cause == CAUSE_OTHER && !why->code ? CAUSE_UNSUPPORTED : why->cause,
-                         reasons.data ?: "no target can hold it", remedy);
+                         reasons.data ?: MSG(NO_TARGET_CAN_HOLD, "no target can hold it"), remedy);
         str_assign(&plan->blocked.items[plan->blocked.n - 1].refusal.code, why->code);
 }
 

@@ -109,31 +109,40 @@ static void check_guest(Core *c, const StorageConfig *s, const char *top, const 
         if (g->owner == GUEST_NONE || !storage_config_is_enabled_on(s, g->node))
                 return;
         if (str_eq(g->state_storage, s->id)) {
-                (void) snprintf(reason, sizeof(reason), "guest %s saves its memory there (vmstatestorage)", g->id);
-                block_once(plan, g, CAUSE_REFERENCED, reason, "set the guest's vmstatestorage to another storage");
+                (void) snprintf(reason, sizeof(reason),
+                                MSG(GUEST_SAVES_MEMORY, "guest %s saves its memory there (vmstatestorage)"), g->id);
+                block_once(plan, g, CAUSE_REFERENCED, reason,
+                           MSG(SET_GUEST_VMSTATESTORAGE, "set the guest's vmstatestorage to another storage"));
         }
         GUEST_EACH_DISK_REF (n, g) {
                 if (is_foreign_base(s, g, n)) {
                         (void) snprintf(reason, sizeof(reason),
-                                        "guest %s has a disk (%s) elsewhere that is built on '%s'", g->id, n->slot,
-                                        n->volid);
+                                        MSG(GUEST_HAS_DISK, "guest %s has a disk (%s) elsewhere that is built on '%s'"),
+                                        g->id, n->slot, n->volid);
                         block_once(plan, g, CAUSE_BACKING, reason,
-                                   "stop the guest, then detach that disk with `qemu-img rebase -b ''`");
+                                   MSG(STOP_GUEST_DETACH_DISK_QEMU_IMG,
+                                       "stop the guest, then detach that disk with `qemu-img rebase -b ''`"));
                 }
                 if (is_on(s, n->volid) && str_eq(n->pinned, GUEST_LINKED)) {
-                        (void) snprintf(reason, sizeof(reason), "guest %s has '%s' (%s), which is a symbolic link",
-                                        g->id, n->volid, n->slot);
+                        (void) snprintf(
+                                reason, sizeof(reason),
+                                MSG(GUEST_HAS_SYMBOLIC_LINK, "guest %s has '%s' (%s), which is a symbolic link"), g->id,
+                                n->volid, n->slot);
                         block_once(plan, g, CAUSE_LINK, reason,
-                                   "give the guest the file itself, or a link on another storage");
+                                   MSG(GIVE_GUEST_FILE_ITSELF_LINK,
+                                       "give the guest the file itself, or a link on another storage"));
                 }
                 if (!is_stranded(c, s, top, listed, n))
                         continue;
-                (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
-                                n->path ?: n->volid, n->slot);
+                (void) snprintf(
+                        reason, sizeof(reason),
+                        MSG(GUEST_HAS_STORAGE_NOT_LIST, "guest %s has %s (%s), which the storage does not list"), g->id,
+                        n->path ?: n->volid, n->slot);
                 block_once(plan, g, CAUSE_UNLISTED, reason,
                            g->owner == GUEST_LIBVIRT && disk_ref_is_drive(n) && disk_ref_is_unshared(n)
-                                   ? "move it with `pvesm guest move`"
-                                   : "move it by hand, and change the guest's configuration");
+                                   ? MSG(MOVE_GUEST, "move it with `pvesm guest move`")
+                                   : MSG(MOVE_HAND_CHANGE_GUEST_CONFIG,
+                                         "move it by hand, and change the guest's configuration"));
         }
 }
 
@@ -162,7 +171,8 @@ static int look_up_missing(Job *j, const char *storage, const char *node, const 
                 if (!is_missing(job_get_core(j), storage, listed, g, n))
                         continue;
                 if (job_check_volume_is_gone(j, node, g, n->volid, &why) < 0)
-                        block_once(plan, g, CAUSE_UNLISTED, why.text, "run 'pvesm doctor' on that node");
+                        block_once(plan, g, CAUSE_UNLISTED, why.text,
+                                   MSG(RUN_DOCTOR_NODE, "run 'pvesm doctor' on that node"));
         }
         return job_check_stop(j, err);
 }

@@ -104,7 +104,9 @@ static void note_result(Core *c, const char *storage, int result, const char *re
         if (result == -ECANCELED || !membership_is_majority(c->members))
                 return;
         /* The text is always the same, because each change of the record wakes all nodes. */
-        unclear = xasprintf("the dry run on node '%s' had no clear result: run `pvesm doctor` there", c->node);
+        unclear = xasprintf(MSG(DRY_RUN_NODE_NO_CLEAR_RESULT,
+                                "the dry run on node '%s' had no clear result: run `pvesm doctor` there"),
+                            c->node);
         note_obstacle(c, storage, unclear);
 }
 
@@ -202,8 +204,10 @@ int job_fencing_probe_undo(Job *j, const char *node, const char *storage, struct
                 return error_set(err, r == -EPERM ? -EACCES : r, "%s", why.text);
         if (json_get_int(answer, "refused", 0) != 1)
                 return 0;
-        return error_set(err, -EPERM, "after a failover, storage '%s' could not admit the lost node again: %s", storage,
-                         json_get_string(answer, "proof") ?: "");
+        return error_set(
+                err, -EPERM,
+                MSG(AFTER_FAILOVER_STORAGE, "after a failover, storage '%s' could not admit the lost node again: %s"),
+                storage, json_get_string(answer, "proof") ?: "");
 }
 
 typedef struct UndoCheck {

@@ -221,7 +221,8 @@ int job_fence_for_recovery(Job *j, const char *node, const StrList *storages, st
         TRY(job_fencing_list_able(j, node, storages, &able, &silent, err));
         VEC_EACH (storage, storages)
                 if (!strlist_has(&able, *storage) && !strlist_has(&silent, *storage))
-                        return error_set(err, -EOPNOTSUPP, "storage '%s' can't fence", *storage);
+                        return error_set(err, -EOPNOTSUPP, MSG(STORAGE_CANNOT_FENCE, "storage '%s' can't fence"),
+                                         *storage);
         r = run_task(j, STEP_FENCE_UNARMED, node, storages, err);
         background_task_schedule(job_get_core(j), &auto_fence_background_task, POLL_USEC);
         return r;

@@ -108,7 +108,7 @@ static int act(const Cutoff *x, const char *node, const char *action, json_objec
         if (x->fencing_state->lock && (str_eq(action, "fence") || str_eq(action, "unfence")))
                 TRY(cluster_lock_check(x->fencing_state->lock, err));
         if (json_add_string(all, "key", fencing_state_get_key(x->fencing_state, job_get_core(x->job), node, key)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_fencing_step(x->job, &(FencingStep) { node, x->storage, action, all }, ret, err);
 }
 
@@ -207,7 +207,9 @@ static int make_params(const Cutoff *x, json_object **ret, struct storaged_error
         if (r >= 0)
                 r = add_keys(x, o);
         if (r < 0)
-                return error_set(err, r, "can't list the nodes' addresses and keys: %s", strerror(-r));
+                return error_set(err, r,
+                                 MSG(CANNOT_LIST_NODES_ADDRESSES_KEYS, "can't list the nodes' addresses and keys: %s"),
+                                 strerror(-r));
         if (x->flags & CUTOFF_KEEP_CEPH)
                 JSON_SET(o, J_STRING("keep-ceph", "1"));
         *ret = TAKE(o);
@@ -279,7 +281,7 @@ static int save_row(const Cutoff *x, const CutoffProof *fence, const char *failu
                          J_IF(may_offer(x, "fence"), J_COPY("added", old)));
         if ((params && json_add(row, "params", json_object_get(params)) < 0) ||
             json_add(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), x->storage, TAKE(row)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_fencing_state_save(x->job, x->fencing_state, err);
 }
 
@@ -324,9 +326,13 @@ static int register_other(Job *j, size_t i, void *data, struct storaged_error *e
                 r = act(&x, node, "fence-register", NULL, NULL, &why);
         if (r >= 0 || is_bystander(&x, node))
                 return 0;
-        return error_set(err, why.code, "a reservation would also lock out node '%s', which can't register%s: %.700s",
-                         node, *fencing_state_get_text(x.fencing_state, node, "boot") ? "" : " (upgrade it first)",
-                         why.text);
+        return error_set(
+                err, why.code,
+                MSG(RESERVATION_ALSO_LOCK_OUT_NODE,
+                    "a reservation would also lock out node '%s', which can't register%s: %.700s"),
+                node,
+                *fencing_state_get_text(x.fencing_state, node, "boot") ? "" : MSG(UPGRADE_FIRST, " (upgrade it first)"),
+                why.text);
 }
 
 static int run_registration(Registration *r, struct storaged_error *err)
@@ -368,10 +374,14 @@ int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
         r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
         if (r == CUTOFF_E_REFUSED && !is_read_only(x, &trial))
                 return error_set(err, -ESHUTDOWN,
-                                 "node '%s' can't write to storage '%s' (%.300s), and may be fenced itself", agent,
-                                 x->storage, trial.text);
+                                 MSG(NODE_CANNOT_WRITE_STORAGE,
+                                     "node '%s' can't write to storage '%s' (%.300s), and may be fenced itself"),
+                                 agent, x->storage, trial.text);
         if (r < 0 && !membership_is_majority(job_get_core(x->job)->members))
-                return error_set(err, r, "can't tell whether node '%s' is fenced itself: %.800s", agent, why.text);
+                return error_set(
+                        err, r,
+                        MSG(CANNOT_TELL_WHETHER_NODE_FENCED, "can't tell whether node '%s' is fenced itself: %.800s"),
+                        agent, why.text);
         return job_check_stop(x->job, err);
 }
 
@@ -401,8 +411,9 @@ static int try_own_side(const Cutoff *x, const char *agent, struct storaged_erro
         if (r == CUTOFF_E_WRITTEN || (r == CUTOFF_E_REFUSED && is_read_only(x, &trial)))
                 return r;
         TRY(job_check_stop(x->job, err));
-        return error_set(err, -EIO, "node '%s' can't write to the storage itself: %.800s", agent,
-                         r < 0 ? why.text : trial.text);
+        return error_set(err, -EIO,
+                         MSG(NODE_CANNOT_WRITE_STORAGE_ITSELF, "node '%s' can't write to the storage itself: %.800s"),
+                         agent, r < 0 ? why.text : trial.text);
 }
 
 /*
@@ -422,12 +433,14 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
                     ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
                     : -EHOSTDOWN;
         if (r == CUTOFF_E_WRITTEN)
-                return error_set(err, -EBUSY, "node '%s' can still write (%s: %.200s), although the %s says: %.400s",
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_CAN_STILL_WRITE,
+                                     "node '%s' can still write (%s: %.200s), although the %s says: %.400s"),
                                  x->node, trial.method, trial.text, proof->method, proof->text);
         if (r < 0 && why.code < 0)
                 job_log(x->job, "%s: no trial write on node %s: %s", x->storage, x->node, why.text);
         (void) snprintf(proof->text + len, sizeof(proof->text) - len, "; %s %s; %s: %.200s", agent,
-                        only_reads ? "reads" : "writes", x->node, r < 0 ? "no answer" : trial.text);
+                        only_reads ? "reads" : "writes", x->node, r < 0 ? MSG(NO_ANSWER, "no answer") : trial.text);
         return job_check_stop(x->job, err);
 }
 
@@ -444,7 +457,8 @@ static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_er
             !is_read_only(x, ret))
                 return err->code;
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
-        *ret = (CutoffProof) { .method = "read-only export", .text = "nothing was changed" };
+        *ret = (CutoffProof) { .method = MSG(READ_ONLY_EXPORT, "read-only export"),
+                               .text = MSG(NOTHING_CHANGED, "nothing was changed") };
         return try_both_sides(x, ret, err);
 }
 
@@ -459,8 +473,9 @@ static int check_nvme_host(const Cutoff *x, const char *node, struct storaged_er
 
                 if (has_same_id && !str_eq(*other, node) && stays(x, *other))
                         return error_set(err, -EBUSY,
-                                         "nodes '%s' and '%s' have the same /etc/nvme/hostid, so the array can't tell "
-                                         "them apart",
+                                         MSG(NODES_SAME_ETC_NVME_HOSTID,
+                                             "nodes '%s' and '%s' have the same /etc/nvme/hostid, "
+                                             "so the array can't tell them apart"),
                                          node, *other);
         }
         return 0;
@@ -683,7 +698,7 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
         if (json_add_text(params, "node-id", id) < 0 || json_add_text(params, "groups", groups) < 0 ||
             json_add_string(params, "host-id", json_object_get_string(json_get(x->fencing_state->host_ids, x->node))) <
                     0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = act(x, pick_agent(x), "fence-unlock", params, NULL, err);
         if (r == -EOPNOTSUPP && !offers_group_step(x, "fence-unlock"))
                 return 0; /* the plugin on the acting node has no locks to release */
@@ -739,7 +754,8 @@ static int check_lifted(const Cutoff *x, struct storaged_error *err)
                 return 0; /* the storage may refuse the node's writes without a fence, too */
         if (!cutoff_can_confirm(x) || cutoff_confirm(x, &proof, NULL, &ignored) < 0 || can_write(x))
                 return job_check_stop(x->job, err);
-        return error_set(err, -EBUSY, "the storage still refuses node '%s': %.800s", x->node, proof.text);
+        return error_set(err, -EBUSY, MSG(STORAGE_STILL_REFUSES_NODE, "the storage still refuses node '%s': %.800s"),
+                         x->node, proof.text);
 }
 
 /*
@@ -811,7 +827,7 @@ int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
 
         TRY(make_params(x, &params, err));
         if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (uses_keys(x))
                 TRY(register_others(x, err)); /* fails if the reservation excludes this partition of the cluster */
         return act(x, pick_agent(x), "unfence", params, NULL, err);
@@ -851,7 +867,10 @@ int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned f
 
         TRY(job_fencing_state_lock(j, &fencing_state, err));
         if (fenced_has(fencing_state.fenced, node))
-                return error_set(err, -EBUSY, "node '%s' is fenced: run `pvesm unfence %s` first", node, node);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NODE_FENCED_RUN_UNFENCE_FIRST, "node '%s' is fenced: run `pvesm unfence %s` first"), node,
+                        node);
         TRY(cutoff_enter(&fencing_state, node, "separated", err));
         return cutoff_run(&(Cutoff) { j, &fencing_state, node, storage, flags }, ret, err);
 }

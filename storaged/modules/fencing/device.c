@@ -86,10 +86,10 @@ static const char *judge_agent(const char *value)
         const char *name = str_skip(value, "fence_");
 
         if (!has_only(name, LOWER DIGITS "_"))
-                return "the name of a fence agent, such as fence_ipmilan";
+                return MSG(NAME_FENCE_AGENT, "the name of a fence agent, such as fence_ipmilan");
         for (size_t i = 0; i < ELEMENTSOF(powerless_agents); i++)
                 if (str_eq(name, powerless_agents[i]))
-                        return "an agent that switches the power off";
+                        return MSG(AGENT_SWITCHES_POWER_OFF, "an agent that switches the power off");
         return NULL;
 }
 
@@ -97,22 +97,28 @@ static const char *judge_agent(const char *value)
 static const char *judge_value(enum value_kind kind, const char *value)
 {
         if (strlen(value) > VALUE_MAX)
-                return "at most 255 bytes";
+                return MSG(MOST_BYTES, "at most 255 bytes");
         switch (kind) {
         case VALUE_AGENT:
                 return judge_agent(value);
         case VALUE_WORD:
-                return has_only(value, WORD) && *value != '-' ? NULL : "letters, digits and ._-:/,@, without - first";
+                return has_only(value, WORD) && *value != '-'
+                               ? NULL
+                               : MSG(LETTERS_DIGITS_WITHOUT_FIRST, "letters, digits and ._-:/,@, without - first");
         case VALUE_NUMBER:
-                return has_only(value, DIGITS) && strlen(value) <= 5 ? NULL : "a number of up to five digits";
+                return has_only(value, DIGITS) && strlen(value) <= 5
+                               ? NULL
+                               : MSG(NUMBER_UP_FIVE_DIGITS, "a number of up to five digits");
         case VALUE_FLAG:
                 return str_eq(value, "0") || str_eq(value, "1") ? NULL : "0 or 1";
         case VALUE_SECRET:
-                return is_line(value, true) ? NULL : "printable ASCII, without blanks at its ends";
+                return is_line(value, true)
+                               ? NULL
+                               : MSG(PRINTABLE_ASCII_WITHOUT_BLANKS, "printable ASCII, without blanks at its ends");
         case VALUE_COMMENT:
                 break;
         }
-        return is_line(value, false) ? NULL : "one line, without blanks at its ends";
+        return is_line(value, false) ? NULL : MSG(ONE_LINE_WITHOUT_BLANKS_ENDS, "one line, without blanks at its ends");
 }
 
 /*
@@ -128,11 +134,12 @@ static int check_pair(const char *key, const char *value, struct storaged_error 
         if (!p)
                 return error_set(
                         err, -EINVAL,
-                        "the device has an unknown property: `pvesm help fence-device add` lists the known ones");
+                        MSG(DEVICE_HAS_UNKNOWN_PROPERTY,
+                            "the device has an unknown property: `pvesm help fence-device add` lists the known ones"));
         if (remedy && p->kind == VALUE_SECRET)
-                return error_set_param(err, -EINVAL, key, "invalid %s: use %s", key, remedy);
+                return error_set_param(err, -EINVAL, key, MSG(INVALID_USE, "invalid %s: use %s"), key, remedy);
         if (remedy)
-                return error_set_param(err, -EINVAL, key, "invalid %s '%s': use %s", key,
+                return error_set_param(err, -EINVAL, key, MSG(INVALID_THING_USE, "invalid %s '%s': use %s"), key,
                                        str_show(value, strlen(value), shown, sizeof(shown)), remedy);
         return 0;
 }
@@ -142,8 +149,9 @@ int device_check(json_object *device, struct storaged_error *err)
         json_object_object_foreach (device, key, value)
                 TRY(check_pair(key, json_object_get_string(value), err));
         if (!json_get(device, "agent"))
-                return error_set_param(err, -EINVAL, "agent",
-                                       "the device has no agent: name one, such as fence_ipmilan");
+                return error_set_param(
+                        err, -EINVAL, "agent",
+                        MSG(DEVICE_HAS_NO_AGENT, "the device has no agent: name one, such as fence_ipmilan"));
         return 0;
 }
 
@@ -177,11 +185,14 @@ int devices_parse(const char *text, size_t len, json_object **ret)
 static int check_edit(const DeviceEdit *edit, const Section *s, struct storaged_error *err)
 {
         if (edit->op == DEVICE_ADD && s)
-                return error_set_param(err, -EEXIST, "member",
-                                       "node '%s' already has a fence device: change it with `pvesm fence-device set`",
-                                       edit->node);
+                return error_set_param(
+                        err, -EEXIST, "member",
+                        MSG(NODE_ALREADY_FENCE_DEVICE,
+                            "node '%s' already has a fence device: change it with `pvesm fence-device set`"),
+                        edit->node);
         if (edit->op != DEVICE_ADD && !s)
-                return error_set_param(err, -ENOENT, "member", "node '%s' has no fence device", edit->node);
+                return error_set_param(err, -ENOENT, "member",
+                                       PUBLIC_MSG(NO_FENCE_DEVICE, "node '%s' has no fence device", node), edit->node);
         json_object_object_foreach (edit->pairs, key, value)
                 if (value)
                         TRY(check_pair(key, json_object_get_string(value), err));
@@ -208,8 +219,9 @@ static int check_secrets(const DeviceEdit *edit, json_object *before, json_objec
                         kept = p->name;
         }
         if (changed && kept)
-                return error_set_param(err, -EINVAL, kept, "to change '%s', give the %s again, or delete it", changed,
-                                       kept);
+                return error_set_param(err, -EINVAL, kept,
+                                       MSG(CHANGE_GIVE_AGAIN_DELETE, "to change '%s', give the %s again, or delete it"),
+                                       changed, kept);
         return 0;
 }
 
@@ -227,7 +239,9 @@ static int check_unique(json_object *devices, json_object *device, struct storag
 {
         json_object_object_foreach (devices, node, other)
                 if (other != device && is_same_device(other, device))
-                        return error_set(err, -EEXIST, "node '%s' has the same fence device: give another ip or plug",
+                        return error_set(err, -EEXIST,
+                                         MSG(NODE_SAME_FENCE_DEVICE,
+                                             "node '%s' has the same fence device: give another ip or plug"),
                                          node);
         return 0;
 }
@@ -242,7 +256,8 @@ static int check_result(const DeviceEdit *edit, const char *old, size_t len, con
                 return error_oom(err);
         device = json_get(devices, edit->node);
         if (!device)
-                return error_set_param(err, -EINVAL, "member", "invalid node name '%s'", edit->node);
+                return error_set_param(err, -EINVAL, "member", MSG(INVALID_NODE_NAME, "invalid node name '%s'"),
+                                       edit->node);
         TRY(device_check(device, err));
         TRY(check_secrets(edit, json_get(before, edit->node), device, err));
         return check_unique(devices, device, err);

@@ -3,6 +3,7 @@
 #include "modules/fencing/doctor-fencing.h"
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/each.h"
@@ -44,8 +45,9 @@ static void check_fence(Job *j, Examination *e, const char *storage)
                 reason = ability_find_obstacle(job_get_core(j), &e->fencing_state, storage);
         if (reason)
                 doctor_row(e->doctor, is_by_choice ? "info" : "warning", "STORAGE_CANNOT_FENCE", storage,
-                           "until that changes, only a watchdog or a power-off stops a lost node's writes there",
-                           "storage '%s' can't fence a node: %s", storage, reason);
+                           MSG(UNTIL_CHANGES_ONLY_WATCHDOG_POWER,
+                               "until that changes, only a watchdog or a power-off stops a lost node's writes there"),
+                           MSG(STORAGE_CANNOT_FENCE_NODE, "storage '%s' can't fence a node: %s"), storage, reason);
 }
 
 static void check_undo(Job *j, Examination *e, const char *storage)
@@ -54,7 +56,8 @@ static void check_undo(Job *j, Examination *e, const char *storage)
 
         if (job_fencing_probe_undo(j, job_get_core(j)->node, storage, &why) == -EPERM)
                 doctor_row(e->doctor, e->fencing_state.nodes.n > 1 ? "warning" : "info", "CANNOT_UNFENCE", storage,
-                           "give the storage's user that right before a node fails", "%s", why.text);
+                           MSG(GIVE_STORAGE_USER_RIGHT, "give the storage's user that right before a node fails"), "%s",
+                           why.text);
 }
 
 static int check_storage(Job *j, size_t i, void *data, struct storaged_error *err)

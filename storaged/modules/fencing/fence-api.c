@@ -2,6 +2,7 @@
 /* /cluster/fence: cuts a node off all shared storages, and lets it in again. */
 #include <errno.h>
 
+#include "base/message.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "base/try.h"
@@ -44,7 +45,8 @@ static void change(Request *r)
         const FenceRequest request = { work, n == 0 ? r->core->node : node, request_get(r, "dead-node"), r->user };
 
         if (n == 0 && work != FENCE_NODE_UNDO_FORCED)
-                n = error_set_param(&err, -EINVAL, "member", "node '%s' is this node: run this on another one", node);
+                n = error_set_param(&err, -EINVAL, "member",
+                                    MSG(NODE_RUN_ANOTHER_ONE, "node '%s' is this node: run this on another one"), node);
         if (n >= 0 || n == -ENOENT) /* accept an unknown node, because it may be a former member */
                 n = node_check_quorum(r->core, NULL, &err);
         if (n < 0)

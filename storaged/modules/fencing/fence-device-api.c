@@ -26,7 +26,8 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
 
         for (size_t i = 0; n >= 0 && i < deleted.n; i++) {
                 if (request_get(r, deleted.items[i]))
-                        return error_set_param(err, -EINVAL, "delete", "can't both set and delete '%s'",
+                        return error_set_param(err, -EINVAL, "delete",
+                                               MSG(CANNOT_BOTH_SET_DELETE, "can't both set and delete '%s'"),
                                                deleted.items[i]);
                 n = json_add(pairs, deleted.items[i], NULL);
         }
@@ -47,7 +48,9 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         if (r->route->op == OP_TEST)
                 return job_power_test(j, node, ret, err);
         if (r->route->op == DEVICE_ADD && pve_is_host(r->core))
-                return error_set(err, -EOPNOTSUPP, "this node runs Proxmox VE, whose HA would not use a fence device");
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(RUNS_PVE_HA_NOT_USE_FENCE,
+                                     "this node runs Proxmox VE, whose HA would not use a fence device"));
         TRY(collect_pairs(r, pairs, err));
         return job_power_edit(j, &(DeviceEdit) { r->route->op, node, pairs }, err);
 }

@@ -97,7 +97,7 @@ static int list_storages(Job *j, const char *node, StrList *ret, struct storaged
                 else if (!is_listed && is_known && !has_volume_on(&held, s->id))
                         job_log(j, "%s: skipped, because node %s does not have it", s->id, node);
                 else if (strlist_adds(ret, s->id) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         if (ret->n == 0)
                 job_log(j, "node %s shares no storage with other nodes", node);
@@ -267,9 +267,10 @@ static int check_not_shut_out(Job *j, FencingState *fencing_state, const char *n
         if (membership_is_majority(c->members) || !is_shut_out(j, fencing_state, node, storages, &why))
                 return job_check_stop(j, err);
         return error_set(err, -EBUSY,
-                         "%.600s: this side has no majority, so nothing was changed. Repair the cluster's network, "
-                         "or the storage if it refuses all nodes. If the other nodes are lost, power them off and run "
-                         "`pvesm unfence %s --force`",
+                         "%.600s: " MSG(SIDE_HAS_NO_MAJORITY_NOTHING,
+                                        "this side has no majority, so nothing was changed. Repair the cluster's "
+                                        "network, or the storage if it refuses all nodes. If the other nodes are lost, "
+                                        "power them off and run `pvesm unfence %s --force`"),
                          why.text, c->node);
 }
 
@@ -299,7 +300,7 @@ static int begin_fence(Job *j, FencingState *fencing_state, const char *node, co
         if ((json_add_string(json_get(fencing_state->fenced, node), "by", c->node) < 0 ||
              json_add_bool01(json_get(fencing_state->fenced, node), "automatic", is_automatic) < 0 ||
              json_add_bool01(json_get(fencing_state->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_fencing_state_save(j, fencing_state, err);
 }
 
@@ -382,14 +383,15 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
         log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
         TRY(set_state(j, fencing_state, node, done.n == storages.n ? "fenced" : "incomplete", err));
         if (done.n < storages.n)
-                return error_set(err, -EBUSY,
-                                 "node '%s' is not fenced from %zu of %zu shared storages: power it off%s, or "
-                                 "remove the cause and fence it again",
-                                 node, storages.n - done.n, storages.n,
-                                 (membership_is_majority(members) && !membership_get_split_option(members)) ||
-                                                 schema_is_beside_pve(job_get_core(j)->schema)
-                                         ? ""
-                                         : " and remove it with `pvecm delnode --force`");
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NODE_NOT_FENCED_SHARED_STORAGES, "node '%s' is not fenced from %zu of %zu shared storages: "
+                                                             "power it off%s, or remove the cause and fence it again"),
+                        node, storages.n - done.n, storages.n,
+                        (membership_is_majority(members) && !membership_get_split_option(members)) ||
+                                        schema_is_beside_pve(job_get_core(j)->schema)
+                                ? ""
+                                : MSG(REMOVE_PVECM_DELNODE_FORCE, " and remove it with `pvecm delnode --force`"));
         return 0;
 }
 
@@ -403,11 +405,14 @@ static int check_rejoined(Job *j, const FencingState *fencing_state, const char 
 {
         if (!strlist_has(&fencing_state->nodes, node))
                 return error_set(err, -EBUSY,
-                                 "node '%s' was cut off by a separation: use --force only if it can no longer "
-                                 "reach the storages",
+                                 MSG(NODE_CUT_OFF_SEPARATION, "node '%s' was cut off by a separation: use --force only "
+                                                              "if it can no longer reach the storages"),
                                  node);
         if (TRY(MODULE_CALL(is_being_separated, -EOPNOTSUPP, j, node, err)) > 0)
-                return error_set(err, -EBUSY, "node '%s' is being separated: finish or abort that first", node);
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_SEPARATED_FINISH_ABORT_FIRST,
+                                     "node '%s' is being separated: finish or abort that first"),
+                                 node);
         return 0;
 }
 
@@ -416,8 +421,9 @@ static int check_rebooted(const FencingState *fencing_state, const char *node, s
         if (fenced_has_rebooted(fencing_state->fenced, node, fencing_state_get_text(fencing_state, node, "boot")))
                 return 0;
         return error_set(err, -EBUSY,
-                         "node '%s' has not reported a reboot since it was fenced, and may still have writes "
-                         "pending: reboot it, or use --force if it is powered off",
+                         MSG(NOT_REPORTED_REBOOT_SINCE_FENCED,
+                             "node '%s' has not reported a reboot since it was fenced, and may still have writes "
+                             "pending: reboot it, or use --force if it is powered off"),
                          node);
 }
 
@@ -432,8 +438,8 @@ static int begin_unfence(Job *j, FencingState *fencing_state, const char *node, 
 
         json_object_object_foreach (json_get(json_get(fencing_state->fenced, node), "storages"), id, row)
                 if (strlist_adds(ret, id) < 0 || json_add_bool01(row, "fenced", false) < 0 ||
-                    json_add_string(row, "proof", "being unfenced") < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                    json_add_string(row, "proof", MSG(BEING_UNFENCED, "being unfenced")) < 0)
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!str_eq(node, job_get_core(j)->node))
                 TRY(check_not_shut_out(j, fencing_state, node, ret, err));
         if (fencing_state_has_watchdog(fencing_state, node) && !fencing_state_is_online(job_get_core(j), node)) {
@@ -495,12 +501,16 @@ static int unfence_unrecorded(Job *j, FencingState *fencing_state, const char *n
                 TRY(job_check_stop(j, err));
         }
         if (str_eq(node, job_get_core(j)->node) && is_shut_out(j, fencing_state, node, &storages, &refusal))
-                return error_set(err, -EBUSY, "%.800s: check the storage and this node's hook, and unfence it again",
+                return error_set(err, -EBUSY,
+                                 "%.800s: " MSG(CHECK_STORAGE_NODE_HOOK,
+                                                "check the storage and this node's hook, and unfence it again"),
                                  refusal.text);
         if (n_left > 0)
-                return error_set(err, -EBUSY,
-                                 "%zu of %zu storages still refuse node '%s': remove the cause and unfence it again",
-                                 n_left, storages.n, node);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(STORAGES_STILL_REFUSE_NODE,
+                            "%zu of %zu storages still refuse node '%s': remove the cause and unfence it again"),
+                        n_left, storages.n, node);
         return 0;
 }
 
@@ -538,8 +548,9 @@ static int unfence(Job *j, FencingState *fencing_state, const char *node, bool i
         TRY(job_fencing_state_save(j, fencing_state, err));
         if (n_left > 0)
                 return error_set(err, -EBUSY,
-                                 "node '%s' stays fenced, because %zu of %zu storages failed: remove the cause "
-                                 "and unfence it again",
+                                 MSG(STAYS_FENCED_BECAUSE_STORAGES,
+                                     "node '%s' stays fenced, because %zu of %zu storages "
+                                     "failed: remove the cause and unfence it again"),
                                  node, n_left, storages.n + others.n);
         return 0;
 }
@@ -554,9 +565,11 @@ static int rescue(Job *j, FencingState *fencing_state, struct storaged_error *er
         if (!fenced_has(fencing_state->fenced, self))
                 TRY(set_state(j, fencing_state, self, "unfencing", err));
         if (check_rebooted(fencing_state, self, NULL) < 0)
-                return error_set(err, -EBUSY,
-                                 "node '%s' may still have writes pending: reboot it first, and repeat this command",
-                                 self);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NODE_MAY_STILL_WRITES_PENDING,
+                            "node '%s' may still have writes pending: reboot it first, and repeat this command"),
+                        self);
         if (json_object_object_length(json_get(json_get(fencing_state->fenced, self), "storages")) == 0)
                 TRY(unfence_unrecorded(j, fencing_state, self, err));
         return unfence(j, fencing_state, self, true, err);
@@ -571,10 +584,11 @@ static int advise_rescue(const Core *c, const FencingState *fencing_state, struc
                     !fenced_has(fencing_state->fenced, fencing_state->nodes.items[i]))
                         strbuf_addf(&dead, "%s%s", dead.len > 0 ? "," : " --dead-node ", fencing_state->nodes.items[i]);
         if (strbuf_error(&dead) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return error_set(err, -EBUSY,
-                         "node '%s' is fenced itself, and no unfenced node is online: start one. If they are lost, "
-                         "power them all off, and run `pvesm unfence %s --force%s`",
+                         MSG(NODE_FENCED_ITSELF_UNFENCED,
+                             "node '%s' is fenced itself, and no unfenced node is online: start one. If they are lost, "
+                             "power them all off, and run `pvesm unfence %s --force%s`"),
                          c->node, c->node, dead.data ?: "");
 }
 
@@ -591,7 +605,7 @@ static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceNode
         size_t n = fencing_state->nodes.n, obstacle;
 
         if (!members || strlist_split(&dead, f->dead_nodes, ",; ") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < n; i++)
                 members[i] =
                         (RescueFacts) { .is_fenced = str_eq(fencing_state->nodes.items[i], c->node) ||
@@ -600,7 +614,9 @@ static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceNode
                                         .is_named = strlist_has(&dead, fencing_state->nodes.items[i]) };
         obstacle = fencing_find_rescue_obstacle(members, n);
         if (!fencing_state->is_cluster || (obstacle < n && members[obstacle].is_online))
-                return error_set(err, -EBUSY, "node '%s' is fenced itself: run this on another node", c->node);
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_FENCED_ITSELF, "node '%s' is fenced itself: run this on another node"),
+                                 c->node);
         if (obstacle < n || !is_own)
                 return advise_rescue(c, fencing_state, err);
         return rescue(j, fencing_state, err);
@@ -655,17 +671,20 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         if (f && f->node && f->dead_nodes)
                 TRY(job_fencing_state_lock(j, &fencing_state, err));
         else
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(job_read_config(j, err));
         if (fenced_has(fencing_state.fenced, c->node))
                 return run_while_fenced(j, &fencing_state, f, err);
         if (str_eq(f->node, c->node) && f->work == FENCE_NODE_UNDO_FORCED && is_alone(c, &fencing_state))
                 return run_while_alone(j, &fencing_state, f, err);
         if (str_eq(f->node, c->node))
-                return error_set(err, -EINVAL, "node '%s' is this node: run this on another one", c->node);
+                return error_set(err, -EINVAL,
+                                 MSG(NODE_RUN_ANOTHER_ONE, "node '%s' is this node: run this on another one"), c->node);
         if (!strlist_has(&fencing_state.nodes, f->node) && !removed_find(&fencing_state.removed, f->node) &&
             !json_get(fencing_state.fenced, f->node))
-                return error_set(err, -ENOENT, "no such node '%s': `pvesm fencing list` lists the nodes", f->node);
+                return error_set(err, -ENOENT,
+                                 MSG(NO_SUCH_NODE_FENCING, "no such node '%s': `pvesm fencing list` lists the nodes"),
+                                 f->node);
         if (!is_needed(c, &fencing_state, f)) {
                 job_log(j, "node %s no longer needs to be fenced", f->node);
                 return 0;
@@ -725,11 +744,14 @@ static int begin_order(Job *j, const FenceOrder *order, FencingState *ret, struc
         TRY(job_fencing_state_lock(j, ret, err));
         TRY(job_read_config(j, err));
         if (fenced_has(ret->fenced, c->node) || str_eq(order->node, c->node))
-                return error_set(err, -EBUSY, "node '%s' can't fence or unfence node '%s': another one has to", c->node,
-                                 order->node);
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_CANNOT_FENCE_UNFENCE,
+                                     "node '%s' can't fence or unfence node '%s': another one has to"),
+                                 c->node, order->node);
         r = order->is_wanted(j, order->node, order->data, err);
         if (r > 0 && !membership_is_majority(c->members))
-                return error_set(err, -EROFS, "node '%s' is not part of a majority", c->node);
+                return error_set(err, -EROFS, MSG(NODE_NOT_PART_MAJORITY, "node '%s' is not part of a majority"),
+                                 c->node);
         if (r < 0)
                 return r;
         return r == 0 ? FENCE_E_UNWANTED : 0;

@@ -80,8 +80,9 @@ static const char *find_failure(Problems *list, json_object *entry)
 {
         json_object_object_foreach (json_get(entry, "storages"), id, row)
                 if (json_get_int(row, "fenced", 0) != 1)
-                        return problem_text(list, "storage '%s': %s", id, json_get_string(row, "proof"));
-        return "the task has not finished";
+                        return problem_text(list, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), id,
+                                            json_get_string(row, "proof"));
+        return PUBLIC_MSG(TASK_UNFINISHED, "the task has not finished");
 }
 
 static bool has_returned(const Core *c, const FencingState *fencing_state, const char *node, json_object *entry)
@@ -94,13 +95,19 @@ static bool has_returned(const Core *c, const FencingState *fencing_state, const
 static void add_incomplete(Problems *list, const FencingState *fencing_state, const char *node, json_object *entry)
 {
         Problem p = { "FENCE_INCOMPLETE", SEVERITY_ERROR, .member = node,
-                      .remedy = problem_text(list, "power it off, or remove the cause and run `pvesm fence %s`", node),
+                      .remedy = problem_text(list,
+                                             PUBLIC_MSG(DO_FENCE_AGAIN,
+                                                        "power it off, or remove the cause and run `pvesm fence %s`",
+                                                        node),
+                                             node),
                       .alarm = { "fence-incomplete", .is_shared = true } };
 
         if (has_returned(list->core, fencing_state, node, entry))
                 p.remedy = problem_text(list, "if it is repaired, run `pvesm unfence %s` on another node", node);
-        problem_add(list, &p, "node '%s' is not fenced from all storages, and may still write: %s", node,
-                    find_failure(list, entry));
+        problem_add(list, &p,
+                    PUBLIC_MSG(FENCE_INCOMPLETE, "node '%s' is not fenced from all storages, and may still write: %s",
+                               node, reason),
+                    node, find_failure(list, entry));
 }
 
 /*
@@ -163,13 +170,14 @@ static void add_fenced_for_recovery(Problems *list, const FencingState *fencing_
 
         if (guests)
                 problem_add(list, &p,
-                            "node '%s' was fenced, because HA has recovered a guest that may still run there. These "
-                            "guests of that node lose their writes until you reboot it: %s",
+                            MSG(FENCED_BECAUSE_HA_RECOVERED_GUEST_GUESTS,
+                                "node '%s' was fenced, because HA has recovered a guest that may still run there. "
+                                "These guests of that node lose their writes until you reboot it: %s"),
                             node, guests);
         else
                 problem_add(list, &p,
-                            "node '%s' was fenced, because HA has recovered a guest that may still run there: reboot "
-                            "that node",
+                            MSG(FENCED_BECAUSE_HA_RECOVERED_GUEST, "node '%s' was fenced, because HA has recovered a "
+                                                                   "guest that may still run there: reboot that node"),
                             node);
 }
 
@@ -180,13 +188,21 @@ static void add_fenced(Problems *list, const FencingState *fencing_state, const 
                       .alarm = { "node-fenced", .is_shared = true } };
 
         if (str_eq(json_get_string(entry, "state"), "unfencing"))
-                p.remedy = problem_text(list, "`pvesm unfence %s` has not finished: repeat it", node);
+                p.remedy = problem_text(
+                        list, PUBLIC_MSG(DO_UNFENCE_AGAIN, "`pvesm unfence %s` has not finished: repeat it", node),
+                        node);
         else if (!strlist_has(&fencing_state->nodes, node))
-                p.remedy =
-                        problem_text(list, "once it is reinstalled or scrapped, run `pvesm unfence %s --force`", node);
+                p.remedy = problem_text(list,
+                                        PUBLIC_MSG(DO_FORCE_UNFENCE,
+                                                   "once it is reinstalled or scrapped, run `pvesm unfence %s --force`",
+                                                   node),
+                                        node);
         else
-                p.remedy = problem_text(list, "%s, run `pvesm unfence %s` on another node",
-                                        is_back ? "if it is repaired" : "after it was repaired and has rebooted", node);
+                p.remedy = problem_text(
+                        list, PUBLIC_MSG(DO_UNFENCE, "%s, run `pvesm unfence %s` on another node", reason, node),
+                        is_back ? PUBLIC_MSG(IF_REPAIRED, "if it is repaired")
+                                : PUBLIC_MSG(AFTER_REBOOT, "after it was repaired and has rebooted"),
+                        node);
         problem_add(list, &p, "node '%s' %s fenced: the shared storages refuse it", node,
                     is_back ? "has rebooted and rejoined, but is still" : "is");
 }
@@ -210,14 +226,15 @@ static void add_restored(Problems *list, const char *node, const char *storage, 
                             .since = restored_s,
                             .object = problem_text(list, "%s/%s", node, storage),
                             .remedy = problem_text(list,
-                                                   "power the node off, and check the disks that were taken over "
-                                                   "from it; `pvesm fence %s` then ends this alarm",
+                                                   MSG(POWER_NODE_OFF,
+                                                       "power the node off, and check the disks that were taken over "
+                                                       "from it; `pvesm fence %s` then ends this alarm"),
                                                    node),
                             .alarm = { "fence-restored", node, storage, .is_shared = true, .is_immediate = true } };
 
         problem_add(list, &p,
-                    "storage '%s' had lost the fence of node '%s', which may have written there until storaged "
-                    "restored the fence at %s",
+                    MSG(STORAGE_LOST_FENCE_NODE, "storage '%s' had lost the fence of node '%s', which may have written "
+                                                 "there until storaged restored the fence at %s"),
                     storage, node, format_time(list, restored_s));
 }
 
@@ -225,12 +242,14 @@ static void add_ending(Problems *list, const char *node, const char *storage, js
 {
         const uint64_t end_s = json_get_uint(row, "ends", 0);
         Problem p = { "FENCE_ENDS", .member = node, .object = problem_text(list, "%s/%s", node, storage),
-                      .remedy = "reboot the node or power it off before then" };
+                      .remedy = MSG(REBOOT_NODE_POWER_OFF, "reboot the node or power it off before then") };
 
         if (fencing_ends_soon(end_s, clock_usec(CLOCK_REALTIME) / USEC_PER_SEC))
                 p.alarm = (ProblemAlarm) { "fence-ends", node, storage, .is_error = true, .is_shared = true };
-        problem_add(list, &p, "the fence of node '%s' on storage '%s' (%s) ends at %s, and can't be prolonged", node,
-                    storage, json_get_string(row, "method") ?: "", format_time(list, end_s));
+        problem_add(list, &p,
+                    MSG(FENCE_NODE_STORAGE,
+                        "the fence of node '%s' on storage '%s' (%s) ends at %s, and can't be prolonged"),
+                    node, storage, json_get_string(row, "method") ?: "", format_time(list, end_s));
 }
 
 static void check_rows(Problems *list, const char *node, json_object *entry)
@@ -247,19 +266,22 @@ static void check_majority(Problems *list)
 {
         const Membership *m = list->core->members;
         const Problem p = { "NO_MAJORITY",
-                            .remedy = "start the missing nodes; if they are lost, fence and remove them" };
+                            .remedy = PUBLIC_MSG(DO_REGAIN_MAJORITY,
+                                                 "start the missing nodes; if they are lost, fence and remove them") };
 
         if (membership_is_settled(m) && membership_is_quorate(m) && !membership_is_majority(m))
                 problem_add(list, &p,
-                            "this side has quorum without a majority of the votes: the missing nodes may be "
-                            "running with a quorum of their own");
+                            PUBLIC_MSG(NO_MAJORITY, "this side has quorum without a majority of the votes: the missing "
+                                                    "nodes may be running with a quorum of their own"));
 }
 
 static void check_record(Problems *list, const FencingState *fencing_state)
 {
         const Problem off = {
                 "FENCING_NOT_AUTOMATIC", SEVERITY_ERROR, .object = "cluster.cfg",
-                .remedy = "correct /etc/pve/cluster.cfg; until then no node is fenced or reset automatically",
+                .remedy =
+                        PUBLIC_MSG(DO_CORRECT_CLUSTER_CFG,
+                                   "correct /etc/pve/cluster.cfg; until then no node is fenced or reset automatically"),
                 .alarm = { "fencing-off", .is_shared = true }
         };
 

@@ -52,7 +52,7 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
 
         if (str_eq(key, "fencing")) {
                 o->is_automatic = str_eq(value, "auto");
-                return o->is_automatic || str_eq(value, "manual") ? NULL : "manual or auto";
+                return o->is_automatic || str_eq(value, "manual") ? NULL : MSG(MANUAL_AUTO, "manual or auto");
         }
         if (str_eq(key, "fence-with-pve-ha")) {
                 o->follows_pve_ha = str_eq(value, "1");
@@ -65,7 +65,7 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
         if (!str_eq(key, "watchdog"))
                 return NULL; /* an unknown key may be from a newer release, and must not switch fencing off */
         if (!number || strlen(number) > 2 || number[strspn(number, "0123456789")])
-                return "/dev/watchdog or /dev/watchdogN";
+                return MSG(DEV_WATCHDOG_WATCHDOGN, "/dev/watchdog or /dev/watchdogN");
         (void) snprintf(o->watchdog, sizeof(o->watchdog), "%s", value);
         return NULL;
 }
@@ -76,8 +76,11 @@ static const char *check_option(const char *key, const char *value)
                               str_eq(key, "watchdog-timeout") || str_eq(key, "fence-with-pve-ha");
 
         if (!is_known)
-                return "the keys are fencing, fence-delay, fence-with-pve-ha, watchdog and watchdog-timeout";
-        return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fencing list" : NULL;
+                return MSG(KEYS_FENCING_FENCE_DELAY_PVE_HA,
+                           "the keys are fencing, fence-delay, fence-with-pve-ha, watchdog and watchdog-timeout");
+        return take_option(&(FencingOptions) { 0 }, key, value)
+                       ? MSG(VALUE_INVALID_SEE_FENCING_LIST, "its value is invalid; see pvesm fencing list")
+                       : NULL;
 }
 
 /*
@@ -108,7 +111,8 @@ static int load_options(const Paths *p, FencingOptions *o)
                 char shown[64];
 
                 if (remedy)
-                        (void) snprintf(o->error, sizeof(o->error), "cluster.cfg: invalid %.32s '%s': use %s", key,
+                        (void) snprintf(o->error, sizeof(o->error),
+                                        MSG(CLUSTER_CFG_INVALID, "cluster.cfg: invalid %.32s '%s': use %s"), key,
                                         str_show(value, strlen(value), shown, sizeof(shown)), remedy);
         }
         o->is_automatic &= !o->error[0];
@@ -176,8 +180,9 @@ static int load_nodes(Core *c, FencingState *r, struct storaged_error *err)
         if (e == 0)
                 e = load_options(&c->paths, &r->options);
         if (e < 0)
-                return error_set(err, e, "can't read the records of fencing in %s: %s", c->paths.cluster,
-                                 fs_strerror(e));
+                return error_set(err, e,
+                                 MSG(CANNOT_READ_RECORDS_FENCING, "can't read the records of fencing in %s: %s"),
+                                 c->paths.cluster, fs_strerror(e));
         return 0;
 }
 
@@ -210,7 +215,7 @@ int job_fencing_state_load_as(Job *j, bool has_ha, FencingState *ret, struct sto
 
         /* Don't read while storaged is stopping, because a hung cluster file system would delay the shutdown. */
         if (c->is_stopping)
-                return error_set(err, -ECANCELED, "storaged is stopping");
+                return error_set(err, -ECANCELED, PUBLIC_MSG(STOPPING, "storaged is stopping"));
         ret->is_cluster = membership_is_cluster(c->members);
         for (size_t i = 0; ret->is_cluster && i < n; i++)
                 strlist_append(&ret->nodes, members[i].name);

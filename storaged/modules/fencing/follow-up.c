@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -67,7 +68,7 @@ int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err
                 return job_check_stop(j, err);
         log_warning("the cluster had lost the record that node '%s' is fenced; it is being restored", node);
         if (json_add(fencing_state.fenced, node, json_object_get(entry)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_fencing_state_save(j, &fencing_state, err);
 }
 
@@ -184,7 +185,7 @@ static int report_to_dlm_by_groups(Job *j, FencingState *fencing_state, const ch
         AUTO(freep) char *joined = strlist_join(groups, ",");
 
         if (!joined)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < storages->n; i++)
                 TRY(cutoff_unlock(&(Cutoff) { j, fencing_state, node, storages->items[i], 0 }, joined, err));
         return 0;
@@ -240,7 +241,7 @@ static int end_wait(Job *j, FencingState *fencing_state, uint32_t id, struct sto
         enum awaited_verdict verdict;
 
         if (facts.state && list_groups(c, json_get(fencing_state->fenced, node), &storages, &groups) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         facts.n_groups = groups.n;
         verdict = fencing_judge_awaited(&facts);
         if (verdict == AWAITED_WAIT)
@@ -269,7 +270,10 @@ int job_dlm_wait_end(Job *j, struct storaged_error *err)
                 uint32_t id = (uint32_t) json_object_get_int64(json_get_row(ids, i));
 
                 if (!fenced_has(fencing_state.fenced, c->node) && end_wait(j, &fencing_state, id, &why) < 0)
-                        r = error_set(err, why.code, "DLM keeps waiting for the node with id %u: %.900s", id, why.text);
+                        r = error_set(
+                                err, why.code,
+                                MSG(DLM_KEEPS_WAITING_NODE_ID, "DLM keeps waiting for the node with id %u: %.900s"), id,
+                                why.text);
         }
         if (r < 0)
                 return r;

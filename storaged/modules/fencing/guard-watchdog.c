@@ -22,7 +22,8 @@ int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_
         if (r < 0)
                 return r;
         if (fencing_get_fd_for_guard(c) >= 0 && (fd = fcntl(fencing_get_fd_for_guard(c), F_DUPFD_CLOEXEC, 3)) < 0)
-                return error_set(err, -errno, "can't pass the watchdog to storaged-guard: %m");
+                return error_set(err, -errno,
+                                 MSG(CANNOT_PASS_WATCHDOG_STORAGED, "can't pass the watchdog to storaged-guard: %m"));
         r = job_guard_call(j, &q, fd, &answer, err);
         fencing_follow_guard(c);
         if (r < 0)
@@ -31,8 +32,9 @@ int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_
         /* Check the timeout that the driver has actually set, because it may have rounded the value up. */
         if (*ret_timeout_s > c->gone_after_s)
                 return error_set(err, -ERANGE,
-                                 "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout", device,
-                                 *ret_timeout_s);
+                                 MSG(WATCHDOG_TAKES_MORE_THAN_GONE,
+                                     "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout"),
+                                 device, *ret_timeout_s);
         return 0;
 }
 

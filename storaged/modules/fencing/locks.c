@@ -39,7 +39,9 @@ static int visit_locks(Core *c, void *data, struct storaged_error *err)
         Breaking *b = data;
         int r = cluster_locks_break(c->paths.cluster, b->holder, b->only, b->is_dry_run, &b->found);
 
-        return r < 0 ? error_set(err, r, "can't break cluster locks: %s", fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_BREAK_CLUSTER_LOCKS, "can't break cluster locks: %s"),
+                                 fs_strerror(r))
+                     : 0;
 }
 
 static int job_visit(Job *j, const char *node, Breaking *b, struct storaged_error *err)
@@ -118,7 +120,9 @@ static int break_idle(Core *c, void *data, struct storaged_error *err)
                 if (r > 0)
                         r = strlist_adds(&b->found, names[i]);
         }
-        return r < 0 ? error_set(err, r, "can't break cluster locks: %s", fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_BREAK_CLUSTER_LOCKS, "can't break cluster locks: %s"),
+                                 fs_strerror(r))
+                     : 0;
 }
 
 int job_locks_break_hung(Job *j, const char *node, struct storaged_error *err)

@@ -44,7 +44,9 @@ static int read_device(Job *j, const char *node, json_object **ret, struct stora
 
         TRY(read_devices(j, &devices, err));
         *ret = json_object_get(json_get(devices, node));
-        return *ret ? 0 : error_set_param(err, -ENOENT, "member", "node '%s' has no fence device", node);
+        return *ret ? 0
+                    : error_set_param(err, -ENOENT, "member",
+                                      PUBLIC_MSG(NO_FENCE_DEVICE, "node '%s' has no fence device", node), node);
 }
 
 /* --- running a fence agent */
@@ -81,7 +83,8 @@ static int run_in_thread(void *data, atomic_bool *is_ending, struct storaged_err
         if (r >= 0 && lseek(fd, 0, SEEK_SET) < 0)
                 r = -errno;
         if (r < 0)
-                return error_set(err, r, "can't prepare the input of %s: %s", a->program, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_PREPARE_INPUT, "can't prepare the input of %s: %s"), a->program,
+                                 strerror(-r));
         return proc_run(&spec, &a->result, err);
 }
 
@@ -95,8 +98,9 @@ static const char *get_reason(json_object *device, const ProcResult *result)
         const char *reason = is_advice ? result->previous_error : result->last_error;
 
         if (device_has_secret_in(device, reason))
-                return "its message is not shown, because it contains a secret";
-        return *reason ? reason : "it gives no reason";
+                return MSG(MESSAGE_NOT_SHOWN_BECAUSE_CONTAINS,
+                           "its message is not shown, because it contains a secret");
+        return *reason ? reason : MSG(GIVES_NO_REASON, "it gives no reason");
 }
 
 /* Runs the device's agent. Returns 0, or STATUS_OFF if the action `status` finds the power off. */
@@ -113,16 +117,20 @@ static int run_agent(Job *j, json_object *device, const char *action, struct sto
                 return error_oom(err);
         r = job_thread(j, "running a fence agent", run_in_thread, &a, &why);
         if (r == -ENOENT)
-                return error_set(err, -ENOPKG, "node '%s' has no program %s: install the package fence-agents",
+                return error_set(err, -ENOPKG,
+                                 PUBLIC_MSG(NO_FENCE_AGENT,
+                                            "node '%s' has no program %s: install the package fence-agents", node,
+                                            name),
                                  job_get_core(j)->node, a.program);
         if (r == -ETIMEDOUT)
-                return error_set(err, r, "%s %s did not finish within %u s", a.program, action, AGENT_TIMEOUT_S);
+                return error_set(err, r, MSG(NOT_FINISH, "%s %s did not finish within %u s"), a.program, action,
+                                 AGENT_TIMEOUT_S);
         if (r < 0)
                 return error_set(err, r, "%s", why.text);
         if (a.result.status == 0 || (a.result.status == STATUS_OFF && str_eq(action, "status")))
                 return a.result.status;
-        return error_set(err, -EIO, "%s %s failed with exit status %d: %s", a.program, action, a.result.status,
-                         get_reason(device, &a.result));
+        return error_set(err, -EIO, MSG(FAILED_WITH_EXIT_STATUS, "%s %s failed with exit status %d: %s"), a.program,
+                         action, a.result.status, get_reason(device, &a.result));
 }
 
 /* --- switching a node's power off and on */
@@ -144,8 +152,10 @@ int job_power_off(Job *j, const char *node, struct storaged_error *err)
         TRY(read_device(j, node, &device, err));
         TRY(run_agent(j, device, "off", err));
         if (TRY(run_agent(j, device, "status", err)) != STATUS_OFF)
-                return error_set(err, -EBUSY, "%s has switched node '%s' off, but reports that it is still on",
-                                 json_get_string(device, "agent"), node);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(HAS_SWITCHED_NODE_OFF, "%s has switched node '%s' off, but reports that it is still on"),
+                        json_get_string(device, "agent"), node);
         log_warning("node '%s' was switched off by %s", node, json_get_string(device, "agent"));
         job_log(j, "%s has switched node %s off, and reports it as off", json_get_string(device, "agent"), node);
         return 0;
@@ -174,7 +184,8 @@ int job_power_on(Job *j, const char *node, struct storaged_error *err)
                 if (r >= 0)
                         return 0;
                 if (r == -ECANCELED || r == -ENOENT || pause_s > ON_PAUSE_MAX_S)
-                        return error_set(err, r, "%s; switch node '%s' on by hand", why.text, node);
+                        return error_set(err, r, MSG(SWITCH_NODE_HAND, "%s; switch node '%s' on by hand"), why.text,
+                                         node);
                 job_log(j, "%s; trying again in %u s", why.text, pause_s);
                 TRY(job_sleep(j, pause_s * USEC_PER_SEC, err));
         }
@@ -212,8 +223,10 @@ int job_power_edit(Job *j, const DeviceEdit *edit, struct storaged_error *err)
         const Core *c = job_get_core(j);
 
         if (edit->op == DEVICE_ADD && !membership_find(c->members, edit->node))
-                return error_set_param(err, -ENOENT, "member",
-                                       "no such node '%s': `pvesm fencing list` lists the nodes", edit->node);
+                return error_set_param(
+                        err, -ENOENT, "member",
+                        MSG(NO_SUCH_NODE_FENCING, "no such node '%s': `pvesm fencing list` lists the nodes"),
+                        edit->node);
         return job_edit_file(j, &devices_file, apply_edit, (void *) edit, err);
 }
 
@@ -235,9 +248,13 @@ int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_
         if (r < 0)
                 return r;
         if (r == STATUS_OFF && m && m->is_online)
-                return error_set(err, -EBUSY,
-                                 "%s reports that node '%s' is off, but it is online: correct the device's ip or plug",
-                                 json_get_string(device, "agent"), node);
+                return error_set(
+                        err, -EBUSY,
+                        PUBLIC_MSG(
+                                FENCE_DEVICE_WRONG,
+                                "%s reports that node '%s' is off, but it is online: correct the device's ip or plug",
+                                name, node),
+                        json_get_string(device, "agent"), node);
         JSON_SET(o, J_STRING("node", node), J_STRING("power", r == STATUS_OFF ? "off" : "on"));
         *ret = TAKE(o);
         return 0;
@@ -322,11 +339,16 @@ void problems_of_fence_devices(Problems *list)
                 return;
         json_object_object_foreach (failures, node, why) {
                 const Problem p = { "FENCE_DEVICE_FAILED", .member = node,
-                                    .remedy = problem_text(list, "repair it, then run `pvesm fence-device test %s`",
-                                                           node),
+                                    .remedy = problem_text(
+                                            list,
+                                            PUBLIC_MSG(DO_TEST_FENCE_DEVICE,
+                                                       "repair it, then run `pvesm fence-device test %s`", node),
+                                            node),
                                     .alarm = { "fence-device" } };
 
-                problem_add(list, &p, "node '%s' can't use the fence device of node '%s': %s", list->core->node, node,
-                            json_object_get_string(why));
+                problem_add(list, &p,
+                            PUBLIC_MSG(FENCE_DEVICE_FAILED, "node '%s' can't use the fence device of node '%s': %s",
+                                       node, other, reason),
+                            list->core->node, node, json_object_get_string(why));
         }
 }

@@ -45,7 +45,7 @@ const RecordKind fenced_record_kind = {
         .version = 1,
         .is_valid = is_fenced,
         .damage = "{path} is damaged or from a newer release",
-        .remedy = "restore it, or remove it and fence the nodes again",
+        .remedy = MSG(RESTORE_REMOVE_FENCE_NODES_AGAIN, "restore it, or remove it and fence the nodes again"),
         WORK("fence", work_of_fences, 140),
         SETTLED(BY_COMMAND, "`pvesm fence` or `pvesm unfence` repeats it on any node. HA and automatic fencing do that "
                             "by themselves."),
@@ -57,7 +57,8 @@ const RecordKind host_ids_record_kind = {
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE,
         .restore = RESTORE_MISSING,
-        .remedy = "write it again with each node's host_id of lvmlocal.conf: {\"n1\":1}",
+        .remedy = MSG(WRITE_AGAIN_EACH_NODE_HOST_ID,
+                      "write it again with each node's host_id of lvmlocal.conf: {\"n1\":1}"),
         .lock = "storaged-vgs",
 };
 

@@ -11,6 +11,7 @@
 #include <storaged/types.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/str.h"
 #include "core/nodes/fenced.h"
 #include "modules/ha-state/rules/guard.h"
@@ -58,18 +59,22 @@ bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t siz
 
         if (f->split_option)
                 (void) snprintf(ret_why, size,
-                                "cluster.cfg: fencing can't be automatic, because with %s in corosync.conf both sides "
-                                "of a split can have quorum: use a third node or a quorum device instead",
+                                MSG(CLUSTER_CFG_FENCING,
+                                    "cluster.cfg: fencing can't be automatic, because with %s in corosync.conf both "
+                                    "sides of a split can have quorum: use a third node or a quorum device instead"),
                                 f->split_option);
         else if (f->watchdog_s > f->gone_after_s)
-                (void) snprintf(ret_why, size,
-                                "cluster.cfg: invalid watchdog-timeout '%u': use at most the %u seconds of storaged's "
-                                "--gone-after, or a lost node's volumes could be taken over before its reset",
-                                f->watchdog_s, f->gone_after_s);
+                (void) snprintf(
+                        ret_why, size,
+                        MSG(CLUSTER_CFG_INVALID_WATCHDOG_MOST,
+                            "cluster.cfg: invalid watchdog-timeout '%u': use at most the %u seconds of storaged's "
+                            "--gone-after, or a lost node's volumes could be taken over before its reset"),
+                        f->watchdog_s, f->gone_after_s);
         else if (f->watchdog_s < least_s)
                 (void) snprintf(ret_why, size,
-                                "cluster.cfg: invalid watchdog-timeout '%u': use at least %u seconds, or all nodes "
-                                "could be reset while Corosync waits for one that has failed",
+                                MSG(CLUSTER_CFG_INVALID_WATCHDOG,
+                                    "cluster.cfg: invalid watchdog-timeout '%u': use at least %u seconds, or all nodes "
+                                    "could be reset while Corosync waits for one that has failed"),
                                 f->watchdog_s, least_s);
         else
                 return true;
@@ -84,17 +89,17 @@ uint64_t fencing_get_probe_interval_usec(unsigned timeout_s)
 const char *fencing_judge_watchdog(const WatchdogFacts *f)
 {
         if (f->is_fenced)
-                return "is fenced";
+                return MSG(IS_FENCED, "is fenced");
         if (!f->is_majority)
-                return "is not part of a majority";
+                return MSG(NOT_PART_MAJORITY, "is not part of a majority");
         if (f->quorum_check_age_usec > RECENT_USEC)
-                return "gets no messages through Corosync";
+                return MSG(GETS_NO_MESSAGES_THROUGH_COROSYNC, "gets no messages through Corosync");
         /*
          * Stop feeding the watchdog if the cluster file system does not answer: the node would not learn that it is
          * fenced.
          */
         if (f->files_age_usec > fencing_get_probe_interval_usec(f->timeout_s) + RECENT_USEC)
-                return "has no working cluster file system";
+                return MSG(NO_WORKING_CLUSTER_FS, "has no working cluster file system");
         return NULL;
 }
 

@@ -51,13 +51,15 @@ static int check_lockspaces(const Core *c, const char *groups, struct storaged_e
                 return error_oom(err);
         r = fs_list_dir(dir, &spaces);
         if (r < 0 && r != -ENOENT)
-                return error_set(err, r, "can't list %s: %s", dir, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_LIST, "can't list %s: %s"), dir, strerror(-r));
         VEC_EACH (space, &spaces) {
                 const char *vg = str_skip(*space, "lvm_");
 
                 if (!vg || (!str_eq(vg, "global") && !strlist_has(&fenced, vg)))
                         return error_set(err, -EBUSY,
-                                         "DLM also has the lockspace %s, from which the node is not fenced", *space);
+                                         MSG(DLM_ALSO_LOCKSPACE_NODE_NOT_FENCED,
+                                             "DLM also has the lockspace %s, from which the node is not fenced"),
+                                         *space);
         }
         return 0;
 }
@@ -75,14 +77,18 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
         if (str_eq(step->action, "fence-lockspaces") && !has_plugin(schema_find(c->schema, VOLUME_GROUP_PLUGIN)))
                 return check_lockspaces(c, json_get_string(step->params, "groups") ?: "", err);
         if (!s)
-                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", step->storage);
+                return error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                       step->storage);
         if (!has_plugin(s->type) && !storage_is_foreign(c->schema, s))
                 return storage_refuse_unserved(c->schema, s, c->node, err);
         if (!fencing_step_is_offered(s, step->action))
-                return error_set(err, -EOPNOTSUPP, "storages of type %s can't fence a node", s->type_name);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(STORAGES_TYPE_CANNOT_FENCE_NODE, "storages of type %s can't fence a node"),
+                                 s->type_name);
         JSON_SET(args, J_STRING("action", step->action));
         if (step->params && json_add(args, "params", json_object_get(step->params)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_worker(j, s->type, s, &call, ret, err);
 }
 
@@ -102,7 +108,8 @@ int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct 
 
         if (str_eq(step->node, job_get_core(j)->node))
                 return run_here(j, step, ret, err);
-        return params ? job_node_call(j, &call, ret, err) : error_set(err, -ENOMEM, "out of memory");
+        return params ? job_node_call(j, &call, ret, err)
+                      : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 static int run_for_other(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -111,7 +118,7 @@ static int run_for_other(Job *j, void *data, json_object **ret, struct storaged_
                                    .action = json_get_string(data, "action"),
                                    .params = json_get(data, "params") };
 
-        return data ? run_here(j, &step, ret, err) : error_set(err, -ENOMEM, "out of memory");
+        return data ? run_here(j, &step, ret, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 static void free_copy(void *data)

@@ -154,8 +154,9 @@ static int keep_key(Job *j, const Fencing *f, const FencingState *fencing_state,
         if (!s || !membership_is_majority(f->core->members) ||
             !fencing_explains_reservation(current.fenced, storage_get_volume_group(s)))
                 return error_set(err, -ESHUTDOWN,
-                                 "its LUNs are reserved without this node's key, and another part of the cluster may "
-                                 "have fenced this node");
+                                 MSG(LUNS_RESERVED_WITHOUT_NODE_KEY,
+                                     "its LUNs are reserved without this node's key, and "
+                                     "another part of the cluster may have fenced this node"));
         return act(j, f, storage, "fence-register", true, err);
 }
 
@@ -197,7 +198,8 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (keep_key(j, f, &fencing_state, storages.items[i], &why) < 0)
-                        r = error_set(err, why.code, "storage '%s': %.900s", storages.items[i], why.text);
+                        r = error_set(err, why.code, PUBLIC_MSG(ON_STORAGE, "storage '%s': %.900s", storage, reason),
+                                      storages.items[i], why.text);
         }
         if (r == -ECANCELED)
                 return r;
@@ -275,7 +277,7 @@ static int follow_fences(Fencing *f, const FencingState *fencing_state, struct s
                 err);
 
         if (follow_up_find_dropped(c->node, f->fenced, fencing_state->fenced, &f->dropped) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
+                r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (json_count_rows(f->dropped) > 0)
                 background_task_schedule(f->core, &restore_background_task, 0);
         json_object_put(f->fenced);
@@ -418,7 +420,7 @@ static int probe_files(Core *c, void *data, struct storaged_error *err)
 
         if (str_printf(&options, "%s/cluster.cfg", c->paths.cluster) < 0 ||
             str_printf(&members, "%s/.members", c->paths.cluster) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = fs_read_file(members, RECORD_SIZE_MAX, &text, &len);
         /*
          * Without the file .members, this is either a plain directory or an empty mount point. Only the plain directory
@@ -488,8 +490,10 @@ static int arm_watchdog(Fencing *f, struct storaged_error *err)
         int r;
 
         if (f->idle.device && !str_eq(f->idle.device, o->watchdog))
-                return error_set(err, -EPERM, "the watchdog %s can't be stopped: reboot this node to use %s",
-                                 f->idle.device, o->watchdog);
+                return error_set(
+                        err, -EPERM,
+                        MSG(WATCHDOG_CANNOT_STOPPED, "the watchdog %s can't be stopped: reboot this node to use %s"),
+                        f->idle.device, o->watchdog);
         idle_watchdog_deinit(&f->idle); /* close the idle watchdog first, because a device can be opened only once */
         r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
         if (r < 0)
@@ -555,7 +559,8 @@ static int update_record(Job *j, Fencing *f, const FencingState *fencing_state, 
         if (r >= 0)
                 r = fencing_state_make_record(false, &record);
         if (r < 0)
-                return error_set(err, r, "can't read this node's addresses: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ_NODE_ADDRESSES, "can't read this node's addresses: %s"),
+                                 strerror(-r));
         armed = keep_watchdog(f, fencing_state, json_get_string(record, "boot"), err);
         if (f->options.is_automatic)
                 background_task_schedule(f->core, &losses_background_task, 0);

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/watchdog-timeout.h"
 #include "cluster/membership.h"
 #include "modules/fencing/idle-watchdog.h"
@@ -66,25 +67,29 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
                                   .armed_usec = now,
                                   .files_usec = now };
         if (!w || !w->device || str_printf(&path, "%s%s", c->paths.root, device) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         w->fd = open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
         if (w->fd < 0)
-                return error_set(err, -errno, "can't open the watchdog %s: %m; name an unused one in cluster.cfg",
-                                 path);
+                return error_set(
+                        err, -errno,
+                        MSG(CANNOT_OPEN_WATCHDOG, "can't open the watchdog %s: %m; name an unused one in cluster.cfg"),
+                        path);
         r = watchdog_timeout_set(w->fd, path, &timeout_s, err);
         if (r < 0)
                 return r;
         /* Check the timeout that the driver has actually set, because it may have rounded the value up. */
         if (timeout_s > c->gone_after_s)
                 return error_set(err, -ERANGE,
-                                 "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout", path,
-                                 timeout_s);
+                                 MSG(WATCHDOG_TAKES_MORE_THAN_GONE,
+                                     "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout"),
+                                 path, timeout_s);
         w->set_timeout_s = timeout_s;
         r = sd_event_add_time_relative(c->event, &w->timer, CLOCK_MONOTONIC, FEED_USEC, 0, on_timer, w);
         if (r >= 0)
                 r = sd_event_source_set_enabled(w->timer, SD_EVENT_ON);
         if (r < 0)
-                return error_set(err, r, "can't create a timer for the watchdog: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CREATE_TIMER_WATCHDOG, "can't create a timer for the watchdog: %s"),
+                                 strerror(-r));
         log_info("the watchdog %s is armed with %u s", path, timeout_s);
         membership_request_quorum_check(c->members, true);
         *ret = TAKE(w);

@@ -40,10 +40,10 @@ static int open_agent(Core *c, enum guest_agent agent, struct storaged_error *er
                 return 0;
         program = core_locate_file(c, programs[agent]);
         if (program && access(program, X_OK) < 0)
-                return error_set(err, -ENOPKG, "%s is not installed", programs[agent]);
+                return error_set(err, -ENOPKG, MSG(NOT_INSTALLED, "%s is not installed"), programs[agent]);
         r = program ? helper_init(&guest_module_state(c)->agents->of[agent], c->event, program, &limits, IDLE_USEC)
                     : -ENOMEM;
-        return r < 0 ? error_set(err, r, "can't start %s: %s", programs[agent], strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_START, "can't start %s: %s"), programs[agent], strerror(-r)) : 0;
 }
 
 void guest_agents_end(Core *c)
@@ -169,7 +169,7 @@ int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json
 
         JSON_SET(request, J_STRING("command", command), J_BOOL01("hold", hold));
         if (json_add(request, "arguments", json_object_get(args)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return call_agent(j, AGENT_QEMU, guest, call, ret, err);
 }
 

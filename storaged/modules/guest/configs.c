@@ -177,13 +177,16 @@ static int list_run(Core *c, void *data, struct storaged_error *err)
         int r = list_files(&c->paths, g);
 
         if (r < 0)
-                return error_set(err, r, "can't list the guests in %s/nodes: %s", c->paths.cluster, fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_LIST_GUESTS_NODES, "can't list the guests in %s/nodes: %s"),
+                                 c->paths.cluster, fs_strerror(r));
         if ((g->newer ?: g->list)->files.files.n == 0)
                 return 0;
         r = str_printf(&path, "%s/mapping/directory.cfg", c->paths.cluster);
         if (r >= 0)
                 r = fs_read_file(path, GUESTCONF_SIZE_MAX, &g->mappings.data, &g->mappings.len);
-        return r < 0 && r != -ENOENT ? error_set(err, r, "can't read %s: %s", path ?: "a file", fs_strerror(r)) : 0;
+        return r < 0 && r != -ENOENT
+                       ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path ?: "a file", fs_strerror(r))
+                       : 0;
 }
 
 static int read_text(const Paths *p, const GuestFile *file, Text *t)
@@ -223,8 +226,9 @@ static int read_run(Core *c, void *data, struct storaged_error *err)
 
 static int report(const GuestFile *file, int r, struct storaged_error *err)
 {
-        return error_set(err, r, "can't read the configuration of guest %u on node '%s': %s", file->vmid, file->node,
-                         fs_strerror(r));
+        return error_set(
+                err, r, MSG(CANNOT_READ_CONFIG_GUEST_NODE, "can't read the configuration of guest %u on node '%s': %s"),
+                file->vmid, file->node, fs_strerror(r));
 }
 
 static bool is_wanted(const Reading *g, const char *node)

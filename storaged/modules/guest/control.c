@@ -111,10 +111,13 @@ int job_guest_resume(Job *j, GuestControl *c, struct storaged_error *err)
         if (r < 0 || str_eq(found, from))
                 return r;
         if (str_eq(found, "migrating"))
-                return error_set(err, -EBUSY, "it is being migrated");
+                return error_set(err, -EBUSY, MSG(IT_IS_BEING_MIGRATED, "it is being migrated"));
         if (str_eq(found, "saving"))
-                return error_set(err, -EBUSY, "Proxmox VE is changing its snapshots, or hibernating it");
+                return error_set(err, -EBUSY,
+                                 MSG(PVE_CHANGING_SNAPSHOTS_HIBERNATING,
+                                     "Proxmox VE is changing its snapshots, or hibernating it"));
         if (str_eq(found, "releasing"))
-                return error_set(err, -EBUSY, "QEMU has to read its memory once more: wait for that");
-        return error_set(err, -EALREADY, "its state has changed meanwhile");
+                return error_set(err, -EBUSY,
+                                 MSG(QEMU_READ_MEMORY_ONCE, "QEMU has to read its memory once more: wait for that"));
+        return error_set(err, -EALREADY, MSG(STATE_HAS_CHANGED_MEANWHILE, "its state has changed meanwhile"));
 }

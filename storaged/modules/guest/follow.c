@@ -202,8 +202,9 @@ static char *describe_conflict(Job *j, const char *name, const GuestVolumes *vol
                         continue;
                 if (records->is_shared_disk || volume_get_place(records, job_get_core(j)->node) != HELD_ELSEWHERE)
                         continue;
-                (void) str_printf(&text, "guest %s writes to volume '%s', which node '%s' holds", name, v->volid,
-                                  volume_get_holder(records));
+                (void) str_printf(&text,
+                                  MSG(GUEST_WRITES_VOLUME, "guest %s writes to volume '%s', which node '%s' holds"),
+                                  name, v->volid, volume_get_holder(records));
                 return text;
         }
         return NULL;
@@ -232,7 +233,7 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
                 if (v->lease == DISK_REF_LEASE_TAKE &&
                     (saved_note_change(job_get_core(j), v->volid, g.uuid, &why) < 0 ||
                      reconcile_volume(j, f, &g, v->volid, VOLUME_ACTIVATE, &why) < 0))
-                        r = error_set(err, why.code, "guest %s: %s", f->name, why.text);
+                        r = error_set(err, why.code, MSG(ON_GUEST, "guest %s: %s"), f->name, why.text);
         set_conflict(f, r < 0 ? describe_conflict(j, f->name, &now) : NULL);
         VEC_EACH (v, &now)
                 if (r == 0 && v->lease == DISK_REF_LEASE_TAKE && !tie_to_process(j, f, v->volid))
@@ -376,7 +377,9 @@ void follow_report_conflicts(Problems *list)
                                     SEVERITY_ERROR,
                                     .object = f->name,
                                     .is_cached = true,
-                                    .remedy = "unplug the disk with `virsh detach-disk`, or deactivate it on that node",
+                                    .remedy = MSG(
+                                            UNPLUG_DISK_VIRSH_DETACH,
+                                            "unplug the disk with `virsh detach-disk`, or deactivate it on that node"),
                                     .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
 
                 if (f->conflict)

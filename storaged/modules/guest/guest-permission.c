@@ -71,7 +71,7 @@ static void on_guests(void *userdata, const Reply *reply, const struct storaged_
         if (err)
                 why = *err;
         else if (!g)
-                (void) error_set(&why, -ENOENT, "%s guest '%s': see `pvesm guest list`",
+                (void) error_set(&why, -ENOENT, "%s guest '%s': " MSG(SEE_GUEST_LIST, "see `pvesm guest list`"),
                                  s->is_local ? "this node has no" : "no online node has a", name);
         /* Without the privilege on that name, the refusal must not tell whether such a guest exists. */
         (void) require(s->request, s->any, name, NULL, &why);

@@ -77,14 +77,14 @@ static int list_run(Job *j, void *query, json_object **ret, struct storaged_erro
 
         (void) ret;
         if (!query)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(job_inventory_here(j, query, &v, err));
         jsonw_array_begin(text);
         INVENTORY_EACH (g, &v) {
                 AUTO_JSON *row = guest_to_json(g);
 
                 if (!row)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 jsonw_tree(text, row);
         }
         jsonw_array_end(text);
@@ -185,15 +185,19 @@ static int add_follower(const Guest *first, const Guest *g, const char *volid, j
 
         if (!is_shared_file || !str_eq(first->node, g->node))
                 return error_set(err, -EBUSY,
-                                 "volume '%s' is used by guest %s on node %s and by guest %s on node %s: %s", volid,
-                                 first->id, first->node, g->id, g->node,
-                                 is_shared_file ? "copy it with `pvesm copy`, and change their configurations"
-                                                : "remove it from one of them");
+                                 MSG(VOLUME_USED_GUEST_NODE,
+                                     "volume '%s' is used by guest %s on node %s and by guest %s on node %s: %s"),
+                                 volid, first->id, first->node, g->id, g->node,
+                                 is_shared_file ? MSG(COPY_CHANGE_CONFIGS,
+                                                      "copy it with `pvesm copy`, and change their configurations")
+                                                : MSG(REMOVE_ONE, "remove it from one of them"));
         if (g->lock)
-                return error_set(err, -EBUSY, "volume '%s' is also used by guest %s, which is locked (%s)", volid,
-                                 g->id, g->lock);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VOLUME_ALSO_USED_GUEST, "volume '%s' is also used by guest %s, which is locked (%s)"),
+                        volid, g->id, g->lock);
         return json_push(json_ensure(use, "followers", json_object_new_array), make_use(g, volid)) < 0
-                       ? error_set(err, -ENOMEM, "out of memory")
+                       ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
                        : 0;
 }
 
@@ -216,7 +220,7 @@ int guest_find_use(const Inventory *v, const char *volid, json_object **ret, str
         if (r < 0)
                 return r;
         *ret = first ? TAKE(use) : make_no_use();
-        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return *ret ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 static int list_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err)

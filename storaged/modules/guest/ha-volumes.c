@@ -122,19 +122,22 @@ int ha_volumes_check(const Inventory *v, const char *volid, enum in_use_intent i
                         continue;
                 if (intent == IN_USE_FREE || intent == IN_USE_DISCARD)
                         return error_set(err, -EBUSY,
-                                         "volume '%s' belongs to HA resource %s: detach it, or run `ha-manager remove "
-                                         "%s` first",
+                                         MSG(VOLUME_BELONGS_HA_RESOURCE,
+                                             "volume '%s' belongs to HA resource %s: detach it, or "
+                                             "run `ha-manager remove %s` first"),
                                          volid, ha->resource, ha->resource);
                 if (ha->is_of_unit)
                         return error_set(err, -EBUSY,
-                                         "volume '%s' belongs to HA resource %s, and storaged can't edit a unit: set "
-                                         "its state to ignored first, and afterwards change the unit on every node "
-                                         "and its --volumes",
+                                         MSG(VOLUME_BELONGS_HA_RESOURCE_STORAGED,
+                                             "volume '%s' belongs to HA resource %s, and storaged can't edit a unit: "
+                                             "set its state to ignored first, and afterwards change the unit on every "
+                                             "node and its --volumes"),
                                          volid, ha->resource);
                 if (ha->is_changing_nodes || !is_defined_on_owner(v, ha))
                         return error_set(err, -EBUSY,
-                                         "volume '%s' belongs to HA resource %s, which is changing nodes or whose "
-                                         "node is down: see `ha-manager status`, and try again",
+                                         MSG(VOLUME_BELONGS_HA_RESOURCE_CHANGING,
+                                             "volume '%s' belongs to HA resource %s, which is changing nodes or whose "
+                                             "node is down: see `ha-manager status`, and try again"),
                                          volid, ha->resource);
         }
         return 0;

@@ -59,19 +59,19 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
                         const char *volname = volid_is_on(n->volid, next->id) ? strchr(n->volid, ':') + 1 : NULL;
 
                         if (volname && is_left_behind(c, next, volname) && !is_missing(j, g, next->id, volname))
-                                return error_set(
-                                        err, -EBUSY,
-                                        "guest %s needs volume '%s', which would not be found after this change: "
-                                        "add another storage instead. If the data is already at the new place, use "
-                                        "--force",
-                                        g->id, n->volid);
+                                return error_set(err, -EBUSY,
+                                                 MSG(GUEST_NEEDS_VOLUME,
+                                                     "guest %s needs volume '%s', which would not be found "
+                                                     "after this change: add another storage instead. If "
+                                                     "the data is already at the new place, use --force"),
+                                                 g->id, n->volid);
                 }
         return r;
 }
 
 /* --- checking whether anything relies on volumes being activated at boot */
 
-#define AS_DISK "attach the volume as an ordinary disk"
+#define AS_DISK MSG(ATTACH_VOLUME_ORDINARY_DISK, "attach the volume as an ordinary disk")
 
 /*
  * Returns whether the volume would no longer be activated at boot. LVs with non-standard names are not affected,
@@ -89,8 +89,10 @@ static bool is_activated_on_demand(const DiskRef *n, const char *storage)
 
 static int refuse_boot(const Guest *g, const char *volid, const char *remedy, struct storaged_error *err)
 {
-        return error_set(err, -EBUSY, "nothing would activate volume '%s' for guest %s after a reboot: %s", volid,
-                         g->id, remedy);
+        return error_set(err, -EBUSY,
+                         MSG(NOTHING_ACTIVATE_VOLUME_GUEST,
+                             "nothing would activate volume '%s' for guest %s after a reboot: %s"),
+                         volid, g->id, remedy);
 }
 
 static int check_configured_paths(Job *j, const char *storage, struct storaged_error *err)
@@ -118,7 +120,9 @@ static int check_activator(Job *j, const Guest *g, const DiskRef *n, struct stor
         AUTO(freep) VolumeRecords *v = NULL;
 
         if (is_libvirt && !g->has_hook)
-                return refuse_boot(g, n->volid, "its node must answer, and have storaged-libvirt 0.4.0 or later", err);
+                return refuse_boot(
+                        g, n->volid,
+                        MSG(NODE_MUST_ANSWER, "its node must answer, and have storaged-libvirt 0.4.0 or later"), err);
         if (is_libvirt && n->is_cdrom)
                 return refuse_boot(g, n->volid, AS_DISK, err);
         if (is_libvirt ? !n->is_shareable : !is_scripted)
@@ -127,10 +131,11 @@ static int check_activator(Job *j, const Guest *g, const DiskRef *n, struct stor
                 return err->code;
         if (v->is_shared_disk || (is_scripted && volume_was_asked_for(v)))
                 return 0;
-        return refuse_boot(g, n->volid,
-                           is_libvirt ? "run `pvesm shared-volume add` for that volume"
-                                      : "run `pvesm activate` on its node, now and before each start",
-                           err);
+        return refuse_boot(
+                g, n->volid,
+                is_libvirt ? MSG(RUN_SHARED_VOLUME_ADD, "run `pvesm shared-volume add` for that volume")
+                           : MSG(RUN_ACTIVATE_NODE, "run `pvesm activate` on its node, now and before each start"),
+                err);
 }
 
 /*
@@ -149,8 +154,9 @@ static int check_other_user(Job *j, const Inventory *all, const Guest *user, con
         if (v->is_shared_disk || volume_was_asked_for(v))
                 return 0;
         return error_set(err, -EBUSY,
-                         "nothing would activate volume '%s' for %s after a reboot of node %s: end that use, or give "
-                         "the LV a name of your own with lvrename. Update /etc/fstab if it names the LV",
+                         MSG(NOTHING_ACTIVATE_VOLUME,
+                             "nothing would activate volume '%s' for %s after a reboot of node %s: end that use, or "
+                             "give the LV a name of your own with lvrename. Update /etc/fstab if it names the LV"),
                          volid, user->id, user->node);
 }
 

@@ -87,21 +87,20 @@ static int prepare_follower(Job *j, Checked *g, const Guest *guest, const DiskRe
         if (access_require_guest(job_get_core(j), g->request->user, guest, err) < 0)
                 return -EACCES;
         if (!str_eq(guest->node, job_get_core(j)->node))
-                return error_set(
-                        err, -EBUSY,
-                        "volume '%s' is needed by guest %s (%s) on node %s: run the command there, so that its "
-                        "configuration changes with the volume",
-                        g->volid, guest->id, n->slot, guest->node);
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_NEEDED_GUEST_RUN,
+                                     "volume '%s' is needed by guest %s (%s) on node %s: run the command there, so "
+                                     "that its configuration changes with the volume"),
+                                 g->volid, guest->id, n->slot, guest->node);
         if (guest->lock)
-                return error_set(
-                        err, -EBUSY,
-                        "volume '%s' is needed by guest %s (%s) on node %s: the guest is locked (%s); try again "
-                        "when that has ended",
-                        g->volid, guest->id, n->slot, guest->node, guest->lock);
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_NEEDED_GUEST, "volume '%s' is needed by guest %s (%s) on node %s: the "
+                                                          "guest is locked (%s); try again when that has ended"),
+                                 g->volid, guest->id, n->slot, guest->node, guest->lock);
         r = guest->vmid > 0 ? job_guest_lock(j, guest, &fd, err) : 0;
         if (fd >= 0 && VEC_PUSH(&g->locks, fd) < 0) {
                 closep(&fd);
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         if (r >= 0)
                 VEC_APPEND(&g->followers, (size_t) (guest - g->guests.guests.items));
@@ -249,7 +248,10 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
                 if (verdict == IN_USE_SWITCH && follows)
                         r = prepare_follower(j, g, guest, n, err);
                 if (verdict != IN_USE_PASS && json_get_bool(g->request->args, "if-unused", false))
-                        return error_set(err, -EBUSY, "volume '%s' is %s of guest %s: remove it from the guest first",
+                        return error_set(err, -EBUSY,
+                                         PUBLIC_MSG(VOLUME_CONFIGURED,
+                                                    "volume '%s' is %s of guest %s: remove it from the guest first",
+                                                    volume, text, value),
                                          g->volid, n->slot, guest->id);
                 if (verdict == IN_USE_WARN &&
                     str_printf(
@@ -300,7 +302,7 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
         AUTO(freep) char *name = NULL;
         Checked *g = data;
         int r = str_printf(&name, "guests-%s", g->request->storage) < 0
-                        ? error_set(err, -ENOMEM, "out of memory")
+                        ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
                         : job_lock(j, name, true, TURN_WAIT_USEC, &turn, err);
 
         (void) ret;
@@ -385,7 +387,8 @@ static int check_backing(Job *j, const Checked *g, const Inventory *there, const
                 if (r >= 0 && g->request->is_disk && is_open_backing)
                         return error_set(
                                 err, -EBUSY,
-                                "guest %s on node '%s' runs on an overlay of volume '%s': stop that guest first",
+                                MSG(GUEST_NODE_RUNS_OVERLAY_VOLUME,
+                                    "guest %s on node '%s' runs on an overlay of volume '%s': stop that guest first"),
                                 guest->id, guest->node, g->volid);
         }
         return r;
@@ -554,8 +557,9 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
                         r = job_guest_switch_locked(j, guest, &pair, 1, &why);
                 if (r < 0)
                         return error_set(err, r,
-                                         "volume '%s' is now '%s', but guest %s still has the old name: change its "
-                                         "configuration by hand (%s)",
+                                         MSG(NOW_BUT_GUEST_STILL_OLD_NAME,
+                                             "volume '%s' is now '%s', but guest %s still has the "
+                                             "old name: change its configuration by hand (%s)"),
                                          pair.from, pair.to, guest->id, why.text);
                 if (str_printf(
                             &line,
@@ -705,7 +709,7 @@ void check_in_use(VolumeJob *request)
         }
         spec.data = g = request->checked;
         if (!g) {
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 volume_job_end(request, NULL, &err);
                 return;
         }

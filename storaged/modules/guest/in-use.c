@@ -34,20 +34,24 @@ static enum in_use_verdict refuse_in_use(const Guest *g, const DiskRef *n, const
 
         if (g->is_unasked && g->owner == GUEST_LIBVIRT)
                 (void) error_set(err, -EBUSY,
-                                 "volume '%s' belongs to guest %s (%s), whose node is down: bring node %s back, or "
-                                 "remove it from the cluster",
+                                 MSG(VOLUME_BELONGS_GUEST, "volume '%s' belongs to guest %s (%s), whose node is down: "
+                                                           "bring node %s back, or remove it from the cluster"),
                                  volid, g->id, describe_slot(n, slot), g->node);
         else if (g->is_unasked)
-                (void) error_set(
-                        err, -EBUSY,
-                        "volume '%s' belongs to guest %s (%s) on node %s, which can't be asked whether it runs: "
-                        "bring that node online, fence it, or move the guest's configuration to another node",
-                        volid, g->id, describe_slot(n, slot), g->node);
+                (void) error_set(err, -EBUSY,
+                                 PUBLIC_MSG(VOLUME_MAY_BE_IN_USE,
+                                            "volume '%s' belongs to guest %s (%s) on node %s, which can't be asked "
+                                            "whether it runs: bring that node online, fence it, or move the guest's "
+                                            "configuration to another node",
+                                            volume, value, text, node),
+                                 volid, g->id, describe_slot(n, slot), g->node);
         else
-                (void) error_set(
-                        err, -EBUSY,
-                        "volume '%s' is in use by guest %s (%s) on node %s: stop the guest, or detach the volume",
-                        volid, g->id, describe_slot(n, slot), g->node);
+                (void) error_set(err, -EBUSY,
+                                 PUBLIC_MSG(VOLUME_IN_USE,
+                                            "volume '%s' is in use by guest %s (%s) on node %s: stop the guest, or "
+                                            "detach the volume",
+                                            volume, value, text, node),
+                                 volid, g->id, describe_slot(n, slot), g->node);
         return IN_USE_REFUSE;
 }
 
@@ -56,8 +60,10 @@ static enum in_use_verdict refuse(const Guest *g, const DiskRef *n, const char *
 {
         char slot[SLOT_MAX];
 
-        (void) error_set(err, -EBUSY, "volume '%s' is needed by guest %s (%s) on node %s: %s", volid, g->id,
-                         describe_slot(n, slot), g->node, why);
+        (void) error_set(err, -EBUSY,
+                         PUBLIC_MSG(VOLUME_NEEDED, "volume '%s' is needed by guest %s (%s) on node %s: %s", volume,
+                                    value, text, node, reason),
+                         volid, g->id, describe_slot(n, slot), g->node, why);
         return IN_USE_REFUSE;
 }
 
@@ -79,10 +85,10 @@ static bool is_layer(const DiskRef *n)
 static const char *why_it_must_stay(const DiskRef *n)
 {
         if (n->role == DISK_REF_UNKNOWN)
-                return "that line may refer to it in a way that storaged does not understand; remove the reference "
-                       "first";
-        return is_layer(n) ? "stop its guest, then detach it with `qemu-img rebase` or `qemu-img convert`, or remove "
-                             "that disk first"
+                return PUBLIC_MSG(REFERENCE_UNKNOWN, "that line may refer to it in a way that storaged does not "
+                                                     "understand; remove the reference first");
+        return is_layer(n) ? PUBLIC_MSG(DO_DETACH_LAYER, "stop its guest, then detach it with `qemu-img rebase` or "
+                                                         "`qemu-img convert`, or remove that disk first")
                            : NULL;
 }
 
@@ -95,13 +101,15 @@ static enum in_use_verdict judge_switch(const Guest *g, const DiskRef *n, const 
         if (why_it_must_stay(n))
                 return refuse(g, n, volid, why_it_must_stay(n), err);
         if (!n->is_drive && !(g->owner == GUEST_LIBVIRT ? n->role == DISK_REF_NVRAM : is_in_conf))
-                return refuse(g, n, volid, "storaged can't change that reference; remove it first", err);
+                return refuse(g, n, volid,
+                              PUBLIC_MSG(REFERENCE_FIXED, "storaged can't change that reference; remove it first"),
+                              err);
         if (n->pinned || g->pinned)
                 return refuse(g, n, volid, n->pinned ?: g->pinned, err);
         if (g->vmid == 0 || !n->is_configured || volid_is_same(n->volid, volid))
                 return IN_USE_SWITCH;
-        (void) str_printf(&alias, "it knows it as '%s'; use that id", n->volid);
-        return refuse(g, n, volid, alias ?: "it knows it by another id", err);
+        (void) str_printf(&alias, PUBLIC_MSG(DO_USE_ALIAS, "it knows it as '%s'; use that id", volume), n->volid);
+        return refuse(g, n, volid, alias ?: MSG(KNOWS_ANOTHER_ID, "it knows it by another id"), err);
 }
 
 static enum in_use_verdict judge_move(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
@@ -138,8 +146,10 @@ static enum in_use_verdict judge_other(const Guest *g, const DiskRef *n, const c
 
         if (!is_harmful)
                 return IN_USE_PASS;
-        (void) error_set(err, -EBUSY, "volume '%s' is held open%s by %s on node %s: close or unmount it first", volid,
-                         n->is_written ? " for writing" : "", g->id, g->node);
+        (void) error_set(
+                err, -EBUSY,
+                MSG(VOLUME_HELD_OPEN_NODE, "volume '%s' is held open%s by %s on node %s: close or unmount it first"),
+                volid, n->is_written ? MSG(FOR_WRITING, " for writing") : "", g->id, g->node);
         return IN_USE_REFUSE;
 }
 
@@ -195,7 +205,8 @@ static enum in_use_verdict judge_disk_ref(const Guest *g, const DiskRef *n, cons
                 why = is_layer(n) ? why_it_must_stay(n) : NULL;
                 /* The guest's saved memory contains cached data of the disk, so the disk must not change. */
                 if (!n->is_readonly && str_eq(g->pinned, GUEST_SAVED))
-                        why = "its saved memory would no longer match the disk: run `virsh managedsave-remove` first";
+                        why = PUBLIC_MSG(DO_REMOVE_SAVED_STATE, "its saved memory would no longer match the disk: run "
+                                                                "`virsh managedsave-remove` first");
                 return why ? refuse(g, n, volid, why, err) : IN_USE_PASS;
         case IN_USE_FREE:
                 /*
@@ -206,13 +217,18 @@ static enum in_use_verdict judge_disk_ref(const Guest *g, const DiskRef *n, cons
                 return why ? refuse(g, n, volid, why, err) : IN_USE_WARN;
         case IN_USE_RENAME:
                 if (n->role == DISK_REF_CLOUDINIT)
-                        return refuse(g, n, volid, "a cloud-init drive is known by its name; remove the drive first",
+                        return refuse(g, n, volid,
+                                      PUBLIC_MSG(DO_REMOVE_CLOUD_INIT,
+                                                 "a cloud-init drive is known by its name; remove the drive first"),
                                       err);
                 return judge_switch(g, n, volid, err);
         case IN_USE_DISCARD:
-                (void) error_set(err, -EBUSY,
-                                 "guest %s still refers to volume '%s' (%s) on node %s: remove that reference first",
-                                 g->id, volid, describe_slot(n, slot), g->node);
+                (void) error_set(
+                        err, -EBUSY,
+                        PUBLIC_MSG(VOLUME_STILL_NAMED,
+                                   "guest %s still refers to volume '%s' (%s) on node %s: remove that reference first",
+                                   value, volume, text, node),
+                        g->id, volid, describe_slot(n, slot), g->node);
                 return IN_USE_REFUSE;
         default:
                 return IN_USE_PASS;
@@ -244,8 +260,10 @@ enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_
 static int refuse_overlay(const DiskRef *overlay, const char *volid, struct storaged_error *err)
 {
         return error_set(err, -EBUSY,
-                         "the image %s is built on volume '%s': stop its guest, then detach it with `qemu-img rebase` "
-                         "or `qemu-img convert`, or remove it first",
+                         PUBLIC_MSG(VOLUME_HAS_OVERLAY,
+                                    "the image %s is built on volume '%s': stop its guest, then detach it with "
+                                    "`qemu-img rebase` or `qemu-img convert`, or remove it first",
+                                    value, volume),
                          overlay->slot, volid);
 }
 
@@ -270,10 +288,12 @@ static int check_unpublished(const Inventory *v, const char *volid, struct stora
         INVENTORY_EACH (g, v)
                 GUEST_EACH_DISK_REF (n, g)
                         if (g->is_unasked && g->owner == GUEST_LIBVIRT && is_sibling(volid, n->volid))
-                                return error_set(err, -EBUSY,
-                                                 "volume '%s' may be a new disk of guest %s on node %s, which can't be "
-                                                 "asked: bring that node and its storaged back, or fence it",
-                                                 volid, g->id, g->node);
+                                return error_set(
+                                        err, -EBUSY,
+                                        MSG(VOLUME_MAY_NEW_DISK_GUEST_NODE,
+                                            "volume '%s' may be a new disk of guest %s on node %s, which can't be "
+                                            "asked: bring that node and its storaged back, or fence it"),
+                                        volid, g->id, g->node);
         return 0;
 }
 
@@ -328,9 +348,9 @@ int in_use_check_chain(const Inventory *v, const char *volid, const char *delete
                         const char *why = NULL;
 
                         if (n->has_fixed_chain && disk_ref_is_on(n, volid))
-                                why = "its definition would still list the old layers: remove the disk's "
-                                      "<backingStore> "
-                                      "with `virsh edit` first";
+                                why = PUBLIC_MSG(DO_REMOVE_BACKING_STORE,
+                                                 "its definition would still list the old layers: remove the disk's "
+                                                 "<backingStore> with `virsh edit` first");
                         else if (deleted && disk_ref_is_on(n, deleted) && n->is_drive)
                                 why = "that snapshot is its disk: detach it first";
                         else if (deleted && disk_ref_is_on(n, deleted) && enters_chain(g, n, volid))
@@ -366,10 +386,11 @@ int in_use_check_paths(const Inventory *v, const char *volid, const char *path, 
                         bool has_other_path = n->path && !str_eq(n->path, path);
 
                         if (disk_ref_is_drive(n) && disk_ref_is_on(n, volid) && has_other_path)
-                                return error_set(
-                                        err, -EBUSY,
-                                        "guest %s would not find a snapshot beside %s: change its disk to %s first",
-                                        g->id, n->path, path);
+                                return error_set(err, -EBUSY,
+                                                 MSG(GUEST_NOT_FIND_SNAPSHOT_BESIDE,
+                                                     "guest %s would not find a snapshot beside "
+                                                     "%s: change its disk to %s first"),
+                                                 g->id, n->path, path);
                 }
         return 0;
 }

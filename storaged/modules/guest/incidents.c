@@ -45,10 +45,13 @@ static bool is_reported(const Core *c, const char *summary)
 void incidents_note_double_run(Core *c, const char *guest, const char *other_node)
 {
         Incident incident = { .code = "GUEST_RAN_TWICE",
-                              .remedy = "check the guest's file systems, and migrate with `pvesm guest migrate`" };
+                              .remedy = MSG(CHECK_GUEST_FSS,
+                                            "check the guest's file systems, and migrate with `pvesm guest migrate`") };
 
-        (void) snprintf(incident.summary, sizeof(incident.summary),
-                        "guest %s has run on both '%s' and '%s' after a failed migration", guest, other_node, c->node);
+        (void) snprintf(
+                incident.summary, sizeof(incident.summary),
+                MSG(RUN_BOTH_AFTER_FAILED_MIGRATION, "guest %s has run on both '%s' and '%s' after a failed migration"),
+                guest, other_node, c->node);
         if (!is_reported(c, incident.summary))
                 add(c, guest, &incident);
 }
@@ -66,13 +69,16 @@ void incidents_check_takeover(Core *c, const char *guest, const char *recorded)
         VEC_EACH (disk, &ours.all) {
                 const DomainDisk *other = domain_disks_find(&theirs, disk->slot);
                 Incident incident = { .code = "GUEST_WRITES_LEFT_BEHIND",
-                                      .remedy = "keep that image, and copy any missing data from it" };
+                                      .remedy = MSG(KEEP_IMAGE_COPY_MISSING_DATA,
+                                                    "keep that image, and copy any missing data from it") };
 
                 if (!other || str_eq(disk->image, other->image))
                         continue;
-                (void) snprintf(incident.summary, sizeof(incident.summary),
-                                "guest %s was taken over from node '%s' without %s, which may have its last writes",
-                                guest, c->node, disk->image);
+                (void) snprintf(
+                        incident.summary, sizeof(incident.summary),
+                        MSG(GUEST_TAKEN_OVER_NODE,
+                            "guest %s was taken over from node '%s' without %s, which may have its last writes"),
+                        guest, c->node, disk->image);
                 if (!is_reported(c, incident.summary))
                         add(c, guest, &incident);
         }

@@ -257,7 +257,8 @@ static int do_records_count(Job *j, Asking *a, const char *node, int error)
 static int fail_to_list(Job *j, const NodeAnswer *answer, struct storaged_error *err)
 {
         TRY(release_check(job_get_core(j), answer->node, err));
-        return error_set(err, answer->err.code, "can't list the guests of node %s: %s", answer->node, answer->err.text);
+        return error_set(err, answer->err.code, MSG(CANNOT_LIST_GUESTS_NODE, "can't list the guests of node %s: %s"),
+                         answer->node, answer->err.text);
 }
 
 static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
@@ -280,7 +281,7 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                 else if ((r = do_records_count(j, a, answer->node, code)) == 0)
                         return fail_to_list(j, answer, err);
                 if (r < 0)
-                        return error_set(err, r, "out of memory");
+                        return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         return 0;
 }
@@ -381,7 +382,7 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         if (q->name)
                 everywhere_add_param(&path, "name", q->name);
         if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(job_add_ha_volumes(j, q, ret, err));
         if (!q->node || str_eq(q->node, c->node))
                 TRY(job_inventory_here(j, q, ret, err));

@@ -8,10 +8,11 @@
  * from the headers of images. A volume's name is never used to decide which guest has the volume. Read the inventory
  * once for each command, and pass it to the functions that need it.
  */
+#include "base/message.h"
 #include "core/job/background-task.h"
 #include "wire/guest.h"
 
-#define GUEST_HAS_PATH "its configuration has the path: change that to the volume id"
+#define GUEST_HAS_PATH MSG(CONFIG_HAS_PATH, "its configuration has the path: change that to the volume id")
 
 /* A volume that an HA resource needs (ha-volumes.h). */
 typedef struct HaVolume {

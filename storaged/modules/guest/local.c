@@ -160,10 +160,10 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         if (r < 0 && may_skip_domains(l->query, is_needed, r))
                 return job_check_stop(j, err);
         if (r == -ENOPKG)
-                return error_set(
-                        err, r,
-                        "node %s has guests of libvirt, such as %s, but storaged-libvirt is not installed: install it",
-                        c->node, file);
+                return error_set(err, r,
+                                 MSG(NODE_GUESTS_LIBVIRT, "node %s has guests of libvirt, such as %s, but "
+                                                          "storaged-libvirt is not installed: install it"),
+                                 c->node, file);
         if (r >= 0)
                 r = inventory_add_json(&domains, answer);
         has_hook = domain_has_hook(c);
@@ -401,7 +401,8 @@ static int add_conf(Local *l, const uint32_t *vmids, size_t n_processes, Guest *
                 conf->is_running |= json_object_get_uint64(json_get_row(containers, i)) == conf->vmid;
         conf->is_running |= conf->is_container && str_eq(conf->lock, "mounted"); /* `pct mount` sets this lock */
         if (conf->is_running)
-                conf->problem = xasprintf("it is a running container: stop it first");
+                conf->problem =
+                        xasprintf(MSG(RUNNING_CONTAINER_STOP_FIRST, "it is a running container: stop it first"));
         return inventory_add(&l->found, conf);
 }
 
@@ -678,8 +679,10 @@ static int pin_indirect(const Guest *g, DiskRef *n, const char *volid)
         if (!volid || disk_ref_is_on(n, volid) || is_its_open_file)
                 return 0;
         free(TAKE(n->pinned));
-        n->pinned = xasprintf("it has it as '%s', through another mount or a link: %s", n->volid ?: n->path,
-                              n->volid ? "use that id" : "give it the storage's own path");
+        n->pinned = xasprintf(MSG(THROUGH_ANOTHER_MOUNT_LINK, "it has it as '%s', through another mount or a link: %s"),
+                              n->volid ?: n->path,
+                              n->volid ? MSG(USE_ID, "use that id")
+                                       : MSG(GIVE_STORAGE_OWN_PATH, "give it the storage's own path"));
         if (!n->volid)
                 return str_printf(&n->volid, "%s", volid);
         TRY(n->aliases.n > 0 ? 0 : strlist_adds(&n->aliases, n->volid));
@@ -720,7 +723,7 @@ int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct
         if (r == 0)
                 r = add_indirect(j, &l, err);
         places_deinit(&l.places);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        return r == -ENOMEM ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
 }
 
 static int choose_volumes(Job *j, Local *l, struct storaged_error *err)

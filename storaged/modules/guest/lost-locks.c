@@ -66,7 +66,7 @@ int job_lost_locks_find(Job *j, const Inventory *guests, bool tests_all, struct 
         int r = fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &mounts, NULL);
 
         if (r < 0)
-                return error_set(err, r, "can't read %s: %s", "/proc/self/mountinfo", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), "/proc/self/mountinfo", strerror(-r));
         INVENTORY_EACH (g, guests)
                 if (g->pid > 0 && needs_test(c, g, mounts, tests_all) &&
                     json_push(pids, json_object_new_uint64(g->pid)) < 0)
@@ -86,5 +86,6 @@ int lost_locks_check(const Core *c, const Guest *g, struct storaged_error *err)
         if (!pauses_has_lost_lock(c, g->id))
                 return 0;
         return error_set(err, -ENOLCK,
-                         "the NFS server has dropped its file lock: switch the guest off, and start it again");
+                         MSG(NFS_SERVER_DROPPED_FILE_LOCK,
+                             "the NFS server has dropped its file lock: switch the guest off, and start it again"));
 }

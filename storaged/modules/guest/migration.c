@@ -56,14 +56,16 @@ static int check_managed(Job *j, Check *c, struct storaged_error *err)
 {
         if (!c->volid)
                 return error_set(err, -ENOENT,
-                                 "it is on none of the storages, so it can't be checked on node %s: move it to one "
-                                 "with `pvesm move`, or detach it",
+                                 MSG(NONE_STORAGES_CANNOT_CHECKED_NODE,
+                                     "it is on none of the storages, so it can't be checked on node %s: move it to one "
+                                     "with `pvesm move`, or detach it"),
                                  c->target);
         if (volid_split(c->volid, c->storage, &c->volname, err) < 0)
                 return err->code;
         return config_find(job_get_core(j)->config, c->storage)
                        ? 0
-                       : error_set(err, -ENOENT, "storage '%s' does not exist", c->storage);
+                       : error_set(err, -ENOENT, PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                   c->storage);
 }
 
 static int check_shared(Job *j, Check *c, struct storaged_error *err)
@@ -72,8 +74,9 @@ static int check_shared(Job *j, Check *c, struct storaged_error *err)
 
         if (s && s->is_shared)
                 return 0;
-        return error_set(err, -EXDEV, "storage '%s' is not shared: %s", c->storage,
-                         c->disk->is_cdrom ? "eject the medium" : "move the disk to a shared storage");
+        return error_set(err, -EXDEV, MSG(STORAGE_IS_NOT_SHARED, "storage '%s' is not shared: %s"), c->storage,
+                         c->disk->is_cdrom ? MSG(EJECT_MEDIUM, "eject the medium")
+                                           : MSG(MOVE_DISK_SHARED_STORAGE, "move the disk to a shared storage"));
 }
 
 static bool is_on_shared_storage(const Core *c, const DiskRef *n)
@@ -112,11 +115,12 @@ static int check_layers(Job *j, Check *c, struct storaged_error *err)
         GUEST_EACH_DISK_REF (n, c->guest)
                 if (guest_is_local_layer(job_get_core(j), c->disk, n) &&
                     !(c->compares_bases && n->role == DISK_REF_BACKING))
-                        return error_set(
-                                err, -EXDEV,
-                                "it is built on %s, which is not on a shared storage: merge that into the "
-                                "disk with `virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`",
-                                n->path);
+                        return error_set(err, -EXDEV,
+                                         "it is built on %s, which is not on a shared storage: " MSG(
+                                                 MERGE_DISK_VIRSH_BLOCKPULL_STOP,
+                                                 "merge that into the disk with `virsh blockpull`, or stop the guest "
+                                                 "and use `qemu-img rebase -b ''`"),
+                                         n->path);
         return 0;
 }
 
@@ -127,7 +131,8 @@ static int check_enabled(Job *j, Check *c, struct storaged_error *err)
         if (s && storage_config_is_enabled_on(s, c->target))
                 return 0;
         return error_set(err, -ENODEV,
-                         "storage '%s' is not enabled on node %s: check its properties 'nodes' and 'disable'",
+                         MSG(STORAGE_NOT_ENABLED_NODE_CHECK,
+                             "storage '%s' is not enabled on node %s: check its properties 'nodes' and 'disable'"),
                          c->storage, c->target);
 }
 
@@ -150,14 +155,17 @@ static int check_locks(Job *j, Check *c, struct storaged_error *err)
                 return 0;
         return error_set(
                 err, -ENOLCK,
-                "storage '%s' has %s locks, which Proxmox VE's own code can't hand over: run 'pvesm manage %s'",
+                MSG(STORAGE_HAS_LOCKS_PVE,
+                    "storage '%s' has %s locks, which Proxmox VE's own code can't hand over: run 'pvesm manage %s'"),
                 c->storage, sharing.locking, c->storage);
 }
 
 static int check_io(Job *j, Check *c, struct storaged_error *err)
 {
         (void) j;
-        return c->disk->io_status ? error_set(err, -EIO, "it has an I/O error: resume the guest first") : 0;
+        return c->disk->io_status
+                       ? error_set(err, -EIO, MSG(HAS_I_O_ERROR, "it has an I/O error: resume the guest first"))
+                       : 0;
 }
 
 static int check_reachable(Job *j, Check *c, struct storaged_error *err)
@@ -171,7 +179,7 @@ static int check_reachable(Job *j, Check *c, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = job_node_call(j, volume_is_lease_only(job_get_core(j), c->volid) ? &for_loose : &call, NULL, &why);
 
-        return r < 0 ? error_set(err, r, "node %s can't reach it: %s", c->target, why.text) : 0;
+        return r < 0 ? error_set(err, r, MSG(NODE_CANNOT_REACH, "node %s can't reach it: %s"), c->target, why.text) : 0;
 }
 
 static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
@@ -218,7 +226,9 @@ static int check_identity(Job *j, Check *c, struct storaged_error *err)
         TRY(prove(j, c, &proof, err));
         if (!proof.odd_node)
                 return 0;
-        return error_set(err, -EXDEV, "node %s reaches a different storage under the name '%s': see 'pvesm doctor'",
+        return error_set(err, -EXDEV,
+                         MSG(REACHES_DIFFERENT_STORAGE,
+                             "node %s reaches a different storage under the name '%s': see 'pvesm doctor'"),
                          proof.odd_node, c->storage);
 }
 
@@ -226,7 +236,9 @@ int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords
                         struct storaged_error *err)
 {
         if (v->is_moving || disk->mirror)
-                return error_set(err, -EBUSY, "it is being moved to another storage: wait until that has ended");
+                return error_set(
+                        err, -EBUSY,
+                        MSG(MOVED_ANOTHER_STORAGE, "it is being moved to another storage: wait until that has ended"));
         if (!disk_ref_is_unshared(disk) || v->is_shared_disk)
                 return 0;
         if (!volume_is_free(v))
@@ -234,7 +246,9 @@ int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords
         /* No lease is needed for a disk that is not attached, or for Proxmox VE, which activates volumes by itself. */
         if (!disk->is_attached || g->owner == GUEST_PVE)
                 return 0;
-        return error_set(err, -ENOLCK, "it has no lease to hand over yet: try again, or see 'pvesm doctor' on node %s",
+        return error_set(err, -ENOLCK,
+                         MSG(NO_LEASE_HAND_OVER_YET,
+                             "it has no lease to hand over yet: try again, or see 'pvesm doctor' on node %s"),
                          g->node);
 }
 
@@ -286,7 +300,7 @@ int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const St
         GUEST_EACH_DISK_REF (disk, g)
                 if (disk_ref_is_drive(disk) && !strlist_has(copied_slots, disk->slot ?: "") &&
                     check_disk(j, &c, disk, &why)) {
-                        r = error_set(err, why.code, "disk %s: %s", disk->slot, why.text);
+                        r = error_set(err, why.code, MSG(ON_DISK, "disk %s: %s"), disk->slot, why.text);
                         break;
                 }
         VEC_DEINIT(&c.proofs);
@@ -298,15 +312,15 @@ static int check_guest(const Core *core, const Check *c, struct storaged_error *
         const Member *target = membership_find(core->members, c->target);
 
         if (!target || !target->is_online)
-                return error_set(err, -EHOSTDOWN, "node %s is offline", c->target);
+                return error_set(err, -EHOSTDOWN, MSG(NODE_IS_OFFLINE, "node %s is offline"), c->target);
         if (!c->guest->is_running)
-                return error_set(err, -ESRCH, "it is not running");
+                return error_set(err, -ESRCH, MSG(NOT_RUNNING, "it is not running"));
         if (c->guest->problem)
                 return error_set(err, -EBUSY, "%s", c->guest->problem);
         if (str_eq(c->guest->pinned, GUEST_IN_BACKUP))
                 return error_set(err, -EBUSY, "%s", c->guest->pinned);
         if (c->guest->lock)
-                return error_set(err, -EBUSY, "it is locked (%s)", c->guest->lock);
+                return error_set(err, -EBUSY, MSG(IT_IS_LOCKED, "it is locked (%s)"), c->guest->lock);
         return membership_check_quorum(core->members, err);
 }
 
@@ -352,18 +366,25 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
         if (!c || !c->name || !c->target)
                 return error_oom(err);
         if (!membership_find(job_get_core(j)->members, c->target))
-                return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", c->target);
+                return error_set_param(err, -EINVAL, "target",
+                                       PUBLIC_MSG(NODE_NOT_MEMBER, "node '%s' is not a member of the cluster", node),
+                                       c->target);
         TRY(job_inventory_of_online_nodes(j, c->name, &guests, err));
         c->guest = inventory_find_named(&guests, c->name);
         c->source = c->guest ? c->guest->node : NULL;
         if (!c->source)
-                return error_set(err, -ENOENT, "no online node has a guest '%s': see 'pvesm guest list'", c->name);
+                return error_set(err, -ENOENT,
+                                 MSG(NO_ONLINE_NODE_GUEST, "no online node has a guest '%s': see 'pvesm guest list'"),
+                                 c->name);
         TRY(name_conflict_check(&guests, c->guest, c->name, err));
         if (count_running(&guests, c->name) > 1)
                 return error_set_param(err, -EINVAL, "guest",
-                                       "several running guests are named '%s': see 'pvesm guest list'", c->name);
+                                       MSG(SEVERAL_RUNNING_GUESTS_NAMED,
+                                           "several running guests are named '%s': see 'pvesm guest list'"),
+                                       c->name);
         if (str_eq(c->source, c->target))
-                return error_set_param(err, -EINVAL, "target", "guest %s is already on node %s", c->name, c->target);
+                return error_set_param(err, -EINVAL, "target",
+                                       MSG(GUEST_ALREADY_NODE, "guest %s is already on node %s"), c->name, c->target);
         if (check_all(j, c, result) < 0)
                 return error_oom(err);
         *ret = TAKE(result);
@@ -422,7 +443,9 @@ static int read_tickets(Core *c, void *listing, struct storaged_error *err)
 
         for (size_t i = 0; r >= 0 && i < volumes.n; i++)
                 r = add_ticket(c, volumes.items[i], listing);
-        return r < 0 ? error_set(err, r, "can't read the migration tickets: %s", fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_MIGRATION_TICKETS, "can't read the migration tickets: %s"),
+                                 fs_strerror(r))
+                     : 0;
 }
 
 static int describe_ticket(const Listed *one, json_object *row)

@@ -21,8 +21,10 @@ int name_conflict_check(const Inventory *guests, const Guest *found, const char 
                  */
                 if (is_same_guest(found, other) && found->is_running != other->is_running)
                         continue;
-                return error_set(err, -ENOTUNIQ, "nodes %s and %s both have a guest '%s': choose one with --node",
-                                 found->node, other->node, name);
+                return error_set(
+                        err, -ENOTUNIQ,
+                        MSG(NODES_BOTH_HAVE_GUEST, "nodes %s and %s both have a guest '%s': choose one with --node"),
+                        found->node, other->node, name);
         }
         return 0;
 }
@@ -32,7 +34,8 @@ int name_conflict_check_uuid(const Inventory *guests, const Guest *found, const 
         INVENTORY_EACH (other, guests)
                 if (guest_has_name(other, name) && other->uuid && !is_same_guest(found, other))
                         return error_set(err, -ENOTUNIQ,
-                                         "nodes %s and %s both have a guest '%s': use its UUID, %s or %s", found->node,
-                                         other->node, name, found->uuid, other->uuid);
+                                         MSG(NODES_BOTH_HAVE_GUEST_USE,
+                                             "nodes %s and %s both have a guest '%s': use its UUID, %s or %s"),
+                                         found->node, other->node, name, found->uuid, other->uuid);
         return 0;
 }

@@ -75,7 +75,7 @@ static int read_directory(Job *j, const Places *places, const char *storage, con
                     (is_new && add_overlay(v, json_get_row(rows, i), other) < 0))
                         r = -ENOMEM;
         }
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        return r == -ENOMEM ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
 }
 
 /*
@@ -98,7 +98,7 @@ int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged
         int r;
 
         if (places_collect(c, NULL, &places) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         VEC_EACH (place, &places.all) {
                 const StorageConfig *s = find_storage(c, place);
                 bool is_own = s && str_eq(s->id, storage);
@@ -123,7 +123,7 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
         AUTO(places_deinit) Places places = { 0 };
 
         if (places_collect(c, volid, &places) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         VEC_EACH (place, &places.all) {
                 const StorageConfig *s = find_storage(c, place);
                 const char *rest = s ? str_skip(volid, s->id) : NULL;
@@ -174,7 +174,8 @@ int job_check_unmerged_overlay(Job *j, const char *volid, struct storaged_error 
         if (r < 0 || !json_get(found, "overlay"))
                 return r;
         return error_set(err, -EBUSY,
-                         "the overlay %s is built on volume '%s', and may have newer data: merge it with `virsh "
-                         "blockcommit` or `qemu-img commit`, and remove it first",
+                         MSG(OVERLAY_BUILT_VOLUME,
+                             "the overlay %s is built on volume '%s', and may have newer data: merge it "
+                             "with `virsh blockcommit` or `qemu-img commit`, and remove it first"),
                          json_get_string(found, "overlay"), volid);
 }

@@ -195,18 +195,23 @@ bool pauses_has_lost_lock(const Core *c, const char *guest)
 static void report_lost_lock(Problems *list, const char *guest)
 {
         const Problem p = { "GUEST_LOCK_LOST", SEVERITY_ERROR, .object = guest,
-                            .remedy = "switch the guest off with `pvesm guest stop` or `qm stop`, and start it again",
+                            .remedy = MSG(
+                                    SWITCH_GUEST_OFF_STOP_QM,
+                                    "switch the guest off with `pvesm guest stop` or `qm stop`, and start it again"),
                             .alarm.name = ALARM };
 
-        problem_add(list, &p, "guest %s on node '%s' has lost its NFS lock in an outage, and can't use its disk", guest,
-                    list->core->node);
+        problem_add(list, &p,
+                    MSG(GUEST_NODE_LOST_NFS_LOCK_OUTAGE,
+                        "guest %s on node '%s' has lost its NFS lock in an outage, and can't use its disk"),
+                    guest, list->core->node);
 }
 
 static const char *explain(Problems *list, const Pause *p)
 {
         if (!p->is_array_full)
-                return p->why ?: "its disk keeps failing";
-        return p->why ? problem_text(list, "%s; %s", "the array has no space", p->why) : "the array has no space";
+                return p->why ?: PUBLIC_MSG(DISK_KEEPS_FAILING, "its disk keeps failing");
+        return p->why ? problem_text(list, "%s; %s", MSG(ARRAY_HAS_NO_SPACE, "the array has no space"), p->why)
+                      : MSG(ARRAY_HAS_NO_SPACE, "the array has no space");
 }
 
 void pauses_report(Problems *list)
@@ -224,15 +229,19 @@ void pauses_report(Problems *list)
                         pause->storage[0] ? pause->storage : NULL,
                         .object = pause->guest,
                         .since = pause->since,
-                        .remedy = "remove the cause; if the guest stays paused, run `pvesm guest resume` on its node",
+                        .remedy = PUBLIC_MSG(
+                                DO_RESUME_GUEST,
+                                "remove the cause; if the guest stays paused, run `pvesm guest resume` on its node"),
                         .alarm.name = ALARM
                 };
 
                 if (pauses_has_lost_lock(list->core, pause->guest))
                         continue;
                 if (pause->lasts)
-                        problem_add(list, &p, "guest %s on node '%s' is paused by a disk error: %s", pause->guest,
-                                    list->core->node, explain(list, pause));
+                        problem_add(list, &p,
+                                    PUBLIC_MSG(GUEST_PAUSED, "guest %s on node '%s' is paused by a disk error: %s",
+                                               value, node, reason),
+                                    pause->guest, list->core->node, explain(list, pause));
                 else
                         problem_undecided(list, ALARM, pause->guest);
         }

@@ -289,7 +289,7 @@ int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct st
 
         for (size_t next = 0; r >= 0 && next < q->names->n;)
                 r = locate_batch(j, q, &next, ret, err);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        return r == -ENOMEM ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
 }
 
 int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_error *err)
@@ -299,7 +299,7 @@ int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_err
         AUTO(locations_deinit) Locations found = { 0 };
 
         if (places_collect(job_get_core(j), NULL, &places) < 0 || strlist_adds(&names, name ?: "") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err));
         *ret = found.items[--found.n];
         return 0;
@@ -335,7 +335,7 @@ int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err)
                         continue;
                 free(n->volid);
                 n->volid = strdup(n->aliases.items[i]);
-                return n->volid ? 0 : error_set(err, -ENOMEM, "out of memory");
+                return n->volid ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         return job_check_stop(j, err);
 }
@@ -428,9 +428,9 @@ static int locate_run(Job *j, void *name, json_object **ret, struct storaged_err
         if (r >= 0)
                 r = job_guest_choose_volume(j, &n, err);
         if (r < 0 || !n.volid || volume_info(c, n.volid, &info, &ignored) < 0)
-                return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+                return r == -ENOMEM ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
         *ret = json_object_new_string(n.volid);
-        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return *ret ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 void guest_locate(Core *c, const char *name, reply_fn fn, void *userdata)

@@ -80,7 +80,7 @@ const RecordKind migration_record_kind = {
         .version = 1,
         .name_key = "id",
         .required = KEYS("guest", "uuid", "state", "source", "target"),
-        .remedy = "make sure that only one node has its guest, then remove it",
+        .remedy = MSG(MAKE_SURE_ONLY_ONE_NODE_GUEST, "make sure that only one node has its guest, then remove it"),
         WORK("guest-migration", work_of_migration, 20),
         SETTLED(BY_OTHERS, "The target ends a copy that still waits. The source takes the guest back unless it has "
                            "handed it over."),
@@ -150,8 +150,8 @@ const RecordKind policy_record_kind = {
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE,
         .restore = RESTORE_ALWAYS,
-        .damage = "can't read {path}: it is damaged",
-        .remedy = "remove it, then set the policy again",
+        .damage = "can't read {path}: " MSG(IT_IS_DAMAGED, "it is damaged"),
+        .remedy = MSG(REMOVE_SET_POLICY_AGAIN, "remove it, then set the policy again"),
         .lock = "storaged-resume",
 };
 

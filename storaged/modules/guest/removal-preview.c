@@ -81,7 +81,7 @@ static int doubt_emptiness(Job *j, const char *storage, const Answers *answers, 
                 if (!a->data || job_check_listing(j, a->node, storage, STORAGED_CONTENT_ANY, &why) >= 0)
                         continue;
                 if (add_unknown(o, a->node, why.text) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         return job_check_stop(j, err);
 }
@@ -97,7 +97,7 @@ static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_er
 
         if (choose_nodes(c, config_find(c->config, storage), &nodes) < 0 ||
             str_printf(&path, "/storage/%s/content", storage) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         call.nodes = (const char *const *) nodes.items;
         call.path = path;
         r = job_ask(j, &call, &answers, err);
@@ -105,7 +105,8 @@ static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_er
                 int n = add_answer(o, &answers.items[i]);
 
                 if (n < 0)
-                        return error_set(err, n == -EINVAL ? -EPROTO : n, "can't count the volumes on node '%s': %s",
+                        return error_set(err, n == -EINVAL ? -EPROTO : n,
+                                         MSG(CANNOT_COUNT_VOLUMES_NODE, "can't count the volumes on node '%s': %s"),
                                          answers.items[i].node, strerror(-n));
         }
         if (answers.n == 0)
@@ -144,12 +145,12 @@ static int removal_preview_run(Job *j, void *storage, json_object **ret, struct 
         if (storage && o)
                 TRY(membership_check_quorum(c->members, err));
         else
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(config_remove(c->config, storage, &text, err));
         TRY(add_volumes(j, storage, o, err));
         TRY(job_guests_recorded(j, &guests, err));
         if (add_guests(&guests, storage, o) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = TAKE(o);
         return 0;
 }
@@ -161,7 +162,7 @@ static int guests_run(Job *j, void *storage, json_object **ret, struct storaged_
 
         TRY(job_guests_recorded(j, &guests, err));
         if (!storage || add_guests(&guests, storage, o) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = json_object_get(json_get(o, "guests"));
         return 0;
 }

@@ -74,10 +74,11 @@ static void round_deinit(Round *round)
 int resume_check_storage(const ResumeStorage *s, const DiskRef *disk, struct storaged_error *err)
 {
         if (s->state != STORAGE_ACTIVE)
-                return error_set(err, -EAGAIN, "storage '%s' is %s", s->id, storage_state_to_string(s->state));
+                return error_set(err, -EAGAIN, MSG(STORAGE_IS_IN_STATE, "storage '%s' is %s"), s->id,
+                                 storage_state_to_string(s->state));
         if (str_eq(disk->io_status, "nospace") && s->avail_bytes < ENOUGH_FREE_BYTES &&
             s->avail_bytes <= s->total_bytes / 100)
-                return error_set(err, -ENOSPC, "storage '%s' is full", s->id);
+                return error_set(err, -ENOSPC, MSG(STORAGE_IS_FULL, "storage '%s' is full"), s->id);
         return 0;
 }
 
@@ -149,7 +150,9 @@ static int check_owner(Job *j, const Guest *g, const char *volid, struct storage
          * Wait until the migration is committed, because until then the guest may still be resumed on the source node.
          */
         if (volume_get_place(v, c->node) == HELD_ARRIVING && !guest_find_failed_disk(g))
-                return error_set(err, -EBUSY, "its migration to this node is not committed yet");
+                return error_set(
+                        err, -EBUSY,
+                        MSG(MIGRATION_NODE_NOT_COMMITTED_YET, "its migration to this node is not committed yet"));
         /*
          * A guest of Proxmox VE needs no lease here: if its configuration is still on this node, it has run on no
          * other.
@@ -161,7 +164,8 @@ static int check_grown(const Round *round, const DiskRef *disk, struct storaged_
 {
         if (str_eq(disk->io_status, "nospace") && strlist_has(round->grown, volid_get_file_name(disk->volid)))
                 return 0;
-        return error_set(err, -EIO, "its disk %s has failed for another reason", disk->slot);
+        return error_set(err, -EIO, MSG(DISK_FAILED_ANOTHER_REASON, "its disk %s has failed for another reason"),
+                         disk->slot);
 }
 
 /*
@@ -184,13 +188,15 @@ static int check_device_size(Job *j, const Guest *g, const DiskRef *disk, struct
         (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/size", major(number), minor(number));
         r = fs_read_file(path, 64, &sectors, NULL);
         if (r < 0)
-                return error_set(err, r, "can't read %s: %s", path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, strerror(-r));
         if (!json_ensure(question, device, json_object_new_object))
                 return error_oom(err);
         r = job_guest_agent(j, g, NULL, "fill", TAKE(question), &answer, err);
         end = json_get_uint(json_get(json_get(answer, "disks"), device), "end", 0);
         if (end > strtoull(sectors, NULL, 10) * 512)
-                return error_set(err, -ENOSPC, "volume '%s' is full, and has not grown yet", disk->volid);
+                return error_set(err, -ENOSPC,
+                                 MSG(VOLUME_FULL_NOT_GROWN_YET, "volume '%s' is full, and has not grown yet"),
+                                 disk->volid);
         return r;
 }
 
@@ -234,14 +240,19 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
          * disks.
          */
         if (guest_state_is_after_save(g->state) && g->lock && !str_eq(g->lock, "snapshot"))
-                return error_set(err, -EBUSY, "it is locked (%s): wait for that task, or clean up and run `qm unlock`",
+                return error_set(err, -EBUSY,
+                                 MSG(LOCKED_WAIT_TASK_CLEAN_UP_RUN,
+                                     "it is locked (%s): wait for that task, or clean up and run `qm unlock`"),
                                  g->lock);
         GUEST_EACH_DISK_REF (disk, g) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
 
                 if (disk_ref_is_drive(disk) && !disk->volid && disk->io_status)
-                        return error_set(err, -ENOENT, "its failed disk %s is on none of the storages", disk->slot);
+                        return error_set(
+                                err, -ENOENT,
+                                MSG(FAILED_DISK_NONE_STORAGES, "its failed disk %s is on none of the storages"),
+                                disk->slot);
                 if (!disk_ref_is_drive(disk) || !disk->volid || !disk->is_attached)
                         continue;
                 has_cause |= disk->io_status != NULL;
@@ -253,7 +264,9 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
          * Require a known cause for the pause. There may be none, because a guest that was migrated while paused
          * arrives paused, but none of its disks shows the error.
          */
-        return has_cause || round->grown ? 0 : error_set(err, -ENOENT, "none of its disks reports an error");
+        return has_cause || round->grown
+                       ? 0
+                       : error_set(err, -ENOENT, MSG(NONE_DISKS_REPORTS_ERROR, "none of its disks reports an error"));
 }
 
 /* --- resuming the paused guests in the policy's order */
@@ -300,9 +313,11 @@ static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged
         if (may_write && round->mode == RESUME_NOW && is_left_paused)
                 flush(j, g);
         if (is_skipped && str_eq(g->state, "finish-migrate"))
-                (void) error_set(why, -EPERM, "only storaged can resume it: take it out of the policy's --skip");
+                (void) error_set(why, -EPERM,
+                                 MSG(ONLY_STORAGED_CAN_RESUME,
+                                     "only storaged can resume it: take it out of the policy's --skip"));
         else if (is_skipped)
-                (void) error_set(why, -EPERM, "the policy skips it");
+                (void) error_set(why, -EPERM, MSG(POLICY_SKIPS, "the policy skips it"));
         if (is_skipped || !may_write)
                 return OUTCOME_WAITING;
         if (round->mode == RESUME_DRY_RUN || round->only_flushes)
@@ -328,7 +343,7 @@ int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *nam
                         return err->code;
                 return pauses_note(job_get_core(j), g, NULL, true) < 0 ? error_oom(err) : 0;
         }
-        return error_set(err, -EALREADY, "its state has changed meanwhile");
+        return error_set(err, -EALREADY, MSG(STATE_HAS_CHANGED_MEANWHILE, "its state has changed meanwhile"));
 }
 
 static int by_order(const void *a, const void *b, void *policy)
@@ -340,7 +355,9 @@ static const char *why_it_stays(const Round *round, const Paused *p)
 {
         if (p->outcome == OUTCOME_WAITING)
                 return p->why.code == -EALREADY ? NULL : p->why.text;
-        return p->outcome == OUTCOME_READY && !round->policy.is_auto ? "automatic resuming is off" : NULL;
+        return p->outcome == OUTCOME_READY && !round->policy.is_auto
+                       ? PUBLIC_MSG(RESUME_IS_OFF, "automatic resuming is off")
+                       : NULL;
 }
 
 /* Updates the list of pauses. If the NFS locks can't be tested, the guests are resumed all the same. */

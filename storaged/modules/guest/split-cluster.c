@@ -40,9 +40,10 @@ int split_cluster_check_switch(const Core *c, struct storaged_error *err)
         for (const Member *m = members; m < members + n; m++)
                 if (may_run_apart(c, m))
                         return error_set(err, -EROFS,
-                                         "node '%s' may be running with a quorum of its own, and could undo this "
-                                         "change when it returns: make sure that the missing nodes are off, then run "
-                                         "`pvecm expected %u`",
+                                         MSG(NODE_MAY_RUNNING_QUORUM_OWN_COULD,
+                                             "node '%s' may be running with a quorum of its own, and could undo this "
+                                             "change when it returns: make sure that the missing nodes are off, then "
+                                             "run `pvecm expected %u`"),
                                          m->name, (unsigned) membership_count_votes(c->members, true));
         return 0;
 }
@@ -108,9 +109,10 @@ static int check_their_guests(Job *j, const Inventory *guests, const StrList *mi
         INVENTORY_EACH (g, guests)
                 if (strlist_has(missing, g->node) && writes_at_start(g, volid) && !is_left_to_this_node(c, &ours, g))
                         return error_set(err, -EBUSY,
-                                         "volume '%s' is a disk of guest %s on node '%s', which may be running with a "
-                                         "quorum of its own: make sure that the missing nodes are off, then run "
-                                         "`pvecm expected %u`",
+                                         MSG(VOLUME_DISK_GUEST_NODE,
+                                             "volume '%s' is a disk of guest %s on node '%s', which may "
+                                             "be running with a quorum of its own: make sure that the "
+                                             "missing nodes are off, then run `pvecm expected %u`"),
                                          volid, g->id, g->node, (unsigned) membership_count_votes(c->members, true));
         return 0;
 }
@@ -179,8 +181,10 @@ int job_check_split_activation(Job *j, const char *storage, const char *volid, b
         TRY(job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = volid }, &guests, err));
         if (belongs_to_this_side(c, &guests, volid))
                 return 0;
-        return error_set(err, -EBUSY,
-                         "volume '%s' belongs to no guest of this node, and node '%s' may activate it with a quorum of "
-                         "its own: make sure that the missing nodes are off, then run `pvecm expected %u`",
-                         volid, rival, (unsigned) membership_count_votes(c->members, true));
+        return error_set(
+                err, -EBUSY,
+                MSG(VOLUME_BELONGS_NO_GUEST_NODE,
+                    "volume '%s' belongs to no guest of this node, and node '%s' may activate it with a quorum of its "
+                    "own: make sure that the missing nodes are off, then run `pvecm expected %u`"),
+                volid, rival, (unsigned) membership_count_votes(c->members, true));
 }

@@ -51,7 +51,9 @@ static int read_conf(Core *c, void *data, struct storaged_error *err)
                 r = fs_read_file(e->path, GUESTCONF_SIZE_MAX, &e->text, &e->len);
         if (r >= 0)
                 r = guestconf_make_editable(&e->text, &e->len);
-        return r < 0 ? error_set(err, r, "can't read the configuration of guest %u: %s", e->vmid, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_CONFIG_GUEST, "can't read the configuration of guest %u: %s"),
+                                 e->vmid, fs_strerror(r))
+                     : 0;
 }
 
 static enum guest_names names_of(const Edit *e, const char *from, const char *to)
@@ -74,8 +76,10 @@ static int apply(Edit *e, const GuestSwitch *pair, struct storaged_error *err)
                                    .size = pair->size };
 
         if (names == GUEST_NAMES_NEITHER)
-                return error_set(err, -ESTALE, "the configuration of guest %u names neither '%s' nor '%s'", e->vmid,
-                                 pair->from, pair->to);
+                return error_set(err, -ESTALE,
+                                 MSG(CONFIG_GUEST_NAMES_NEITHER_NOR,
+                                     "the configuration of guest %u names neither '%s' nor '%s'"),
+                                 e->vmid, pair->from, pair->to);
         if (names == GUEST_NAMES_TO && role != GUESTCONF_UNUSED)
                 return 0;
         /*
@@ -85,7 +89,7 @@ static int apply(Edit *e, const GuestSwitch *pair, struct storaged_error *err)
         if (names == GUEST_NAMES_TO)
                 change = (GuestconfChange) { .from = pair->from };
         if (guestconf_replace(e->text, e->len, &change, &b) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (b.len == e->len && memcmp(b.data, e->text, b.len) == 0)
                 return 0;
         free(e->text);
@@ -108,14 +112,18 @@ static int rewrite(Core *c, void *data, struct storaged_error *err)
         if (r < 0 || !is_changed)
                 return r;
         if (!str_eq(e->node, c->node))
-                return error_set(err, -EBUSY, "guest %u belongs to node %s: run the command there", e->vmid, e->node);
+                return error_set(err, -EBUSY,
+                                 MSG(GUEST_BELONGS_NODE, "guest %u belongs to node %s: run the command there"), e->vmid,
+                                 e->node);
         r = guestconf_read(e->text, e->len, &conf);
         if (r >= 0 && conf.lock)
-                return error_set(err, -EBUSY, "guest %u is locked (%s): try again when that has ended", e->vmid,
-                                 conf.lock);
+                return error_set(err, -EBUSY,
+                                 MSG(GUEST_LOCKED_TRY_AGAIN_WHEN_ENDED,
+                                     "guest %u is locked (%s): try again when that has ended"),
+                                 e->vmid, conf.lock);
         if (r >= 0)
                 r = fs_write_atomic(e->path, e->text, e->len, 0640);
-        return r < 0 ? error_set(err, r, "can't write %s: %s", e->path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), e->path, fs_strerror(r)) : 0;
 }
 
 int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *err)
@@ -129,14 +137,16 @@ int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *e
                                 : str_printf(&path, "%s/run/lock/qemu-server/lock-%u.conf", root, vmid);
 
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0644);
         if (fd < 0) /* without Proxmox VE there is no such directory */
-                return errno == ENOENT ? 0 : error_set(err, -errno, "can't open %s: %m", path);
+                return errno == ENOENT ? 0 : error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), path);
         while (r >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0)
                 r = now_usec() < deadline
                             ? job_sleep(j, LOCK_RETRY_USEC, err)
-                            : error_set(err, -EBUSY, "guest %u is locked by a task of Proxmox VE: try again later",
+                            : error_set(err, -EBUSY,
+                                        MSG(GUEST_LOCKED_TASK_PVE,
+                                            "guest %u is locked by a task of Proxmox VE: try again later"),
                                         vmid);
         if (r >= 0)
                 *ret_fd = TAKE_FD(fd);
@@ -149,7 +159,7 @@ int job_guest_domain(Job *j, const Guest *g, json_object **ret, struct storaged_
 {
         AUTO_JSON *args = places_make_args(job_get_core(j));
         int r = args ? job_agent(j, AGENT_LIBVIRT, "describe", g, args, ret, err)
-                     : error_set(err, -ENOMEM, "out of memory");
+                     : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         return r == -ESRCH ? 0 : r;
 }

@@ -24,7 +24,8 @@ int job_check_storage_parts(Job *j, const char *node, const char *storage, struc
         TRY(job_node_call(j, &call, &status, err));
         missing = strstr(json_get_string(status, "reason") ?: "", PART_MISSING);
         if (missing)
-                return error_set(err, -EBUSY, "storage '%s': %s", storage, missing + strlen(PART_MISSING));
+                return error_set(err, -EBUSY, PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), storage,
+                                 missing + strlen(PART_MISSING));
         return 0;
 }
 
@@ -41,11 +42,15 @@ int job_check_volume_is_gone(Job *j, const char *node, const Guest *g, const cha
         if (r == -ENOENT || r == -ELOOP) /* a symbolic link is no volume, and holds no data */
                 return 0;
         if (r >= 0)
-                return error_set(err, -EBUSY,
-                                 "volume '%s' of guest %s exists, but its storage does not list it: check the storage",
-                                 volid, g->id);
-        return error_set(err, -EBUSY, "volume '%s' of guest %s is not listed, and may still exist: %.600s", volid,
-                         g->id, why.text);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VOLUME_GUEST_EXISTS,
+                            "volume '%s' of guest %s exists, but its storage does not list it: check the storage"),
+                        volid, g->id);
+        return error_set(
+                err, -EBUSY,
+                MSG(VOLUME_GUEST_NOT_LISTED, "volume '%s' of guest %s is not listed, and may still exist: %.600s"),
+                volid, g->id, why.text);
 }
 
 /* Returns the id that the guest's disk has on the storage, or NULL. */

@@ -121,10 +121,10 @@ static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
         if (r < 0)
                 log_debug("%s", err->text); /* one unreadable configuration must not hide all volumes */
         if (index_guests(&x) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < json_count_rows(l->rows); i++)
                 if (add_guest(l, &x, r >= 0, json_get_row(l->rows, i)) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 

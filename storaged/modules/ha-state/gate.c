@@ -25,21 +25,28 @@ static int refuse(const HaStore *s, int resource, enum ha_entry entry, struct st
         const HaRecord *r = &s->records[resource];
 
         if (n->state == HA_NODE_DOWN)
-                return error_set(err, -EPERM, "%s is an HA resource, and node '%s' %s", id, node,
-                                 "was fenced: reboot it");
+                return error_set(err, -EPERM, MSG(HA_RESOURCE_NODE, "%s is an HA resource, and node '%s' %s"), id, node,
+                                 MSG(FENCED_REBOOT, "was fenced: reboot it"));
         if (n->state != HA_NODE_UP || ha_node_is_stopping(n))
-                return error_set(err, -EPERM, "%s is an HA resource, and node '%s' %s", id, node,
-                                 n->state == HA_NODE_NEW ? "has not joined yet: see ha-manager status"
-                                                         : "is shutting down: it starts none until its next boot");
+                return error_set(err, -EPERM, MSG(HA_RESOURCE_NODE, "%s is an HA resource, and node '%s' %s"), id, node,
+                                 n->state == HA_NODE_NEW
+                                         ? MSG(HAS_NOT_JOINED_YET, "has not joined yet: see ha-manager status")
+                                         : MSG(SHUTTING_DOWN_STARTS_NONE,
+                                               "is shutting down: it starts none until its next boot"));
         if (r->owner != s->self)
                 return error_set(err, -EPERM,
-                                 "%s is an HA resource of node '%s': move it with ha-manager migrate %s %s", id,
-                                 r->owner == HA_NONE ? "?" : s->policy.nodes[r->owner], id, node);
+                                 MSG(HA_RESOURCE_NODE_MOVE,
+                                     "%s is an HA resource of node '%s': move it with ha-manager migrate %s %s"),
+                                 id, r->owner == HA_NONE ? "?" : s->policy.nodes[r->owner], id, node);
         if (entry == HA_ENTRY_MANUAL)
-                return error_set(err, -EPERM, "%s is an HA resource in the state %s: try again when that has ended", id,
-                                 ha_state_names[r->state]);
-        return error_set(err, -EPERM, "%s is an HA resource in the state %s: use ha-manager set %s --state started", id,
-                         ha_state_names[r->state], id);
+                return error_set(
+                        err, -EPERM,
+                        MSG(HA_RESOURCE_STATE, "%s is an HA resource in the state %s: try again when that has ended"),
+                        id, ha_state_names[r->state]);
+        return error_set(err, -EPERM,
+                         MSG(HA_RESOURCE_STATE_USE,
+                             "%s is an HA resource in the state %s: use ha-manager set %s --state started"),
+                         id, ha_state_names[r->state], id);
 }
 
 static bool awaits_watchdog(const HaStore *s, int resource, enum ha_entry entry)
@@ -120,8 +127,10 @@ int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_e
                 r = check_entry(j, name, entry, err);
         }
         if (r == GATE_E_UNARMED)
-                return error_set(err, -EPERM, "node '%s' has not armed its watchdog: see ha-manager plan",
-                                 job_get_core(j)->node);
+                return error_set(
+                        err, -EPERM,
+                        MSG(NODE_NOT_ARMED_WATCHDOG, "node '%s' has not armed its watchdog: see ha-manager plan"),
+                        job_get_core(j)->node);
         return r;
 }
 

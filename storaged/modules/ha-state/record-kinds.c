@@ -12,7 +12,7 @@ const RecordKind ha_guest_record_kind = {
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE,
         .version = 1,
-        .remedy = "remove it, and HA looks for the guest again",
+        .remedy = MSG(REMOVE_HA_LOOKS_GUEST_AGAIN, "remove it, and HA looks for the guest again"),
 };
 
 const RecordKind ha_definition_record_kind = {
@@ -52,7 +52,7 @@ const RecordKind ha_mode_record_kind = {
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE,
         .version = 1,
-        .remedy = "remove it, which arms HA",
+        .remedy = MSG(REMOVE_ARMS_HA, "remove it, which arms HA"),
 };
 
 const RecordKind ha_synced_record_kind = {

@@ -147,7 +147,7 @@ static int load_text(const Paths *p, HaStore *s, enum ha_file file, struct stora
                 r = ha_config_parse(&s->config, file, s->texts[file], len);
         if (r >= 0 || r == -ENOENT || r == -ENOTDIR)
                 return 0;
-        return error_set(err, r, "can't read %s: %s", ha_file_names[file], fs_strerror(r));
+        return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), ha_file_names[file], fs_strerror(r));
 }
 
 static int find_node(const HaStore *s, const char *name)
@@ -278,9 +278,11 @@ static int pin_domain(const Paths *p, HaStore *s, HaSection *resource, struct st
         if (!record.is_guarded)
                 return 0;
         str_assign(&resource->domain, domain);
-        if (ignored_add(&s->policy.ignored[HA_FILE_RESOURCES], resource->line,
-                        "the domain of %s stays '%s': correct the section, or remove the resource and add it again",
-                        resource->id, domain) < 0)
+        if (ignored_add(
+                    &s->policy.ignored[HA_FILE_RESOURCES], resource->line,
+                    MSG(DOMAIN_STAYS_CORRECT_SECTION,
+                        "the domain of %s stays '%s': correct the section, or remove the resource and add it again"),
+                    resource->id, domain) < 0)
                 return error_oom(err);
         return 0;
 }
@@ -359,7 +361,7 @@ static int load_store(Job *j, HaStore *s, const char *only, struct storaged_erro
         int r;
 
         if (c->is_stopping) /* a file system that hangs must not delay the stop */
-                return error_set(err, -ECANCELED, "storaged is stopping");
+                return error_set(err, -ECANCELED, PUBLIC_MSG(STOPPING, "storaged is stopping"));
         for (size_t i = 0; i < n; i++) {
                 strlist_append(&s->names, members[i].name);
                 if (!members[i].is_online && !members[i].is_local)
@@ -369,7 +371,10 @@ static int load_store(Job *j, HaStore *s, const char *only, struct storaged_erro
         r = job_in_io_thread(j, load, &(Loading) { s, only, schema_is_beside_pve(c->schema), &offline }, err);
         s->self = r < 0 ? HA_NONE : find_node(s, c->node);
         if (r >= 0 && s->self == HA_NONE && s->policy.n_resources > 0)
-                return error_set(err, -EAGAIN, "node '%s' is not among the members of the cluster", c->node);
+                return error_set(
+                        err, -EAGAIN,
+                        MSG(NODE_NOT_AMONG_MEMBERS_CLUSTER, "node '%s' is not among the members of the cluster"),
+                        c->node);
         return r;
 }
 

@@ -91,7 +91,9 @@ static int adopt(Job *j, const HaEdit *edit, StrList *warnings, char **ret_xml, 
                 return job_ha_adopt(j, resource, warnings, ret_xml, err);
         older = releases_find_older(job_get_core(j));
         if (older && ha_domain_needs_quotes(resource->domain ?: ""))
-                return error_set(err, -EOPNOTSUPP, "node '%s' runs an older release: upgrade storaged on it", older);
+                return error_set(err, -EOPNOTSUPP,
+                                 "node '%s' runs an older release: " MSG(UPGRADE_STORAGED, "upgrade storaged on it"),
+                                 older);
         (void) snprintf(what, sizeof(what), "add %s", edit->id);
         TRY(job_ha_check_setup(j, what, err));
         TRY(job_fencing_check_undo(j, what, err));
@@ -122,7 +124,9 @@ static int check_volumes(const HaStore *s, int resource, const HaEdit *edit, str
                 return error_oom(err);
         for (size_t i = 0; i < old->n; i++)
                 if (!strlist_has(&kept, old->items[i]))
-                        return error_set(err, -EBUSY, "%s may still use volume '%s': set its state to stopped first",
+                        return error_set(err, -EBUSY,
+                                         MSG(MAY_STILL_USE_VOLUME,
+                                             "%s may still use volume '%s': set its state to stopped first"),
                                          edit->id, old->items[i]);
         return 0;
 }
@@ -136,11 +140,15 @@ static int check_set(const HaStore *s, const HaEdit *edit, struct storaged_error
         if (i == HA_NONE)
                 return 0;
         if (s->records[i].state == HA_STATE_ERROR && state && !str_eq(state, "disabled"))
-                return error_set(err, -EBUSY, "service '%s' in error state, must be disabled and fixed first",
+                return error_set(err, -EBUSY,
+                                 MSG(SERVICE_ERROR_STATE_MUST_DISABLED,
+                                     "service '%s' in error state, must be disabled and fixed first"),
                                  edit->id);
         if ((domain && !str_eq(domain, ha_resource_get_name(s->policy.resources[i].section))) || deletes_domain)
-                return error_set_param(err, -EINVAL, "domain", "the domain of %s is fixed: remove it and add it again",
-                                       edit->id);
+                return error_set_param(
+                        err, -EINVAL, "domain",
+                        MSG(DOMAIN_FIXED_REMOVE_ADD_AGAIN, "the domain of %s is fixed: remove it and add it again"),
+                        edit->id);
         return check_volumes(s, i, edit, err);
 }
 
@@ -272,7 +280,9 @@ int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_
                 return r;
         other = ha_store_find(&s, name);
         if (other != HA_NONE && other != ha_store_find(&s, id))
-                return error_set(err, -EEXIST, "'%s' is already the HA resource %s: rename it with virsh domrename",
+                return error_set(err, -EEXIST,
+                                 MSG(ALREADY_HA_RESOURCE_RENAME,
+                                     "'%s' is already the HA resource %s: rename it with virsh domrename"),
                                  name, s.policy.resources[other].section->id);
         r = apply(&s, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, &t, err);
         if (r < 0)
@@ -286,7 +296,9 @@ int ha_locate_node(const HaPolicy *p, const char *param, const char *name, struc
 {
         int node = ha_policy_find_node(p, name);
 
-        return node != HA_NONE ? node : error_set_param(err, -EINVAL, param, "no such cluster node '%s'", name);
+        return node != HA_NONE ? node
+                               : error_set_param(err, -EINVAL, param,
+                                                 MSG(NO_SUCH_CLUSTER_NODE, "no such cluster node '%s'"), name);
 }
 
 static int lock_resource(Job *j, const char *id, HaView *v, struct storaged_error *err)
@@ -295,7 +307,9 @@ static int lock_resource(Job *j, const char *id, HaView *v, struct storaged_erro
 
         TRY(job_ha_view_lock(j, v, err));
         r = ha_policy_find_resource(&v->store.policy, id);
-        return r != HA_NONE ? r : error_set(err, -ENOENT, "resource '%s' is not HA managed", id);
+        return r != HA_NONE
+                       ? r
+                       : error_set(err, -ENOENT, MSG(RESOURCE_NOT_HA_MANAGED, "resource '%s' is not HA managed"), id);
 }
 
 static json_object *describe_move(const HaPolicy *p, const HaDecision *d, int resource, int node)

@@ -158,12 +158,15 @@ static int choose(const HaSection *s, const Answers *answers, const NodeAnswer *
                         return error_set(err, -EINVAL,
                                          "can't add %s: it is %s on nodes '%s' and '%s': %s on one of them", s->id,
                                          s->type == HA_TYPE_UNIT ? "running" : "defined", first->node, a->node,
-                                         s->type == HA_TYPE_UNIT ? "stop it" : "run virsh undefine");
+                                         s->type == HA_TYPE_UNIT ? MSG(STOP_IT, "stop it")
+                                                                 : MSG(RUN_VIRSH_UNDEFINE, "run virsh undefine"));
                 first = a;
         }
         if (!first && s->type == HA_TYPE_VM)
-                return error_set(err, -ENOENT, "can't add %s: no online node has a libvirt domain '%s'", s->id,
-                                 ha_resource_get_name(s));
+                return error_set(err, -ENOENT,
+                                 MSG(CANNOT_ADD_NO_ONLINE_NODE_LIBVIRT,
+                                     "can't add %s: no online node has a libvirt domain '%s'"),
+                                 s->id, ha_resource_get_name(s));
         *ret = first ?: answers->items;
         return 0;
 }
@@ -176,7 +179,8 @@ static void warn_of_lock(const HaSection *resource, const Answers *answers, StrL
 
                 if (!storage)
                         continue;
-                text = xasprintf("%s can't fail over: " LASTING_LOCK_TEXT, resource->id, storage);
+                text = xasprintf(MSG(CANNOT_FAIL_OVER, "%s can't fail over: " LASTING_LOCK_TEXT), resource->id,
+                                 storage);
                 if (!strlist_has(warnings, text))
                         strlist_append(warnings, text);
         }

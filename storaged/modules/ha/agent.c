@@ -493,7 +493,9 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
                 return 0;
         a = ha_agent_get(c);
         if (!a)
-                return error_set(err, -EIO, "can't read this node's boot id from /proc/sys/kernel/random/boot_id");
+                return error_set(err, -EIO,
+                                 MSG(CANNOT_READ_NODE_BOOT_ID_PROC,
+                                     "can't read this node's boot id from /proc/sys/kernel/random/boot_id"));
         watch_domains(c, "etc", &a->definitions);
         watch_domains(c, "run", &a->statuses);
         if (!a->guard) /* Errors are ignored here, because joining HA reports a missing storaged-guard. */

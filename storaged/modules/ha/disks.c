@@ -125,10 +125,13 @@ static int refuse_locked(const Core *c, const char *storage, const char *volid, 
 {
         if (ha_has_lasting_locks(c, storage))
                 return error_set(err, -ENOLCK,
-                                 "volume '%s' still has the image lock of another QEMU, and an NFS 3 server never "
-                                 "drops it: boot the lost node, or clear that node's locks on the server",
+                                 MSG(STILL_IMAGE_LOCK_ANOTHER_QEMU_NFS,
+                                     "volume '%s' still has the image lock of another QEMU, and an NFS 3 server never "
+                                     "drops it: boot the lost node, or clear that node's locks on the server"),
                                  volid);
-        return error_set(err, -ENOLCK, "volume '%s' still has the image lock of another QEMU", volid);
+        return error_set(err, -ENOLCK,
+                         MSG(STILL_IMAGE_LOCK_ANOTHER_QEMU, "volume '%s' still has the image lock of another QEMU"),
+                         volid);
 }
 
 int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_error *err)

@@ -38,10 +38,12 @@ static void report_failure(Doctor *d, json_object *failure)
                 return;
         if (n_lost > 1)
                 (void) snprintf(others, sizeof(others), " and %zu more", n_lost - 1);
-        (void) snprintf(action, sizeof(action), "see `pvesm ha plan --fail %s`", node);
-        doctor_row(d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
-                   "if node '%s' failed, %s%s would not restart: %s", node, json_get_string(first, "sid"), others,
-                   json_get_string(first, "reason") ?: "no node can take it");
+        (void) snprintf(action, sizeof(action), MSG(SEE_HA_PLAN_FAIL, "see `pvesm ha plan --fail %s`"), node);
+        doctor_row(
+                d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
+                PUBLIC_MSG(HA_WOULD_NOT_RESTART, "if node '%s' failed, %s%s would not restart: %s", node, name, reason),
+                node, json_get_string(first, "sid"), others,
+                json_get_string(first, "reason") ?: PUBLIC_MSG(HA_NO_TAKER, "no node can take it"));
         /* Name the offline node, because its absence is why the quorum would be lost. */
         if (str_eq(json_get_string(first, "reason"), HA_FAILURE_PLAN_NO_QUORUM))
                 (void) json_add_string(json_get_row(d->rows, json_count_rows(d->rows) - 1), "member",
@@ -66,7 +68,8 @@ static int report_failure_plan(Doctor *d, struct storaged_error *err)
                 doctor_row(d, "ok", "HA_READY", NULL, NULL, "%s", json_get_string(failure_plan, "summary"));
         if (json_get(options, "crs"))
                 doctor_row(d, "info", "HA_CRS_UNUSED", "datacenter.cfg", NULL,
-                           "'crs' is not used: guests are placed by their rules, storages, memory and number");
+                           MSG(CRS_NOT_USED,
+                               "'crs' is not used: guests are placed by their rules, storages, memory and number"));
         return r;
 }
 
@@ -79,9 +82,10 @@ static int report_softdog(Doctor *d, struct storaged_error *err)
         TRY(job_power_list_nodes(d->job, &switched, err));
         if (!strlist_has(&switched, d->core->node))
                 doctor_row(d, "warning", "HA_WEAK_WATCHDOG", d->core->node,
-                           "replace softdog with a hardware watchdog, or run pvesm fence-device add",
-                           "softdog can hang with the kernel, and a storage can't fence this node: a disk could get "
-                           "two writers");
+                           MSG(REPLACE_SOFTDOG_HARDWARE_WATCHDOG,
+                               "replace softdog with a hardware watchdog, or run pvesm fence-device add"),
+                           MSG(SOFTDOG_CAN_HANG_KERNEL, "softdog can hang with the kernel, and a storage can't fence "
+                                                        "this node: a disk could get two writers"));
         return 0;
 }
 

@@ -59,12 +59,13 @@ static const JsonField failover_fields[] = {
 static const char *const steps[] = { "prove", "start", NULL };
 
 static const char *const proof_texts[HA_PROOF_MAX] = {
-        [HA_PROOF_WATCHDOG] = "the node's watchdog has run out",
-        [HA_PROOF_STORAGE] = "its storages have fenced the node",
-        [HA_PROOF_POWER] = "the power agent has reported the node off",
-        [HA_PROOF_CONFIRMED] = "an administrator has confirmed that the node is off",
-        [HA_PROOF_REBOOT] = "the node has rebooted",
-        [HA_PROOF_LEFT] = "the node has shut down",
+        [HA_PROOF_WATCHDOG] = MSG(NODE_WATCHDOG_RUN_OUT, "the node's watchdog has run out"),
+        [HA_PROOF_STORAGE] = MSG(STORAGES_HAVE_FENCED_NODE, "its storages have fenced the node"),
+        [HA_PROOF_POWER] = MSG(POWER_AGENT_REPORTED_NODE_OFF, "the power agent has reported the node off"),
+        [HA_PROOF_CONFIRMED] =
+                MSG(ADMINISTRATOR_CONFIRMED_NODE_OFF, "an administrator has confirmed that the node is off"),
+        [HA_PROOF_REBOOT] = MSG(NODE_HAS_REBOOTED, "the node has rebooted"),
+        [HA_PROOF_LEFT] = MSG(NODE_HAS_SHUT_DOWN, "the node has shut down"),
 };
 
 /* Logs a line with the time since the node's loss, and returns that time in milliseconds. */
@@ -245,7 +246,10 @@ static bool follow(FailoverTask *s, const HaView *v, const HaDecision *d)
                         f->state = xstrdup(follow_resource(s, f, v, d));
                 n_ended += f->state != NULL;
                 if (f->has_failed)
-                        (void) error_set(&err, -EIO, "%s could not be started: see ha-manager status", f->id);
+                        (void) error_set(
+                                &err, -EIO,
+                                MSG(CANNOT_STARTED_SEE_HA_MANAGER, "%s could not be started: see ha-manager status"),
+                                f->id);
         }
         task_progress(s->task, n_ended, s->fates.n);
         if (n_ended < s->fates.n)

@@ -23,7 +23,7 @@ static void gate(Request *r)
         if (domain) /* an earlier release's libvirt hook relies on this call to update the leases */
                 background_task_schedule(r->core, &follow_background_task, 0);
         if (!domain == !unit)
-                request_fail_status(r, 400, "domain", "give either domain or unit");
+                request_fail_status(r, 400, "domain", MSG(GIVE_EITHER_DOMAIN_UNIT, "give either domain or unit"));
         else
                 ha_agent_admit(r->core, domain ? HA_TYPE_VM : HA_TYPE_UNIT, domain ?: unit, request_on_reply, r);
 }

@@ -32,7 +32,8 @@ static int check_resources(const Request *r, struct storaged_error *err)
                 strlist_append(&ids, request_get(r, "domain"));
         VEC_EACH (id, &ids)
                 if (!str_skip(*id, "unit:") && hidden_is_resource(r, str_skip(*id, "vm:") ?: *id))
-                        return error_set(err, -EACCES, "Permission check failed: " HIDDEN_TEXT);
+                        return error_set(err, -EACCES,
+                                         MSG(PERMISSION_CHECK_FAILED, "Permission check failed: " HIDDEN_TEXT));
         return 0;
 }
 
@@ -103,7 +104,8 @@ static int check_delete(const Request *r, struct storaged_error *err)
                 while (p->name && !str_eq(p->arg, keys.items[i]))
                         p++;
                 if (!p->name)
-                        return error_set_param(err, -EINVAL, "delete", "no such option '%.64s'", keys.items[i]);
+                        return error_set_param(err, -EINVAL, "delete", MSG(NO_SUCH_OPTION, "no such option '%.64s'"),
+                                               keys.items[i]);
         }
         return 0;
 }

@@ -4,12 +4,13 @@
  * Finds the storages on which QEMU's image locks would outlive this node. An NFS 3 server keeps a lock until its holder
  * boots again, and no other node can start the guest meanwhile.
  */
+#include "base/message.h"
 #include "base/mounts.h"
 #include "core/core.h"
 
-#define LASTING_LOCK_TEXT                                                                                       \
-        "storage '%s' is mounted with NFS 3, whose server keeps a dead node's lock on the disk: mount it with " \
-        "vers=4 or nolock"
+#define LASTING_LOCK_TEXT                                                                                        \
+        MSG(MOUNTED_NFS_SERVER_KEEPS_DEAD_NODE, "storage '%s' is mounted with NFS 3, whose server keeps a dead " \
+                                                "node's lock on the disk: mount it with vers=4 or nolock")
 
 /* Whether the mount's server keeps the locks of a dead client. Does no I/O. */
 bool ha_mount_keeps_locks(const Mount *m);

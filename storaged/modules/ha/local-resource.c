@@ -247,7 +247,8 @@ static int track(LocalResource *r, pid_t pid, struct storaged_error *err)
         if (fd >= 0)
                 n = sd_event_add_io(r->core->event, &r->process.end, fd, EPOLLIN, on_end, r);
         if (n < 0)
-                return error_set(err, n, "can't watch process %d of %s: %s", pid, r->guest.id, strerror(-n));
+                return error_set(err, n, MSG(CANNOT_WATCH_PROCESS, "can't watch process %d of %s: %s"), pid,
+                                 r->guest.id, strerror(-n));
         if (fd < 0)
                 return 0;
         (void) sd_event_source_set_io_fd_own(r->process.end, true);
@@ -403,7 +404,8 @@ static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
         TRY(job_local_resource_follow_rename(j, r, err));
         if (local_resource_has_name_conflict(r))
                 return error_set(err, -EEXIST,
-                                 "node '%s' has another domain named '%s': rename it with virsh domrename",
+                                 MSG(NODE_ANOTHER_DOMAIN_NAMED,
+                                     "node '%s' has another domain named '%s': rename it with virsh domrename"),
                                  r->core->node, r->guest.name);
         if (is_libvirt_silent(r))
                 return error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
@@ -447,8 +449,9 @@ static int check_history(const LocalResource *r, struct storaged_error *err)
 
         if (r->sync.lacks_history && is_planned_move && r->disks.reach == HA_REACH_OK)
                 return error_set(err, -EFBIG,
-                                 "it would lose its snapshots and checkpoints, for which the cluster directory has no "
-                                 "room: delete some");
+                                 MSG(LOSE_SNAPSHOTS_CHECKPOINTS_CLUSTER,
+                                     "it would lose its snapshots and checkpoints, for which the cluster directory has "
+                                     "no room: delete some"));
         return 0;
 }
 
@@ -458,7 +461,8 @@ static int hand_over(Job *j, LocalResource *r, struct storaged_error *err)
         if (!local_resource_is_domain(r))
                 return 0;
         if (domain_has_managed_save(r->core, r->guest.name))
-                return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
+                return error_set(err, -EBUSY,
+                                 MSG(MEMORY_SAVED_NODE, "its memory is saved on this node: start it first"));
         if (r->job.step == HA_STEP_STOP && has_changed(r))
                 TRY(synchronize(j, r, err));
         TRY(save_firmware(j, r, err));
@@ -544,7 +548,8 @@ static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error
         r->start.refusal = 0;
         if (now_usec() < r->start.restore_usec) {
                 (void) error_set(why, -EBUSY,
-                                 "its memory was saved to a file: run virsh restore, or virsh start to boot it");
+                                 MSG(MEMORY_SAVED_FILE,
+                                     "its memory was saved to a file: run virsh restore, or virsh start to boot it"));
                 return HA_OUTCOME_BLOCKED;
         }
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
@@ -561,7 +566,7 @@ static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error
         if (r->start.refusal < 0 || runner->start(j, &r->guest, why) < 0)
                 return is_temporary_refusal(r->start.refusal) || why->code == -ENOLCK ? HA_OUTCOME_BLOCKED
                                                                                       : HA_OUTCOME_FAILED;
-        (void) error_set(why, -ESRCH, "it has ended right after its start");
+        (void) error_set(why, -ESRCH, MSG(ENDED_RIGHT_AFTER_START, "it has ended right after its start"));
         return HA_OUTCOME_FAILED; /* the caller ignores this result if the guest has a process */
 }
 
@@ -720,7 +725,8 @@ static int stop(Job *j, LocalResource *r, struct storaged_error *err)
                 return answer_stopped(j, r);
         if (job_manual_start_is_newer_than_stop(j, r))
                 return answer(r, HA_OUTCOME_STOPPED, NULL);
-        (void) error_set(&why, -EBUSY, "its process %d has survived a kill", r->process.pid);
+        (void) error_set(&why, -EBUSY, MSG(PROCESS_HAS_SURVIVED_KILL, "its process %d has survived a kill"),
+                         r->process.pid);
         return answer(r, HA_OUTCOME_FAILED, &why);
 }
 
@@ -788,8 +794,9 @@ static int evict(Job *j, LocalResource *r, struct storaged_error *err)
                 return 0;
         if (local_resource_is_domain(r) && r->inspection.identity == HA_IDENTITY_UNKNOWN && has_local_copy(r))
                 return error_set(err, -ENODATA,
-                                 "it belongs to another node, but no UUID shows that the domain '%s' here is a copy: "
-                                 "remove or rename that",
+                                 MSG(BELONGS_ANOTHER_NODE_UUID,
+                                     "it belongs to another node, but no UUID shows that the domain "
+                                     "'%s' here is a copy: remove or rename that"),
                                  r->guest.name);
         n = r->process.pid > 0 ? kill_copy(j, r, err) : 0;
         log_info("%s belongs to another node: removing it here", r->guest.id);
@@ -801,7 +808,8 @@ static int evict(Job *j, LocalResource *r, struct storaged_error *err)
         TRY(refresh(j, r, err));
         TRY(clean_up(j, r, err));
         if (has_local_copy(r))
-                return error_set(err, -EBUSY, "it belongs to another node, but can't be removed here");
+                return error_set(err, -EBUSY,
+                                 MSG(BELONGS_ANOTHER_NODE, "it belongs to another node, but can't be removed here"));
         return 0;
 }
 

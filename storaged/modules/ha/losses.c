@@ -116,7 +116,8 @@ char *ha_fate_explain(const Core *c, const HaView *v, const HaCluster *cluster, 
         char why[384] = HA_FAILURE_PLAN_NO_QUORUM;
 
         if (reason == HA_REASON_STORAGE && is_local(c, cluster->storages[fate->status.subject].id))
-                return xasprintf("its storage '%s' is not shared", cluster->storages[fate->status.subject].id);
+                return xasprintf(MSG(STORAGE_NOT_SHARED, "its storage '%s' is not shared"),
+                                 cluster->storages[fate->status.subject].id);
         if (!fate->lacks_quorum)
                 (void) ha_status_describe(cluster, fate->resource, fate->status, why, sizeof(why));
         return detail ? xasprintf("%s: %s", why, detail) : xstrdup(why);
@@ -127,7 +128,7 @@ static void describe(const Core *c, const HaView *v, const Future *f, const HaFa
         const HaPolicy *p = f->cluster.policy;
         AUTO(freep) char *why = ha_fate_explain(c, v, &f->cluster, fate);
         AUTO(freep)
-        char *text = xasprintf("%s can then no longer fail over from node '%s': %s",
+        char *text = xasprintf(MSG(CAN_NO_LONGER_FAIL_OVER_NODE, "%s can then no longer fail over from node '%s': %s"),
                                p->resources[fate->resource].section->id, p->nodes[fate->from], why);
 
         strlist_append(ret, text);
@@ -148,7 +149,8 @@ int job_ha_predict_losses(Job *j, const HaChange *change, StrList *ret, struct s
         for (size_t i = 0; i < losses.fates.n && i < NAMED_MAX; i++)
                 describe(job_get_core(j), &v, &f, &losses.fates.items[i], ret);
         if (losses.fates.n > NAMED_MAX) {
-                rest = xasprintf("%zu more guests can then no longer fail over", losses.fates.n - NAMED_MAX);
+                rest = xasprintf(MSG(MORE_GUESTS_CAN_NO_LONGER_FAIL, "%zu more guests can then no longer fail over"),
+                                 losses.fates.n - NAMED_MAX);
                 strlist_append(ret, rest);
         }
         return 0;

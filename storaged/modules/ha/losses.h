@@ -4,13 +4,15 @@
  * Predicts which guests a command would leave without a failover. The prediction is the plan of `ha-manager plan`, made
  * once for the cluster as it is, and once for a copy with the change.
  */
+#include "base/message.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "modules/ha-state/rules/edit.h"
 #include "modules/ha-state/rules/plan.h"
 #include "modules/ha/view.h"
 
-#define HA_FAILURE_PLAN_NO_QUORUM "the other nodes would have no quorum" /* a resource's "reason" in the plan */
+#define HA_FAILURE_PLAN_NO_QUORUM \
+        MSG(OTHER_NODES_NO_QUORUM, "the other nodes would have no quorum") /* a resource's "reason" in the plan */
 
 /* A change of the cluster. The members that don't apply are NULL or false. */
 typedef struct HaChange {

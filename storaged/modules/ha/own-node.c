@@ -196,9 +196,9 @@ int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_err
                 (void) job_guard_call(j, &q, -EBADF, NULL, &ignored); /* an earlier release's guard lacks this call */
         if (q.majority == 0 || membership_is_majority(c->members))
                 return 0;
-        return error_set(
-                err, -EROFS,
-                "this quorum is no majority: switch the missing nodes off, and run ha-manager confirm-off for each");
+        return error_set(err, -EROFS,
+                         MSG(QUORUM_NO_MAJORITY, "this quorum is no majority: switch the missing nodes off, and run "
+                                                 "ha-manager confirm-off for each"));
 }
 
 /* --- standby: disarming the watchdog while this node runs no HA guest */
@@ -465,7 +465,7 @@ static int announce(Job *j, bool is_reboot, struct storaged_error *err)
         TRY(job_ha_store_lock(j, &s, err));
         n = s.nodes[s.self];
         if (!str_eq(n.boot_id, ha_module_state(job_get_core(j))->agent->boot_id) || n.state != HA_NODE_UP)
-                return error_set(err, -ENOLINK, "it has not joined in this boot");
+                return error_set(err, -ENOLINK, MSG(HAS_NOT_JOINED_BOOT, "it has not joined in this boot"));
         ha_node_begin_shutdown(&n, get_policy(options), is_reboot);
         log_info("this node shuts down; its HA resources follow the policy %s", ha_shutdown_names[n.shutdown]);
         for (int i = 0; n.shutdown == HA_SHUTDOWN_MIGRATE && i < s.policy.n_resources; i++) {
@@ -588,11 +588,15 @@ static int leave(Job *j, HaAgent *a, struct storaged_error *err)
         int r;
 
         if (!a->is_stopping)
-                return error_set(err, -EINVAL, "node '%s' has not announced a shutdown: run pvesm ha-shutdown first",
+                return error_set(err, -EINVAL,
+                                 MSG(NODE_NOT_ANNOUNCED_SHUTDOWN,
+                                     "node '%s' has not announced a shutdown: run pvesm ha-shutdown first"),
                                  c->node);
         if (TRY(may_use_resources(j, a, err)) > 0)
-                return error_set(err, -EBUSY, "guests still run on node '%s': stop them, or it will be fenced",
-                                 c->node);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(GUESTS_STILL_RUN_NODE, "guests still run on node '%s': stop them, or it will be fenced"),
+                        c->node);
         a->has_left = true;
         r = write_leave(j, a, err);
         /*

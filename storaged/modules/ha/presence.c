@@ -247,7 +247,8 @@ static int send_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
         int r = fencing_state_make_record(false, &self);
 
         if (r < 0)
-                return error_set(err, r, "can't read this node's boot id: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ_NODE_BOOT_ID, "can't read this node's boot id: %s"),
+                                 strerror(-r));
         if (last_boot && !str_eq(last_boot, json_get_string(self, "boot")))
                 p->cold_start_usec = now_usec();
         JSON_SET(heartbeat, J_UINT("usec", clock_usec(CLOCK_REALTIME)), J_STRING("boot", json_get_string(self, "boot")),

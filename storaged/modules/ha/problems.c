@@ -27,8 +27,12 @@ static void check_failover(Problems *list, const HaView *v, int node)
         if (n->fenced_s[0] == 0 || n->fenced_s[0] + FAILOVER_SHOWN_S < v->cluster.wall_usec / USEC_PER_SEC)
                 return;
         p.alarm.detail = problem_text(list, "%" PRIu64, n->fences);
-        p.remedy = "find out why the node failed; the task `hafailover` shows what became of its resources";
-        problem_add(list, &p, "node '%s' has failed within the last hour, and HA has marked it down", name);
+        p.remedy = PUBLIC_MSG(DO_FIND_FAILURE,
+                              "find out why the node failed; the task `hafailover` shows what became of its resources");
+        problem_add(
+                list, &p,
+                PUBLIC_MSG(HA_FAILOVER, "node '%s' has failed within the last hour, and HA has marked it down", node),
+                name);
 }
 
 static void check_node(Problems *list, const HaView *v, int node)
@@ -44,13 +48,24 @@ static void check_node(Problems *list, const HaView *v, int node)
         if (n->is_in_maintenance && oldest_s > 0 && oldest_s + 3600 > n->fenced_s[0]) {
                 p.code = "HA_NODE_SIDELINED";
                 p.remedy = problem_text(
-                        list, "repair it, then run `ha-manager crm-command node-maintenance disable %s`", name);
-                problem_add(list, &p, "node '%s' has failed %d times in an hour, and stays in maintenance", name,
-                            HA_FENCES_PER_HOUR);
+                        list,
+                        PUBLIC_MSG(DO_END_MAINTENANCE,
+                                   "repair it, then run `ha-manager crm-command node-maintenance disable %s`", node),
+                        name);
+                problem_add(list, &p,
+                            PUBLIC_MSG(HA_NODE_SIDELINED,
+                                       "node '%s' has failed %d times in an hour, and stays in maintenance", node,
+                                       count),
+                            name, HA_FENCES_PER_HOUR);
         } else if (should_report && !f->is_answering) {
                 p.code = "HA_NODE_SILENT";
-                p.remedy = "start storaged and storaged-guard on it; the log of storaged says why it has not joined";
-                problem_add(list, &p, "node '%s' does not report to the HA manager, so it gets no guests", name);
+                p.remedy = PUBLIC_MSG(
+                        DO_START_GUARD,
+                        "start storaged and storaged-guard on it; the log of storaged says why it has not joined");
+                problem_add(list, &p,
+                            PUBLIC_MSG(HA_NODE_SILENT,
+                                       "node '%s' does not report to the HA manager, so it gets no guests", node),
+                            name);
         }
 }
 
@@ -106,7 +121,7 @@ static void check_resource(Problems *list, const HaView *v, int i, HaStatus stat
         bool is_late = is_overdue(list->core, v, i);
         const Problem p = { has_failed ? "HA_RESOURCE_ERROR" : "HA_RESOURCE_WAITS",
                             has_failed || (is_wanted && !is_running) ? SEVERITY_ERROR : SEVERITY_WARNING, .object = id,
-                            .remedy = "`ha-manager status` shows its node and state",
+                            .remedy = PUBLIC_MSG(DO_SHOW_HA, "`ha-manager status` shows its node and state"),
                             .alarm = { "ha-resource", .is_shared = true, .is_immediate = has_failed || is_late } };
         char why[256];
 
@@ -114,7 +129,7 @@ static void check_resource(Problems *list, const HaView *v, int i, HaStatus stat
                 problem_add(list, &p, "%s: %s%s%s%s", id, ha_status_describe(&v->cluster, i, status, why, sizeof(why)),
                             error ? " (" : "", error ?: "", error ? ")" : "");
         else if (is_late)
-                problem_add(list, &p, "%s should run, and does not: %s", id,
+                problem_add(list, &p, MSG(SHOULD_RUN, "%s should run, and does not: %s"), id,
                             ha_status_describe(&v->cluster, i, status, why, sizeof(why)));
 }
 
@@ -122,11 +137,14 @@ static void check_name_conflicts(Problems *list, const HaView *v, int i)
 {
         const char *id = v->store.policy.resources[i].section->id;
         const Problem p = { "HA_NAMESAKE", SEVERITY_WARNING, .object = id,
-                            .remedy = "rename that guest with `virsh domrename`, or undefine it" };
+                            .remedy = PUBLIC_MSG(DO_RENAME_NAMESAKE,
+                                                 "rename that guest with `virsh domrename`, or undefine it") };
 
         HA_EACH_NODE (node, v->facts[i].name_conflicts)
-                problem_add(list, &p, "%s can't run on node '%s', where another guest has its name", id,
-                            v->store.policy.nodes[node]);
+                problem_add(list, &p,
+                            PUBLIC_MSG(HA_NAMESAKE, "%s can't run on node '%s', where another guest has its name", name,
+                                       node),
+                            id, v->store.policy.nodes[node]);
 }
 
 /*
@@ -141,14 +159,18 @@ static void check_copies(Problems *list, const char *id)
         if (!r || !r->role.is_owner)
                 return;
         if (r->role.is_managed && r->sync.error)
-                problem_add(list, &p, "%s may fail over with an old definition: %s", id, r->sync.error);
+                problem_add(list, &p, MSG(MAY_FAIL_OVER_OLD_DEFINITION, "%s may fail over with an old definition: %s"),
+                            id, r->sync.error);
         else if (r->firmware.error)
-                problem_add(list, &p, "%s would fail over with old UEFI variables and TPM state: %s", id,
-                            r->firmware.error);
+                problem_add(list, &p,
+                            MSG(FAIL_OVER_OLD_UEFI_VARIABLES_TPM,
+                                "%s would fail over with old UEFI variables and TPM state: %s"),
+                            id, r->firmware.error);
         else if (r->role.is_managed && r->sync.lacks_history)
                 problem_add(list, &p,
-                            "%s would fail over without its snapshots and checkpoints, for which the cluster directory "
-                            "has no room: delete some",
+                            MSG(FAIL_OVER_WITHOUT_SNAPSHOTS,
+                                "%s would fail over without its snapshots and checkpoints, "
+                                "for which the cluster directory has no room: delete some"),
                             id);
 }
 
@@ -165,13 +187,15 @@ static void check_halted(Problems *list, const char *id)
 
         for (size_t i = 0; status && i < ELEMENTSOF(states); i++)
                 if (strstr(status, states[i]))
-                        problem_add(list, &p, "%s should run, and does not: %s", id,
-                                    "libvirt has halted it after a crash: see virsh domstate --reason");
+                        problem_add(list, &p, MSG(SHOULD_RUN, "%s should run, and does not: %s"), id,
+                                    MSG(LIBVIRT_HALTED_AFTER_CRASH,
+                                        "libvirt has halted it after a crash: see virsh domstate --reason"));
 }
 
 static void check_cluster(Problems *list, const HaView *v)
 {
-        const Problem disarmed = { "HA_DISARMED", .object = "ha", .remedy = "run `ha-manager crm-command arm-ha`" };
+        const Problem disarmed = { "HA_DISARMED", .object = "ha",
+                                   .remedy = PUBLIC_MSG(DO_ARM_HA, "run `ha-manager crm-command arm-ha`") };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
 
         if (ha_view_explain(v, &d) < 0) {
@@ -179,7 +203,9 @@ static void check_cluster(Problems *list, const HaView *v)
                 return;
         }
         if (v->store.mode != HA_ARMED)
-                problem_add(list, &disarmed, "HA is disarmed: the guests of a node that fails are not restarted");
+                problem_add(
+                        list, &disarmed,
+                        PUBLIC_MSG(HA_DISARMED, "HA is disarmed: the guests of a node that fails are not restarted"));
         for (int i = 0; i < v->store.policy.n_nodes; i++)
                 check_node(list, v, i);
         for (int i = 0; i < v->store.policy.n_resources; i++) {
@@ -203,7 +229,7 @@ void problems_of_ha(Problems *list)
                 return;
         r = job_ha_view_load(list->job, &v, &why);
         if (r == -EBADMSG)
-                problem_add(list, &damaged, "HA stands still: %s", why.text);
+                problem_add(list, &damaged, PUBLIC_MSG(HA_STANDS_STILL, "HA stands still: %s", reason), why.text);
         /*
          * Skip the checks if there is no manager: this node then has no quorum, or has not received the other nodes'
          * heartbeats yet.

@@ -72,7 +72,7 @@ static int rename_definition(Job *j, const LocalResource *r, const char *name, s
                 return 0;
         renamed = copy_with_name(published, local);
         if (!renamed)
-                return error_set(err, -EAGAIN, "guest %s is no longer defined", name);
+                return error_set(err, -EAGAIN, MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
         TRY(job_ha_definition_write(j, r->guest.id, renamed, err));
         if (!str_eq(agreed, published))
                 return 0;

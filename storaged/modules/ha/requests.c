@@ -73,11 +73,14 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
                 background_task_schedule(c, &ha_agent_background_task, 0);
         TRY(n);
         if (is_managed_guest(r) && ha_module_state(c)->agent->is_stopping)
-                return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
-                                 c->node);
+                return error_set(
+                        err, -EPERM,
+                        MSG(HA_RESOURCE_NODE_SHUTTING_DOWN, "%s is an HA resource, and node '%s' is shutting down"),
+                        r->guest.id, c->node);
         if (entry != HA_ENTRY_INCOMING && is_managed_guest(r) && may_have_outdated_disks(r))
                 return error_set(err, -EPERM,
-                                 "%s is an HA resource, and its disks may be outdated: see ha-manager status",
+                                 MSG(HA_RESOURCE_DISKS_MAY_OUTDATED,
+                                     "%s is an HA resource, and its disks may be outdated: see ha-manager status"),
                                  r->guest.id);
         if (entry == HA_ENTRY_MANUAL && r->role.is_managed)
                 manual_start_note(r);
@@ -140,7 +143,9 @@ static int await_rename(Job *j, const char *name, struct storaged_error *err)
 
         while ((r = find_renamed(job_get_core(j), name))) {
                 if (now_usec() > end_usec)
-                        return error_set(err, -EAGAIN, "HA has not followed the new name of %s yet: see `pvesm doctor`",
+                        return error_set(err, -EAGAIN,
+                                         MSG(HA_NOT_FOLLOWED_NEW_NAME_YET,
+                                             "HA has not followed the new name of %s yet: see `pvesm doctor`"),
                                          r->guest.id);
                 r->inspection.is_stale = true;
                 background_task_schedule(r->core, &ha_agent_background_task, 0);
@@ -233,7 +238,9 @@ static int request_migration(Job *j, const char *name, const char *target, struc
 
         TRY(job_ha_store_load_one(j, name, &s, &i, err));
         if (i == HA_NONE)
-                return error_set(err, -EAGAIN, "guest %s is no longer an HA resource: try again", name);
+                return error_set(err, -EAGAIN,
+                                 MSG(GUEST_NO_LONGER_HA_RESOURCE, "guest %s is no longer an HA resource: try again"),
+                                 name);
         job_log(j, "guest %s is an HA resource: requesting its migration to node '%s'", name, target);
         return job_ha_move(j, s.policy.resources[i].section->id, target, true, &answer, err);
 }

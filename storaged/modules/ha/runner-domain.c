@@ -62,7 +62,7 @@ static int check(Job *j, const HaGuest *g, const Portable *p, struct storaged_er
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (portable_check(p, &why) < 0 || job_domain_try_firmware(j, p->domain.xml, &why) < 0)
-                return error_set(err, -EINVAL, "%s can't fail over: %s", g->id, why.text);
+                return error_set(err, -EINVAL, MSG(CANNOT_FAIL_OVER, "%s can't fail over: %s"), g->id, why.text);
         return 0;
 }
 
@@ -74,8 +74,8 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
 
         if (inventory_has_file(c, "/etc/libvirt/qemu.conf") && !domain_has_hook(c))
                 return error_set(err, -EINVAL,
-                                 "node '%s' would start %s unasked: install storaged's hook as "
-                                 "/etc/libvirt/hooks/qemu.d/storaged",
+                                 MSG(NODE_START_UNASKED, "node '%s' would start %s unasked: install storaged's hook as "
+                                                         "/etc/libvirt/hooks/qemu.d/storaged"),
                                  c->node, g->id);
         if (ha_domain_query(c, g->name).inode == 0 && ha_domain_query_live(c, g->name).inode == 0)
                 return 0;
@@ -212,7 +212,7 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
                               .mirrors = &profile.last.mirrors,
                               .published_s = record->published_s,
                               .lost_s = record->lost_s,
-                              .override = "set its state to disabled, and then to started" };
+                              .override = MSG(SET_STATE_DISABLED, "set its state to disabled, and then to started") };
 
         TRY(job_ha_profile_read(j, g->id, &profile, err));
         /*
@@ -224,7 +224,7 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
         if (!was_elsewhere && profile.last.mirrors.n == 0)
                 return 0;
         if (profile.last.has_ended_unseen)
-                known.override = "remove it from HA, and add it again";
+                known.override = MSG(REMOVE_HA_ADD_AGAIN, "remove it from HA, and add it again");
         TRY(job_definition_get_time(j, g->id, &profile, &known.time_s, err));
         TRY(job_portable_read(j, g->name, &p, err));
         known.has_guards_note = has_guards_note(job_get_core(j), p.domain.uuid);
@@ -237,7 +237,9 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
         json_object_object_foreach (tops, slot, path)
                 log_warning("%s: disk %s continues on the newer overlay %s", g->id, slot, json_object_get_string(path));
         TRY(job_domain_call(j, "domain-set-overlays", g->name, args, NULL, err));
-        return error_set(err, -EAGAIN, "its definition now names the overlays that it was running on");
+        return error_set(
+                err, -EAGAIN,
+                MSG(DEFINITION_NAMES_OVERLAYS_RUNNING, "its definition now names the overlays that it was running on"));
 }
 
 static int start(Job *j, const HaGuest *g, struct storaged_error *err)

@@ -65,7 +65,9 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
         if (r < 0)
                 return r;
         if (!state[0] || parse_u64(get(&lines, "MainPID="), &pid) < 0 || pid > INT32_MAX)
-                return error_set(err, -EBADMSG, "can't tell whether unit %s runs: it has no ActiveState or MainPID",
+                return error_set(err, -EBADMSG,
+                                 MSG(CANNOT_TELL_WHETHER_UNIT_RUNS,
+                                     "can't tell whether unit %s runs: it has no ActiveState or MainPID"),
                                  g->name);
         ret->pid = (pid_t) pid;
         ret->memory = get_memory(&lines);
@@ -103,11 +105,11 @@ static bool calls_gate(const StrList *lines)
 static const char *why_unfit(const StrList *lines)
 {
         if (!str_eq(get(lines, "LoadState="), "loaded"))
-                return "is missing, masked or invalid: install it on all nodes";
+                return MSG(MISSING_MASKED_INVALID, "is missing, masked or invalid: install it on all nodes");
         if (str_skip(get(lines, "UnitFileState="), "enabled"))
-                return "is enabled, so it would start at each boot: disable it";
+                return MSG(ENABLED_START_EACH_BOOT, "is enabled, so it would start at each boot: disable it");
         if (str_eq(get(lines, "Type="), "oneshot"))
-                return "has no main process: use another Type than oneshot";
+                return MSG(HAS_NO_MAIN_PROCESS, "has no main process: use another Type than oneshot");
         if (!calls_gate(lines))
                 return "would start unasked: add ExecStartPre=/usr/sbin/pvesm ha-gate %n";
         return NULL;
@@ -122,14 +124,17 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         TRY(show(j, g, &lines, err));
         TRY(make_profile(g, get_memory(&lines), ret, err));
         if (why_unfit(&lines))
-                return error_set(err, -EINVAL, "unit %s on node '%s' %s", g->name, c->node, why_unfit(&lines));
+                return error_set(err, -EINVAL, MSG(UNIT_NODE, "unit %s on node '%s' %s"), g->name, c->node,
+                                 why_unfit(&lines));
         for (size_t i = 0; i < ret->storages.n; i++) {
                 const StorageConfig *s = config_find(c->config, ret->storages.items[i]);
 
                 if (!s || !s->is_shared)
-                        return error_set_param(err, -EINVAL, "volumes",
-                                               "%s can't fail over: storage '%s' %s: use a shared one", g->id,
-                                               ret->storages.items[i], s ? "is local" : "does not exist");
+                        return error_set_param(
+                                err, -EINVAL, "volumes",
+                                MSG(CANNOT_FAIL_OVER_STORAGE, "%s can't fail over: storage '%s' %s: use a shared one"),
+                                g->id, ret->storages.items[i],
+                                s ? MSG(IS_LOCAL, "is local") : MSG(NOT_EXIST, "does not exist"));
         }
         return 0;
 }
@@ -142,7 +147,8 @@ static int check_fit(Job *j, const char *id, const char *name, char **accepted, 
         TRY(show(j, &(HaGuest) { .name = (char *) name }, &lines, err));
         if (str_eq(get(&lines, "LoadState="), "loaded"))
                 return 0;
-        return error_set(err, -ENOENT, "unit %s on node '%s' %s", name, job_get_core(j)->node, why_unfit(&lines));
+        return error_set(err, -ENOENT, MSG(UNIT_NODE, "unit %s on node '%s' %s"), name, job_get_core(j)->node,
+                         why_unfit(&lines));
 }
 
 static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)

@@ -109,7 +109,7 @@ int ha_sections_write(const HaStore *s, enum ha_file file, const HaSectionFilter
         char digest[DIGEST_SHA1_HEX];
 
         if (filter->id && !ha_config_find(&s->config, file, filter->id))
-                return error_set(err, -ENOENT, "no such %s '%s'", ha_file_nouns[file], filter->id);
+                return error_set(err, -ENOENT, MSG(NO_SUCH, "no such %s '%s'"), ha_file_nouns[file], filter->id);
         if (section_edit_begin(&e, text, strlen(text), 0) < 0)
                 return error_oom(err);
         digest_sha1_hex(text, strlen(text), digest);

@@ -137,10 +137,10 @@ static int check_returned_nodes(const Core *c, const HaView *v, const char *what
 
                 if (fenced_has(v->fencing_state.fenced, node) && fencing_state_is_online(c, node) &&
                     v->store.nodes[i].state != HA_NODE_DOWN)
-                        return error_set(
-                                err, -EBUSY,
-                                "can't %s: node '%s' is still fenced, so HA would reboot it: run `pvesm unfence %s`",
-                                what, node, node);
+                        return error_set(err, -EBUSY,
+                                         MSG(CANNOT_NODE_STILL_FENCED, "can't %s: node '%s' is still fenced, so HA "
+                                                                       "would reboot it: run `pvesm unfence %s`"),
+                                         what, node, node);
         }
         return 0;
 }
@@ -197,7 +197,7 @@ int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
                                          "HA resource %s would lose its volume '%s': move the %s first, or run "
                                          "`ha-manager set %s --state ignored`%s",
                                          ha->resource, ha->volid, is_lost ? "volume" : "guest", ha->resource,
-                                         next ? ". --force skips this check" : "");
+                                         next ? MSG(FORCE_SKIPS_CHECK, ". --force skips this check") : "");
         if (r < 0 || v.ha_volumes.n == 0)
                 return r;
         return check_failover(j, next, err);
@@ -210,13 +210,16 @@ int job_ha_check_fencing_mode(Job *j, const char *mode, struct storaged_error *e
 
         if (r < 0 || s.policy.n_resources == 0 || s.mode != HA_ARMED)
                 return r;
-        return error_set(err, -EBUSY,
-                         "HA would still fence and reset nodes: run `ha-manager crm-command disarm-ha freeze` first");
+        return error_set(
+                err, -EBUSY,
+                MSG(HA_STILL_FENCE_RESET_NODES,
+                    "HA would still fence and reset nodes: run `ha-manager crm-command disarm-ha freeze` first"));
 }
 
 int ha_check_host(const Core *c, struct storaged_error *err)
 {
         if (pve_is_host(c))
-                return error_set(err, -EOPNOTSUPP, "this node runs Proxmox VE: use its own ha-manager");
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(NODE_RUNS_PVE_OWN, "this node runs Proxmox VE: use its own ha-manager"));
         return 0;
 }

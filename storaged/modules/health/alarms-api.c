@@ -12,7 +12,7 @@
 static int reply_with(json_object *data, json_object **ret, struct storaged_error *err)
 {
         *ret = data;
-        return data ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return data ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 static bool may_see(const Request *r, json_object *alarm)
@@ -89,7 +89,9 @@ static int test_target(Job *j, void *data, json_object **ret, struct storaged_er
         TRY(job_notify_file_read(j, err));
         target = notify_config_find(&health_module_state(job_get_core(j))->monitor->config, name);
         if (!target)
-                return error_set_param(err, -ENOENT, "name", "notification target '%s' does not exist", name);
+                return error_set_param(err, -ENOENT, "name",
+                                       MSG(NOTIFICATION_TARGET_NOT_EXIST, "notification target '%s' does not exist"),
+                                       name);
         return job_deliver_test(j, target, err);
 }
 
@@ -108,11 +110,12 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
         }
         for (size_t i = 0; i < deleted.n && n >= 0; i++) {
                 if (json_get(pairs, deleted.items[i]))
-                        return error_set_param(err, -EINVAL, "delete", "can't both set and delete '%s'",
+                        return error_set_param(err, -EINVAL, "delete",
+                                               MSG(CANNOT_BOTH_SET_DELETE, "can't both set and delete '%s'"),
                                                deleted.items[i]);
                 n = json_add(pairs, deleted.items[i], NULL);
         }
-        return n < 0 ? error_set(err, n, "out of memory") : 0;
+        return n < 0 ? error_set(err, n, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static int edit_config(Job *j, void *data, json_object **ret, struct storaged_error *err)

@@ -156,14 +156,15 @@ static int parse_types(const char *text, unsigned *ret, struct storaged_error *e
         unsigned types = text ? 1u << EVENT_RESET : ~0u;
 
         if (text && strlist_split(&names, text, ", ") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < names.n; i++) {
                 int type = event_type_from_name(names.items[i]);
 
                 if (type < 0)
                         return error_set_param(err, -EINVAL, "types",
-                                               "unknown event type '%s': use storage, status, volume, task, lun, "
-                                               "cluster, locks, health or alarm",
+                                               MSG(UNKNOWN_EVENT_TYPE,
+                                                   "unknown event type '%s': use storage, status, volume, task, "
+                                                   "lun, cluster, locks, health or alarm"),
                                                names.items[i]);
                 types |= 1u << type;
         }
@@ -208,15 +209,19 @@ static int check_room(const Request *r, struct storaged_error *err)
         if (events->n_listeners < LISTENERS_CROWDED)
                 return 0;
         if (events->n_listeners >= LISTENERS_MAX)
-                return error_set(err, -EAGAIN, "node '%s' already has %u event streams: use another node",
-                                 r->core->node, LISTENERS_MAX);
+                return error_set(
+                        err, -EAGAIN,
+                        MSG(NODE_ALREADY_EVENT_STREAMS, "node '%s' already has %u event streams: use another node"),
+                        r->core->node, LISTENERS_MAX);
         LIST_FOREACH (l, &events->listeners, entry) {
                 const Request *other = l->userdata;
 
                 n += user_length(other->user) == len && strncmp(other->user, r->user, len) == 0;
         }
         if (n >= USER_SHARE)
-                return error_set(err, -EAGAIN, "user '%.*s' already has %u event streams on node '%s': close some",
+                return error_set(err, -EAGAIN,
+                                 MSG(USER_ALREADY_EVENT_STREAMS_NODE,
+                                     "user '%.*s' already has %u event streams on node '%s': close some"),
                                  (int) len, r->user, n, r->core->node);
         return 0;
 }

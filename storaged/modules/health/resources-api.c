@@ -198,7 +198,8 @@ static int run_set_options(Job *j, void *data, json_object **ret, struct storage
                 const char *value = request_get(r, p->name);
 
                 if (value && strlist_has(&unset, p->name))
-                        return error_set_param(err, -EINVAL, "delete", "'%s' can't be set and deleted at once",
+                        return error_set_param(err, -EINVAL, "delete",
+                                               MSG(CANNOT_SET_DELETED_ONCE, "'%s' can't be set and deleted at once"),
                                                p->name);
                 if (value || strlist_has(&unset, p->name))
                         pairs[n++] = (struct storaged_pair) { p->name, value };
@@ -210,7 +211,8 @@ static int run_set_options(Job *j, void *data, json_object **ret, struct storage
                         p++;
                 if (!p[1].name)
                         return error_set_param(err, -EINVAL, "delete",
-                                               "storaged does not set the option '%.64s': edit datacenter.cfg",
+                                               MSG(STORAGED_NOT_SET_OPTION,
+                                                   "storaged does not set the option '%.64s': edit datacenter.cfg"),
                                                unset.items[i]);
         }
         TRY(node_check_quorum(r->core, NULL, err));
@@ -231,7 +233,8 @@ static int list_configured_ids(Core *c, void *numbers, struct storaged_error *er
         int r = guests_all_vmids(&c->paths, &used, &n);
 
         if (r < 0)
-                return error_set(err, r, "can't read which guests exist: %s", fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_READ_GUESTS_EXIST, "can't read which guests exist: %s"),
+                                 fs_strerror(r));
         for (size_t i = 0; i < n; i++) {
                 char text[16];
 
@@ -286,12 +289,15 @@ static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_er
         while (snprintf(text, sizeof(text), "%lld", (long long) vmid) > 0 && json_get(used, text))
                 vmid++;
         if (wanted && vmid != wanted)
-                return error_set_param(err, -EEXIST, "vmid", "VM %lld already exists", (long long) wanted);
+                return error_set_param(err, -EEXIST, "vmid", MSG(VM_ALREADY_EXISTS, "VM %lld already exists"),
+                                       (long long) wanted);
         if (!wanted && vmid >= upper)
-                return error_set(err, -EBUSY, "no guest id below %lld is free: change next-id in datacenter.cfg",
-                                 (long long) upper);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NO_GUEST_ID_BELOW_FREE, "no guest id below %lld is free: change next-id in datacenter.cfg"),
+                        (long long) upper);
         *ret = json_object_new_string(text); /* reply with a string, because the client go-proxmox fails on a number */
-        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return *ret ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 static void get_next_id(Request *r)

@@ -20,9 +20,11 @@ static int shut_down(Job *j, const Guest *g, struct storaged_error *err)
 
         for (unsigned s = 0; r >= 0 && d.is_active; s++) {
                 if (s == SHUTDOWN_S)
-                        return error_set(err, -ETIMEDOUT,
-                                         "guest %s has not shut down: look at its console, or use `pvesm guest stop`",
-                                         g->id);
+                        return error_set(
+                                err, -ETIMEDOUT,
+                                MSG(GUEST_NOT_SHUT_DOWN,
+                                    "guest %s has not shut down: look at its console, or use `pvesm guest stop`"),
+                                g->id);
                 TRY(job_sleep(j, USEC_PER_SEC, err));
                 r = job_domain_get(j, g->name, &d, err);
         }
@@ -38,8 +40,8 @@ static int check_not_managed(Job *j, const Guest *g, const char *state, struct s
 
         if (r < 0 || resource == HA_NONE || !ha_store_is_managed(&store, resource))
                 return r;
-        return error_set(err, -EBUSY, "guest %s is under HA: run `ha-manager set %s --state %s`", g->id,
-                         store.policy.resources[resource].section->id, state);
+        return error_set(err, -EBUSY, MSG(GUEST_UNDER_HA, "guest %s is under HA: run `ha-manager set %s --state %s`"),
+                         g->id, store.policy.resources[resource].section->id, state);
 }
 
 static int run(Job *j, void *args, json_object **ret, struct storaged_error *err)
@@ -55,18 +57,23 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
         if (!g) {
                 if (r != 0)
                         return r;
-                return error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
+                return error_set(err, -ENOENT,
+                                 MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
                                  job_get_core(j)->node, name);
         }
         if (g->owner != GUEST_LIBVIRT)
                 return error_set(err, -EOPNOTSUPP,
-                                 "guest %s does not belong to libvirt: use the tools of its own manager", g->id);
+                                 MSG(GUEST_NOT_BELONG_LIBVIRT,
+                                     "guest %s does not belong to libvirt: use the tools of its own manager"),
+                                 g->id);
         if (command == GUEST_EXPORT)
                 return job_guest_export(j, g, json_get_string(args, "directory"), err);
         TRY(check_not_managed(j, g, command == GUEST_START ? "started" : "stopped", err));
         const bool is_paused = g->is_running && g->state && !str_eq(g->state, "running");
         if (command == GUEST_START && is_paused)
-                return error_set(err, -EBUSY, "guest %s is already started, but paused: see `virsh domstate --reason`",
+                return error_set(err, -EBUSY,
+                                 MSG(GUEST_ALREADY_STARTED,
+                                     "guest %s is already started, but paused: see `virsh domstate --reason`"),
                                  g->id);
         if (command == GUEST_SHUTDOWN)
                 return shut_down(j, g, err);

@@ -44,7 +44,7 @@ int job_copy_ask_state(Job *j, const char *node, const char *uuid, struct storag
         for (int state = 0; copy_states[state]; state++)
                 if (str_eq(copy_states[state], json_get_string(answer, "state")))
                         return state;
-        return error_set(err, -EPROTO, "node '%s': invalid answer", node);
+        return error_set(err, -EPROTO, "node '%s': " MSG(INVALID_ANSWER, "invalid answer"), node);
 }
 
 /* --- on the target */
@@ -116,7 +116,9 @@ static int end_copy(Job *j, const Guest *g, const VolumeRecords *v, struct stora
         const bool is_leaving = volume_get_place(v, job_get_core(j)->node) == HELD_LEAVING;
 
         if (!is_leaving || v->ticket.state == TICKET_ABORTING)
-                return error_set(err, -EBUSY, "no migration of volume '%s' is prepared", v->volid);
+                return error_set(err, -EBUSY,
+                                 MSG(NO_MIGRATION_VOLUME_PREPARED, "no migration of volume '%s' is prepared"),
+                                 v->volid);
         TRY(job_agent(j, AGENT_LIBVIRT, "destroy", g, NULL, NULL, err));
         log_warning("volume '%s': ended its guest here, because an unfinished migration has started it on node '%s'",
                     v->volid, v->ticket.target);
@@ -133,7 +135,7 @@ static int resume_copy(Job *j, const Guest *g, const VolumeRecords *v, struct st
         if (copy != DOMAIN_COPY_LEFT_PAUSED && copy != DOMAIN_COPY_MIGRATING)
                 return 0;
         if (copy == DOMAIN_COPY_MIGRATING || volume_is_migrating(v) || !is_sole_holder)
-                return error_set(err, -EAGAIN, "its migration has not ended yet");
+                return error_set(err, -EAGAIN, MSG(MIGRATION_NOT_ENDED_YET, "its migration has not ended yet"));
         r = job_guest_resume(j, &control, err);
         if (r >= 0)
                 log_warning("volume '%s': resumed its guest, which an unfinished migration had left paused", v->volid);

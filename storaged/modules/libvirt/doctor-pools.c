@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/libvirt/doctor-pools.h"
 
+#include "base/message.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/start.h"
 #include "wire/command-name.h"
@@ -18,18 +19,21 @@ static bool report_disk(Doctor *d, const char *guest, json_object *disk)
         if (!json_get(disk, "volume") || !path_is_local(path) || stays_listed)
                 return false;
         action = doctor_action(
-                d, "use `pvesm guest start %s`, or give the disk type='%s' and <source %s='%s'/> with `virsh edit`",
+                d,
+                MSG(USE_GUEST_START_GIVE_DISK_TYPE,
+                    "use `pvesm guest start %s`, or give the disk type='%s' and <source %s='%s'/> with `virsh edit`"),
                 command_name_argument(guest, "GUEST"), is_logical ? "block" : "file", is_logical ? "dev" : "file",
                 path);
         if (is_logical)
                 doctor_row(d, "warning", "GUEST_POOL_VOLUME", guest, action,
-                           "virsh can't reliably start or migrate guest %s: libvirt's pool '%s' forgets its disk %s "
-                           "while that is inactive",
+                           MSG(VIRSH_CANNOT_RELIABLY_START, "virsh can't reliably start or migrate guest %s: libvirt's "
+                                                            "pool '%s' forgets its disk %s while that is inactive"),
                            guest, pool, slot);
         else
                 doctor_row(d, "warning", "GUEST_POOL_VOLUME", guest, action,
-                           "virsh can't start guest %s: libvirt's pool '%s' does not list its disk %s", guest, pool,
-                           slot);
+                           MSG(VIRSH_CANNOT_START_GUEST,
+                               "virsh can't start guest %s: libvirt's pool '%s' does not list its disk %s"),
+                           guest, pool, slot);
         return true;
 }
 

@@ -176,11 +176,13 @@ int job_guest_export(Job *j, const Guest *g, const char *directory, struct stora
         int r;
 
         if (!g->is_running)
-                return error_set(err, -EINVAL, "guest %s is not running: start it, also with `virsh start --paused`",
-                                 g->id);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(GUEST_NOT_RUNNING, "guest %s is not running: start it, also with `virsh start --paused`"),
+                        g->id);
         if (str_eq(g->pinned, GUEST_IN_BACKUP) ||
             background_task_has(job_get_core(j), &export_background_task, g->uuid))
-                return error_set(err, -EBUSY, "guest %s: %s", g->id, GUEST_IN_BACKUP);
+                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), g->id, GUEST_IN_BACKUP);
         (void) snprintf(lock, sizeof(lock), "export-%s", g->uuid);
         TRY(job_lock(j, lock, true, LOCK_WAIT_BRIEF_USEC, &turn, err));
         TRY(ask(j, &x, "export-prepare", &x.files, err));

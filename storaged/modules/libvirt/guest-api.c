@@ -294,7 +294,7 @@ static void run_command(Request *r, const char *guest)
         if (r->route->op == GUEST_STOP || r->route->op == GUEST_SHUTDOWN)
                 autostart_cancel(r->core, guest);
         if (directory && directory[0] != '/')
-                request_fail_status(r, 400, "directory", "expected an absolute path");
+                request_fail_status(r, 400, "directory", PUBLIC_MSG(EXPECTED_PATH, "expected an absolute path"));
         else
                 guest_command_begin(r->core, (enum guest_command) r->route->op, guest, directory, r->user,
                                     request_on_reply, r);

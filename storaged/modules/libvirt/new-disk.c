@@ -24,14 +24,18 @@ int job_new_disk_describe(Job *j, const char *volid, const char *target, json_ob
         const char *volname, *format;
 
         if (!is_target(target))
-                return error_set_param(err, -EINVAL, "target", "invalid target '%s': use a name such as vda or sdb",
-                                       target);
+                return error_set_param(
+                        err, -EINVAL, "target",
+                        MSG(INVALID_TARGET_USE_NAME_SUCH_VDA, "invalid target '%s': use a name such as vda or sdb"),
+                        target);
         TRY(volid_split(volid, storage, &volname, err));
         TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, volid, json_object_new_object(), &volume, err));
         format = json_get_string(volume, "format");
         if (!str_eq(format, "raw") && !str_eq(format, "qcow2") && !str_eq(format, "vmdk"))
                 return error_set_param(err, -EINVAL, "volume",
-                                       "volume '%s' is not a disk image: choose a raw, qcow2 or vmdk volume", volid);
+                                       MSG(VOLUME_NOT_DISK_IMAGE,
+                                           "volume '%s' is not a disk image: choose a raw, qcow2 or vmdk volume"),
+                                       volid);
         TRY(job_ceph_login_check(j, storage, err));
         TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_object_new_object(), &place, err));
         args = TEXTS("to", volid, "path", json_get_string(place, "path"), "format", format, "disk", target);

@@ -58,7 +58,10 @@ static void recovery_free(void *data)
 
 static int refuse_unknown(const Recovery *rec, struct storaged_error *err)
 {
-        return error_set(err, -ENOENT, "no offline node has published a guest '%s' that is not under HA", rec->wanted);
+        return error_set(
+                err, -ENOENT,
+                MSG(NO_OFFLINE_NODE_PUBLISHED_GUEST, "no offline node has published a guest '%s' that is not under HA"),
+                rec->wanted);
 }
 
 static int find_guest(Job *j, Recovery *rec, struct storaged_error *err)
@@ -106,7 +109,8 @@ static int check_name_is_free(Job *j, Recovery *rec, struct storaged_error *err)
         if (here.is_active || !str_eq(here.uuid, rec->guest->uuid) ||
             domain_xml_has_switched(here.xml, rec->portable.domain.xml) != 0)
                 return error_set(err, -EEXIST,
-                                 "this node already has a guest '%s': undefine it, or choose another node",
+                                 MSG(NODE_ALREADY_HAS_GUEST,
+                                     "this node already has a guest '%s': undefine it, or choose another node"),
                                  rec->guest->name);
         rec->is_defined_here = true;
         return 0;
@@ -131,15 +135,16 @@ static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, 
         is_cut_off = TRY(job_volume_find_proof(j, volume->volid, node, get_word(rec), err)) != PROOF_NONE;
         if (volume_is_held_by(v, node) && !is_cut_off)
                 return error_set(err, -EBUSY,
-                                 "node %s may still write to '%s': run `pvesm fence %s`, or power it off and run "
-                                 "`pvesm guest recover %s --force`",
+                                 MSG(NODE_MAY_STILL_WRITE, "node %s may still write to '%s': run `pvesm fence %s`, or "
+                                                           "power it off and run `pvesm guest recover %s --force`"),
                                  node, volume->volid, node, command_name_argument(rec->wanted, "GUEST"));
         if (volume->lease != DISK_REF_LEASE_TAKE)
                 return 0;
         for (size_t i = volume_list_other_holders(v, here, holders); i-- > 0;)
                 if (!str_eq(holders[i], node))
-                        return error_set(err, -EBUSY, "node %s holds volume '%s': recover the guest there", holders[i],
-                                         volume->volid);
+                        return error_set(err, -EBUSY,
+                                         MSG(NODE_HOLDS_VOLUME, "node %s holds volume '%s': recover the guest there"),
+                                         holders[i], volume->volid);
         /*
          * A volume without a lease does not prove that the guest has stopped, because the guest may have started before
          * its storage used leases.
@@ -176,8 +181,9 @@ static int check_records_agree(const Recovery *rec, struct storaged_error *err)
                 if (!disk->path || !listed || !listed->path)
                         continue;
                 if (!str_eq(disk->path, listed->path) && !(disk->volid && disk_ref_has_id(listed, disk->volid)))
-                        return error_set(err, -ENOTUNIQ, "its node has also published %s as disk %s", listed->path,
-                                         disk->slot);
+                        return error_set(err, -ENOTUNIQ,
+                                         MSG(NODE_ALSO_PUBLISHED_DISK, "its node has also published %s as disk %s"),
+                                         listed->path, disk->slot);
         }
         return 0;
 }
@@ -203,7 +209,8 @@ static int check_images(Job *j, const Recovery *rec, struct storaged_error *err)
                 if (disk_ref_is_drive(disk) && disk_ref_is_unshared(disk) && disk->path)
                         strbuf_addf(&images, "%s%s", images.len > 0 ? ", " : "", disk->volid ?: disk->path);
         return error_set(err, r,
-                         "guest %s was last recorded on %.300s, but %.500s. To edit it, recover it with --start 0",
+                         MSG(GUEST_LAST_RECORDED,
+                             "guest %s was last recorded on %.300s, but %.500s. To edit it, recover it with --start 0"),
                          rec->guest->id, images.data ?: "", why.text);
 }
 

@@ -9,6 +9,7 @@
 #include <ifaddrs.h>
 #include <netdb.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "core/job/thread.h"
 
@@ -81,18 +82,22 @@ static int look_up(void *data, atomic_bool *is_ending, struct storaged_error *er
 
         (void) is_ending;
         if (r < 0)
-                return error_set(err, r, "can't list this node's addresses: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_LIST_NODE_ADDRESSES, "can't list this node's addresses: %s"),
+                                 strerror(-r));
         if (find_named(*given ? given : l->node, &own, text) || (!*given && find_only(&own, text))) {
                 (void) snprintf(given, sizeof(l->link->address), "%s", text);
                 return 0;
         }
         choices = strlist_join(&own, ", ");
         if (*given)
-                return error_set(err, -EINVAL, "'%s' is not a network address of node '%s', which has: %s", given,
-                                 l->node, choices ?: "");
+                return error_set(
+                        err, -EINVAL,
+                        MSG(NOT_NETWORK_ADDRESS_NODE, "'%s' is not a network address of node '%s', which has: %s"),
+                        given, l->node, choices ?: "");
         return error_set(
                 err, -EINVAL,
-                "the name '%s' does not resolve to a network address of this node: use --link0 with one of: %s",
+                MSG(NAME_NOT_RESOLVE_NETWORK_ADDRESS,
+                    "the name '%s' does not resolve to a network address of this node: use --link0 with one of: %s"),
                 l->node, choices ?: "");
 }
 

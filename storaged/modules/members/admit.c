@@ -36,10 +36,11 @@ static int check_params(json_object *args, struct storaged_error *err)
         LinkSet links;
 
         if (!coroconf_is_name(name))
-                return error_set_param(err, -EINVAL, "node", "invalid node name '%s': use letters, digits and '-'",
-                                       name);
+                return error_set_param(
+                        err, -EINVAL, "node",
+                        MSG(INVALID_NODE_NAME_USE, "invalid node name '%s': use letters, digits and '-'"), name);
         if (ip && !coroconf_is_address(ip))
-                return error_set_param(err, -EINVAL, "new_node_ip", "invalid address '%s'", ip);
+                return error_set_param(err, -EINVAL, "new_node_ip", MSG(INVALID_ADDRESS, "invalid address '%s'"), ip);
         return link_set_parse(args, &links, err);
 }
 
@@ -83,7 +84,8 @@ static int choose_id(Job *j, Admission *a, json_object *conf, struct storaged_er
 
                 if (id > 0 && id == wanted)
                         return error_set_param(err, -EINVAL, "nodeid",
-                                               "this id belonged to a node that was removed: choose another one");
+                                               MSG(ID_BELONGED_NODE_REMOVED,
+                                                   "this id belonged to a node that was removed: choose another one"));
                 highest = id > highest ? id : highest;
         }
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
@@ -105,16 +107,20 @@ static int take_over(const Core *c, Admission *a, json_object *old, struct stora
         for (unsigned i = 0; i < COROCONF_LINKS; i++)
                 is_same &= str_eq(coroconf_get_address(old, i) ?: "", a->links.items[i].address);
         if (m && m->is_online)
-                return error_set(err, -EBUSY, "a node named '%s' is online in the cluster: choose another host name",
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_NAMED_ONLINE_CLUSTER,
+                                     "a node named '%s' is online in the cluster: choose another host name"),
                                  a->name);
         if (coroconf_get_votes(old) > 0 && !(a->is_forced && is_same))
                 return error_set(err, -EBUSY,
-                                 "the cluster already has a node '%s': remove it with pvecm delnode, or replace it "
-                                 "with --force and the same addresses",
+                                 MSG(CLUSTER_ALREADY_HAS_NODE,
+                                     "the cluster already has a node '%s': remove it with pvecm "
+                                     "delnode, or replace it with --force and the same addresses"),
                                  a->name);
         if (!is_same && a->id == id)
                 return error_set_param(err, -EINVAL, "nodeid",
-                                       "Corosync knows this id with other addresses: choose another one");
+                                       MSG(COROSYNC_KNOWS_ID_OTHER_ADDRESSES,
+                                           "Corosync knows this id with other addresses: choose another one"));
         if (is_same)
                 a->id = id;
         return 0;
@@ -128,7 +134,8 @@ static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
         pattern = xasprintf("*/nodes/%s/*/[0-9]*.conf", name);
         r = job_member_find(j, (const char *[]) { "-path", pattern, NULL }, &guest, err);
         return guest ? error_set(err, -EBUSY,
-                                 "a former node '%s' has left guests (%s): move them, or take them over with --force",
+                                 MSG(FORMER_NODE_LEFT_GUESTS, "a former node '%s' has left guests (%s): move them, or "
+                                                              "take them over with --force"),
                                  name, guest)
                      : r;
 }
@@ -170,7 +177,8 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
 
         if (!str_eq(json_get_string(json_get(conf, "totem"), "keyfile") ?: FILE_AUTHKEY, FILE_AUTHKEY))
                 return error_set(err, -EOPNOTSUPP,
-                                 "corosync.conf names its own keyfile: joining needs the key in " FILE_AUTHKEY);
+                                 MSG(COROSYNC_CONF_NAMES_OWN_KEYFILE,
+                                     "corosync.conf names its own keyfile: joining needs the key in " FILE_AUTHKEY));
         if (!str_eq(coroconf_get_name(old), a->name))
                 old = NULL;
         if (r < 0)
@@ -191,8 +199,9 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                 r = conf_recount(job_get_core(j), conf, err);
         if (r == -EBUSY && a->votes > 0)
                 return error_set(err, r,
-                                 "the cluster would lose its quorum until node '%s' has joined: run pvecm add there, "
-                                 "which gives it its vote last",
+                                 MSG(CLUSTER_LOSE_QUORUM_UNTIL_NODE,
+                                     "the cluster would lose its quorum until node '%s' has joined: run pvecm add "
+                                     "there, which gives it its vote last"),
                                  a->name);
         if (r >= 0)
                 r = drop_fence_device(j, a, err);
@@ -233,8 +242,8 @@ static int check_release(const Core *c, const Admission *a, struct storaged_erro
         if (!ha_is_used(c) || coroconf_get_number(a->args, "apiversion", JOIN_API_VERSION_HA) >= JOIN_API_VERSION_HA)
                 return 0;
         return error_set(err, -EBUSY,
-                         "node '%s' runs an older release, which could start a second copy of an HA guest: upgrade "
-                         "storaged on it first",
+                         MSG(NODE_RUNS_OLDER_RELEASE_HA, "node '%s' runs an older release, which could start a second "
+                                                         "copy of an HA guest: upgrade storaged on it first"),
                          a->name);
 }
 

@@ -53,23 +53,30 @@ int job_bootstrap_check(Job *j, struct storaged_error *err)
 
         if (has_journal(c))
                 return error_set(err, -EBUSY,
-                                 "an earlier create or join is unfinished (/var/lib/storaged/join.json): restart "
-                                 "storaged to finish it");
+                                 MSG(EARLIER_CREATE_JOIN_UNFINISHED,
+                                     "an earlier create or join is unfinished (/var/lib/storaged/join.json): restart "
+                                     "storaged to finish it"));
         if (!coroconf_is_name(c->node))
-                return error_set(err, -EINVAL, "invalid node name '%s': use letters, digits and '-' in the host name",
+                return error_set(err, -EINVAL,
+                                 MSG(INVALID_NODE_NAME_HOST,
+                                     "invalid node name '%s': use letters, digits and '-' in the host name"),
                                  c->node);
         r = job_run(j, (const char *[]) { "corosync", "-v", NULL }, RUNTIME_TIMEOUT_S, NULL, err);
         if (r == -ENOENT)
-                return error_set(err, r, "Corosync is missing: install the package storaged-clusterfs");
+                return error_set(err, r,
+                                 MSG(COROSYNC_MISSING_INSTALL_PACKAGE,
+                                     "Corosync is missing: install the package storaged-clusterfs"));
         if (r < 0)
                 return r;
         TRY(job_lockspaces_check_left(j, c->node, err));
         if (is_plain(c))
                 TRY(job_member_find(j, unfit, &found, err));
         if (found)
-                return error_set(err, -EINVAL,
-                                 "clusterfs holds only directories and regular files up to 1 MiB: move %s elsewhere",
-                                 found);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(CLUSTERFS_HOLDS_ONLY_DIRECTORIES,
+                            "clusterfs holds only directories and regular files up to 1 MiB: move %s elsewhere"),
+                        found);
         return 0;
 }
 
@@ -119,7 +126,7 @@ static int put_bytes(Job *j, const char *file, json_object *content, mode_t mode
         AUTO(strbuf_deinit) StrBuf bytes = STRBUF_INIT;
 
         if (content && join_key_from_json(content, &bytes) < 0)
-                return error_set(err, -EINVAL, "invalid content for %s", file);
+                return error_set(err, -EINVAL, MSG(INVALID_CONTENT, "invalid content for %s"), file);
         return job_member_write(j, file, bytes.data, bytes.len, mode, NULL, err);
 }
 
@@ -154,8 +161,9 @@ static int get_tree(Job *j, void *plan, struct storaged_error *err)
 {
         if (count_online(job_get_core(j)) < 2)
                 return error_set(err, -ETIMEDOUT,
-                                 "Corosync reaches no member: check its log, the addresses of the links, and that UDP "
-                                 "ports 5405 to 5412 are open");
+                                 MSG(COROSYNC_REACHES_NO_MEMBER,
+                                     "Corosync reaches no member: check its log, the addresses of "
+                                     "the links, and that UDP ports 5405 to 5412 are open"));
         return ready_check_tree(j, plan, err);
 }
 
@@ -253,28 +261,29 @@ static int restore(Job *j, void *plan, struct storaged_error *err)
 enum { RETRIED = 1 }; /* a step with this flag is retried until the plan's timeout */
 
 static const Step create_steps[] = {
-        { "adopt", "preparing the cluster file system", adopt, undo_adopt },
-        { "stop", "stopping clusterfs and Corosync", stop, restore },
-        { "install", "writing corosync.conf and its key", install },
-        { "start", "starting Corosync and clusterfs", start },
-        { "sync", "waiting for quorum", ready_check_tree, .flags = RETRIED },
-        { "publish", "copying corosync.conf to /etc/pve", publish, .is_final = true, .flags = RETRIED,
-          .detail = "copy " FILE_OWN_CONF " there" },
-        { "certify", "creating certificates", ready_check_certificates, .is_final = true, .flags = RETRIED,
-          .detail = "run pvecm updatecerts" },
+        { "adopt", MSG(PREPARING_CLUSTER_FS, "preparing the cluster file system"), adopt, undo_adopt },
+        { "stop", MSG(STOPPING_CLUSTERFS_COROSYNC, "stopping clusterfs and Corosync"), stop, restore },
+        { "install", MSG(WRITING_COROSYNC_CONF_KEY, "writing corosync.conf and its key"), install },
+        { "start", MSG(STARTING_COROSYNC_CLUSTERFS, "starting Corosync and clusterfs"), start },
+        { "sync", MSG(WAITING_QUORUM, "waiting for quorum"), ready_check_tree, .flags = RETRIED },
+        { "publish", MSG(COPYING_COROSYNC_CONF_ETC_PVE, "copying corosync.conf to /etc/pve"), publish, .is_final = true,
+          .flags = RETRIED, .detail = "copy " FILE_OWN_CONF " there" },
+        { "certify", MSG(CREATING_CERTIFICATES, "creating certificates"), ready_check_certificates, .is_final = true,
+          .flags = RETRIED, .detail = MSG(RUN_PVECM_UPDATECERTS, "run pvecm updatecerts") },
         { 0 },
 };
 
 static const Step join_steps[] = {
-        { "adopt", "preparing the cluster file system", adopt, undo_adopt },
-        { "stop", "stopping clusterfs and Corosync", stop, restore },
-        { "backup", "setting this node's /etc/pve aside", back_up },
-        { "install", "writing corosync.conf and its key", install },
-        { "start", "starting Corosync and clusterfs", start },
-        { "sync", "waiting for the cluster's files", get_tree, .flags = RETRIED },
-        { "certify", "connecting to the other nodes", ready_check_certificates, .flags = RETRIED },
-        { "vote", "getting this node's vote", vote, .is_final = true, .flags = RETRIED,
-          .detail = "run pvecm votes NODE 1" },
+        { "adopt", MSG(PREPARING_CLUSTER_FS, "preparing the cluster file system"), adopt, undo_adopt },
+        { "stop", MSG(STOPPING_CLUSTERFS_COROSYNC, "stopping clusterfs and Corosync"), stop, restore },
+        { "backup", MSG(SETTING_NODE_ETC_PVE_ASIDE, "setting this node's /etc/pve aside"), back_up },
+        { "install", MSG(WRITING_COROSYNC_CONF_KEY, "writing corosync.conf and its key"), install },
+        { "start", MSG(STARTING_COROSYNC_CLUSTERFS, "starting Corosync and clusterfs"), start },
+        { "sync", MSG(WAITING_CLUSTER_FILES, "waiting for the cluster's files"), get_tree, .flags = RETRIED },
+        { "certify", MSG(CONNECTING_OTHER_NODES, "connecting to the other nodes"), ready_check_certificates,
+          .flags = RETRIED },
+        { "vote", MSG(GETTING_NODE_VOTE, "getting this node's vote"), vote, .is_final = true, .flags = RETRIED,
+          .detail = MSG(RUN_PVECM_VOTES_NODE, "run pvecm votes NODE 1") },
         { 0 },
 };
 
@@ -317,10 +326,11 @@ static int roll_back(Job *j, StepRun *run, struct storaged_error *err)
         job_undo(j);
         job_log(j, "restoring this node's previous configuration");
         if (job_steps_undo(j, run, &why) < 0 || forget(j, &why) < 0)
-                return error_set(err, -EIO, "%s. The undo failed, too: %s. Restart storaged to repeat it", failure,
-                                 why.text);
+                return error_set(err, -EIO,
+                                 MSG(UNDO_FAILED_TOO, "%s. The undo failed, too: %s. Restart storaged to repeat it"),
+                                 failure, why.text);
         return error_set(
-                err, -EIO, "%s. This node has its previous configuration%s%s", failure,
+                err, -EIO, MSG(NODE_HAS_PREVIOUS_CONFIG, "%s. This node has its previous configuration%s%s"), failure,
                 is_plain(job_get_core(j)) ? "; restart storaged to use it" : "",
                 json_get(plan, "backup")
                         ? ". The cluster still lists it, without a vote: join again, or run pvecm delnode there"
@@ -336,8 +346,9 @@ static int fail(Job *j, StepRun *run, struct storaged_error *err)
                 return -ECANCELED;
         if (!steps_can_undo(run)) {
                 (void) forget(j, err); /* if the journal can't be removed, the next start of storaged tries again */
-                return error_set(err, -EIO, "this node is a member, but %s failed: %s. To finish, %s", run->step->title,
-                                 why.text, (const char *) run->step->detail);
+                return error_set(err, -EIO,
+                                 MSG(NODE_MEMBER_BUT_FAILED, "this node is a member, but %s failed: %s. To finish, %s"),
+                                 run->step->title, why.text, (const char *) run->step->detail);
         }
         r = note(j, run->data, "failure", why.text, err);
         return json_get(run->data, "failure") ? roll_back(j, run, err) : r;

@@ -39,8 +39,9 @@ int job_conf_read(Job *j, json_object **ret, struct storaged_error *err)
         /* Scripts search for the question at the end of this message, which Proxmox VE prints, too. */
         if (r == -ENOENT || (r >= 0 && coroconf_is_alone(text)))
                 return error_set(err, -ENOENT,
-                                 "node '%s' is not in a cluster: use pvecm create or pvecm add. Corosync's "
-                                 "configuration does not exist - is this node part of a cluster?",
+                                 MSG(NODE_NOT_CLUSTER_USE,
+                                     "node '%s' is not in a cluster: use pvecm create or pvecm add. Corosync's "
+                                     "configuration does not exist - is this node part of a cluster?"),
                                  job_get_core(j)->node);
         if (r < 0)
                 return r;
@@ -96,7 +97,8 @@ int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error
         if (result.status != 0)
                 return error_set_param(
                         err, -EINVAL, "error0",
-                        "Corosync rejects the new corosync.conf (%s): for details, run corosync -t -c %s",
+                        MSG(COROSYNC_REJECTS_NEW_CONF,
+                            "Corosync rejects the new corosync.conf (%s): for details, run corosync -t -c %s"),
                         get_reason(&result), path);
         *ret = TAKE(text);
         return 0;
@@ -145,7 +147,8 @@ static int check_confirmed(Job *j, void *data, struct storaged_error *err)
         }
         return error_set(
                 err, -ETIME,
-                "it is not in use on %s. Check clusterfs and Corosync's log there, then run pvesm cluster reload",
+                MSG(NOT_IN_USE_CHECK_CLUSTERFS,
+                    "it is not in use on %s. Check clusterfs and Corosync's log there, then run pvesm cluster reload"),
                 behind.data ?: job_get_core(j)->node);
 }
 
@@ -158,8 +161,10 @@ static int confirm(Job *j, json_object *conf, struct storaged_error *err)
         int r = job_retry(j, CONFIRM_S, check_confirmed, &w, &why);
 
         if (r < 0)
-                return error_set(err, r == -ECANCELED ? r : -ETIME,
-                                 "corosync.conf version %" PRIu64 " was written, but: %s", version, why.text);
+                return error_set(
+                        err, r == -ECANCELED ? r : -ETIME,
+                        MSG(COROSYNC_CONF_VERSION_WRITTEN, "corosync.conf version %" PRIu64 " was written, but: %s"),
+                        version, why.text);
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
                 if (is_online(job_get_core(j), node))
                         job_log(j, "corosync.conf version %" PRIu64 ": confirmed by %s", version,
@@ -205,8 +210,9 @@ int conf_check_online(const Core *c, json_object *conf, struct storaged_error *e
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
                 if (!is_online(c, node))
                         return error_set(err, -EHOSTDOWN,
-                                         "node '%s' is offline: start it, or switch it off for good and remove it with "
-                                         "pvecm delnode%s",
+                                         MSG(OFFLINE_START_SWITCH_OFF_GOOD,
+                                             "node '%s' is offline: start it, or switch it off "
+                                             "for good and remove it with pvecm delnode%s"),
                                          coroconf_get_name(node), coroconf_get_device(conf) ? " --force" : "");
         return 0;
 }
@@ -215,8 +221,8 @@ int conf_check_no_device(json_object *conf, struct storaged_error *err)
 {
         if (coroconf_get_device(conf))
                 return error_set(err, -EBUSY,
-                                 "the cluster has a quorum device: run pvecm qdevice remove first, and set it up again "
-                                 "afterwards");
+                                 MSG(CLUSTER_HAS_QUORUM_DEVICE, "the cluster has a quorum device: run pvecm qdevice "
+                                                                "remove first, and set it up again afterwards"));
         return 0;
 }
 
@@ -257,9 +263,10 @@ int conf_recount(const Core *c, json_object *conf, struct storaged_error *err)
                 return error_oom(err);
         if (online <= all / 2)
                 return error_set(err, -EBUSY,
-                                 "the online nodes would have %" PRIu64 " of %" PRIu64
-                                 " votes and lose their quorum: start the other nodes first, or remove lost ones "
-                                 "with pvecm delnode --force",
+                                 MSG(ONLINE_NODES_VOTES_LOSE_QUORUM,
+                                     "the online nodes would have %" PRIu64 " of %" PRIu64
+                                     " votes and lose their quorum: start the other nodes first, or remove lost ones "
+                                     "with pvecm delnode --force"),
                                  online, all);
         return conf_check_no_device(conf, err);
 }
@@ -270,7 +277,8 @@ static int edit_votes(Job *j, json_object *conf, void *data, struct storaged_err
         json_object *node = coroconf_find_node(conf, v->node);
 
         if (!node)
-                return error_set(err, -ENOENT, "no such node '%s' in corosync.conf", v->node);
+                return error_set(err, -ENOENT, MSG(NO_SUCH_NODE_COROSYNC_CONF, "no such node '%s' in corosync.conf"),
+                                 v->node);
         if (coroconf_get_votes(node) == v->votes)
                 return CONF_E_UNCHANGED;
         if (coroconf_set_number(node, "quorum_votes", v->votes) < 0)
@@ -364,8 +372,9 @@ static int check_voters(const Core *c, uint64_t expected, struct storaged_error 
         if (votes <= expected || others.len == 0)
                 return 0;
         return error_set(err, -EBUSY,
-                         "%u votes are present, because Corosync also runs on %s: to go on without a node, run "
-                         "`systemctl stop corosync` there first",
+                         MSG(VOTES_PRESENT_BECAUSE_COROSYNC,
+                             "%u votes are present, because Corosync also runs on %s: to go on "
+                             "without a node, run `systemctl stop corosync` there first"),
                          (unsigned) votes, others.data);
 }
 
@@ -380,10 +389,10 @@ static int set_expected(Job *j, json_object *args, json_object **ret, struct sto
         (void) ret;
         TRY(job_conf_read(j, &conf, err));
         if (ha_is_used(job_get_core(j)) && !member_get_flag(args, "force"))
-                return error_set(
-                        err, -EBUSY,
-                        "with a quorum, HA would start the guests of the missing nodes here, and they may still "
-                        "run there: switch those nodes off, and add --force");
+                return error_set(err, -EBUSY,
+                                 MSG(QUORUM_HA_START_GUESTS_MISSING,
+                                     "with a quorum, HA would start the guests of the missing nodes here, and they may "
+                                     "still run there: switch those nodes off, and add --force"));
         r = job_run(j, (const char *[]) { "corosync-quorumtool", "-e", votes, NULL }, RUNTIME_TIMEOUT_S, NULL, err);
         if (r < 0) {
                 TRY(check_voters(job_get_core(j), expected, err));

@@ -43,8 +43,9 @@ static int check_params(json_object *args, struct storaged_error *err)
         LinkSet links;
 
         if (!coroconf_is_name(name))
-                return error_set_param(err, -EINVAL, "clustername",
-                                       "invalid cluster name '%s': use letters, digits and '-'", name);
+                return error_set_param(
+                        err, -EINVAL, "clustername",
+                        MSG(INVALID_CLUSTER_NAME, "invalid cluster name '%s': use letters, digits and '-'"), name);
         return link_set_parse(args, &links, err);
 }
 
@@ -59,11 +60,13 @@ static int create(Job *j, json_object *args, json_object **ret, struct storaged_
 
         (void) ret;
         if (membership_is_cluster(c->members))
-                return error_set(err, -EBUSY, "node '%s' is already in a cluster: see pvecm status", c->node);
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_ALREADY_CLUSTER, "node '%s' is already in a cluster: see pvecm status"),
+                                 c->node);
         TRY(job_bootstrap_check(j, err));
         TRY(job_link_set_resolve(j, args, &links, err));
         if (getentropy(key, sizeof(key)) < 0)
-                return error_set(err, -EIO, "can't make a key: %m");
+                return error_set(err, -EIO, MSG(CANNOT_MAKE_KEY, "can't make a key: %m"));
         conf = make_conf(c->node, args, &links);
         if (!conf || json_add_string(plan, "corosync_conf", conf) < 0 ||
             json_add_new(plan, "corosync_authkey", join_key_to_json(key, sizeof(key))) < 0)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks of this node's membership, and of what former members have left behind. */
 #include "base/alloc.h"
+#include "base/message.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/nodes/fenced.h"
@@ -18,13 +19,16 @@ void check_quorum_rules(Doctor *d)
 
         if (membership_needs_all(d->core->members) && fencing_is_automatic(d->core))
                 doctor_row(d, "warning", "FENCING_TWO_VOTES", "cluster.cfg",
-                           "add a third node or a quorum device, or run `pvesm fencing set --mode manual`",
-                           "with two votes, a lost node can't be fenced automatically");
+                           MSG(ADD_THIRD_NODE_QUORUM_DEVICE_RUN,
+                               "add a third node or a quorum device, or run `pvesm fencing set --mode manual`"),
+                           MSG(TWO_VOTES_LOST_NODE_CANNOT_FENCED,
+                               "with two votes, a lost node can't be fenced automatically"));
         if (option)
                 doctor_row(d, "info", "QUORUM_ON_BOTH_SIDES", option,
-                           "add a quorum device or a node, and remove that option",
-                           "with %s both sides of a split can have quorum: a lost node must be fenced by hand before "
-                           "its volumes can be taken over",
+                           MSG(ADD_QUORUM_DEVICE_NODE, "add a quorum device or a node, and remove that option"),
+                           MSG(BOTH_SIDES_SPLIT_CAN_QUORUM,
+                               "with %s both sides of a split can have quorum: a lost node "
+                               "must be fenced by hand before its volumes can be taken over"),
                            option);
 }
 
@@ -37,10 +41,11 @@ static int report_links(Doctor *d, struct storaged_error *err)
                 const Member *m = membership_find(d->core->members, json_get_string(end, "node") ?: "");
 
                 if (m && m->is_online && !json_get_bool(end, "connected", true))
-                        doctor_row(d, "warning", "LINK_DOWN", m->name,
-                                   "check the cables, switches and firewalls of that network",
-                                   "node '%s' can't be reached on cluster link %u", m->name,
-                                   (unsigned) json_get_uint(end, "link", 0));
+                        doctor_row(
+                                d, "warning", "LINK_DOWN", m->name,
+                                PUBLIC_MSG(DO_CHECK_LINK, "check the cables, switches and firewalls of that network"),
+                                PUBLIC_MSG(LINK_DOWN, "node '%s' can't be reached on cluster link %u", node, count),
+                                m->name, (unsigned) json_get_uint(end, "link", 0));
         }
         return r;
 }
@@ -51,9 +56,12 @@ static int report_device(Doctor *d, struct storaged_error *err)
         int r = command_qdevice_status.run(d->job, NULL, &status, err);
 
         if (r >= 0 && !str_eq(json_get_string(status, "State"), "Connected"))
-                doctor_row(d, "warning", "QDEVICE_DOWN", NULL,
-                           "check corosync-qdevice on this node, corosync-qnetd on its server, and TCP port 5403",
-                           "the quorum device is not connected");
+                doctor_row(
+                        d, "warning", "QDEVICE_DOWN", NULL,
+                        PUBLIC_MSG(
+                                DO_CHECK_QDEVICE,
+                                "check corosync-qdevice on this node, corosync-qnetd on its server, and TCP port 5403"),
+                        PUBLIC_MSG(QDEVICE_DOWN, "the quorum device is not connected"));
         return r;
 }
 
@@ -80,9 +88,11 @@ void check_node_name(Doctor *d)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (node_check_name(d->core, &why) < 0)
-                doctor_row(d, "error", "NODE_NAME_DIFFERS", d->core->node,
-                           "correct the name; until then, this node can't activate or change shared volumes", "%s",
-                           why.text);
+                doctor_row(
+                        d, "error", "NODE_NAME_DIFFERS", d->core->node,
+                        PUBLIC_MSG(DO_CORRECT_NODE_NAME,
+                                   "correct the name; until then, this node can't activate or change shared volumes"),
+                        "%s", why.text);
 }
 
 static int load_fenced(Core *c, void *ret, struct storaged_error *err)
@@ -110,12 +120,15 @@ void check_reservations(Doctor *d)
                 if (!entry || membership_find(d->core->members, node) ||
                     cutoff_list_reserved(d->core, fenced, node, &storages) < 0)
                         continue;
-                action = xasprintf("unmap them from that node on the array, then run pvesm separate release %s", node);
+                action = xasprintf(MSG(UNMAP_NODE_ARRAY_RUN_SEPARATE,
+                                       "unmap them from that node on the array, then run pvesm separate release %s"),
+                                   node);
                 for (size_t i = 0; i < storages.n; i++)
-                        doctor_row(
-                                d, "warning", "LUNS_RESERVED", storages.items[i], action,
-                                "the LUNs of storage '%s' are still reserved against the separated node '%s': writes "
-                                "can fail when a path returns",
-                                storages.items[i], node);
+                        doctor_row(d, "warning", "LUNS_RESERVED", storages.items[i], action,
+                                   PUBLIC_MSG(LUNS_STILL_RESERVED,
+                                              "the LUNs of storage '%s' are still reserved against the separated node "
+                                              "'%s': writes can fail when a path returns",
+                                              storage, node),
+                                   storages.items[i], node);
         }
 }

@@ -46,7 +46,8 @@ int member_file_rename(const Core *c, const char *from, const char *to, struct s
         if (!source || !target)
                 return error_oom(err);
         r = rename(source, target) < 0 ? -errno : fs_fsync_dir_of(target);
-        return r < 0 ? error_set(err, r, "can't rename %s to %s: %s", source, target, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_RENAME, "can't rename %s to %s: %s"), source, target, strerror(-r))
+                     : 0;
 }
 
 static int read_file(Core *c, void *data, struct storaged_error *err)
@@ -55,7 +56,7 @@ static int read_file(Core *c, void *data, struct storaged_error *err)
         int r = fs_read_file(a->path, FILE_SIZE_MAX, a->ret, a->len);
 
         (void) c;
-        return r < 0 ? error_set(err, r, "can't read %s: %s", a->path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), a->path, fs_strerror(r)) : 0;
 }
 
 int job_member_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err)
@@ -88,7 +89,8 @@ static int list_dir(Core *c, void *data, struct storaged_error *err)
         int r = fs_list_dir(a->path, a->names);
 
         (void) c;
-        return r < 0 && r != -ENOENT ? error_set(err, r, "can't read %s: %s", a->path, fs_strerror(r)) : 0;
+        return r < 0 && r != -ENOENT ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), a->path, fs_strerror(r))
+                                     : 0;
 }
 
 int job_member_list(Job *j, const char *dir, StrList *ret, struct storaged_error *err)
@@ -165,6 +167,7 @@ int job_member_remove_records(Job *j, const RecordKind *kind, const char *name, 
         int r = !name && strchr(kind->path, '*') ? record_directory(p, kind, &path) : record_path(p, kind, name, &path);
 
         if (r < 0)
-                return r == -EINVAL ? error_set(err, r, "invalid name '%s' of a record", name) : error_oom(err);
+                return r == -EINVAL ? error_set(err, r, MSG(INVALID_NAME_RECORD, "invalid name '%s' of a record"), name)
+                                    : error_oom(err);
         return job_member_remove_dir(j, path + strlen(p->root), err);
 }

@@ -29,8 +29,9 @@ static int check_host(json_object *args, struct storaged_error *err)
         const char *host = json_get_string(args, "hostname");
 
         if (host && !coroconf_is_address(host))
-                return error_set_param(err, -EINVAL, "hostname", "invalid host '%s': use a name or an IP address",
-                                       host);
+                return error_set_param(
+                        err, -EINVAL, "hostname",
+                        MSG(INVALID_HOST_USE_NAME_IP_ADDRESS, "invalid host '%s': use a name or an IP address"), host);
         return 0;
 }
 
@@ -44,7 +45,8 @@ static int check_params(json_object *args, struct storaged_error *err)
 
         for (size_t i = 0; !text && i < sizeof(needed) / sizeof(needed[0]); i++)
                 if (!json_get(args, needed[i]))
-                        return error_set_param(err, -EINVAL, needed[i], "required without a token");
+                        return error_set_param(err, -EINVAL, needed[i],
+                                               MSG(REQUIRED_WITHOUT_TOKEN, "required without a token"));
         if (r >= 0)
                 r = check_host(args, err);
         if (r < 0)
@@ -68,7 +70,9 @@ static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
         (void) membership_get_members(c->members, &n_members);
         if (n_members > 1 && membership_is_quorate(c->members))
                 return error_set(err, -EBUSY,
-                                 "node '%s' is already in a cluster with other nodes: remove it there first", c->node);
+                                 MSG(NODE_ALREADY_CLUSTER_OTHER_NODES,
+                                     "node '%s' is already in a cluster with other nodes: remove it there first"),
+                                 c->node);
         if (membership_is_cluster(c->members))
                 strbuf_adds(&reasons, "it has the corosync.conf of a cluster; ");
         if (member_file_exists(c, FILE_AUTHKEY))
@@ -78,9 +82,11 @@ static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
         if (lease)
                 strbuf_addf(&reasons, "it has active volumes (%s); ", lease);
         if (reasons.len > 0 && !is_forced)
-                return error_set(err, -EBUSY,
-                                 "node '%s' can't join: %sa join replaces its /etc/pve. Use --force to join anyway",
-                                 c->node, reasons.data);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NODE_CANNOT_JOIN,
+                            "node '%s' can't join: %sa join replaces its /etc/pve. Use --force to join anyway"),
+                        c->node, reasons.data);
         if (reasons.len > 0)
                 job_log(j, "warning: %sjoining anyway", reasons.data);
         return 0;
@@ -110,12 +116,12 @@ static int post(Job *j, const PinnedCall *member, const char *path, const char *
         strbuf_deinit(&call.body);
         if (r >= 0 && json_get(json_get(answer, "errors"), "storages"))
                 return error_set(err, -EBUSY,
-                                 "%s can't tell whether the cluster has the storages with this node's disks: upgrade "
-                                 "it, or use --force",
+                                 MSG(CANNOT_TELL_WHETHER_CLUSTER, "%s can't tell whether the cluster has the storages "
+                                                                  "with this node's disks: upgrade it, or use --force"),
                                  call.host);
         if (r >= 0 && call.status != 200)
-                return error_set(err, -EPERM, "%s refuses (status %d): %s", call.host, call.status,
-                                 everywhere_get_reason(answer) ?: "no reason given");
+                return error_set(err, -EPERM, MSG(REFUSES_STATUS, "%s refuses (status %d): %s"), call.host, call.status,
+                                 everywhere_get_reason(answer) ?: MSG(NO_REASON_GIVEN, "no reason given"));
         *ret = json_object_get(json_get(answer, "data"));
         return r;
 }
@@ -131,13 +137,16 @@ static int log_in(Job *j, const PinnedCall *member, const char *password, char *
         everywhere_add_param(&form, "password", password);
         TRY(post(j, member, "/access/ticket", "", &form, &login, err));
         if (json_get(login, "NeedTFA"))
-                return error_set(err, -EPERM, "root@pam needs a second factor on %s: join with a token instead",
+                return error_set(err, -EPERM,
+                                 MSG(ROOT_PAM_NEEDS_SECOND_FACTOR,
+                                     "root@pam needs a second factor on %s: join with a token instead"),
                                  member->host);
         ticket = json_get_string(login, "ticket");
         csrf = json_get_string(login, "CSRFPreventionToken");
         const bool is_valid = ticket && csrf && !str_has_control(ticket) && !str_has_control(csrf);
         if (!is_valid)
-                return error_set(err, -EPROTO, "%s sent no valid login ticket", member->host);
+                return error_set(err, -EPROTO, MSG(SENT_NO_VALID_LOGIN_TICKET, "%s sent no valid login ticket"),
+                                 member->host);
         *ret_headers = xasprintf("Cookie: PVEAuthCookie=%s\r\nCSRFPreventionToken: %s\r\n", ticket, csrf);
         return 0;
 }

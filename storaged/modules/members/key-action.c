@@ -25,7 +25,10 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         if (strcmp(a->name, "check") == 0)
                 return job_ring_key_check(j, err);
         if (strspn(a->key, "0123456789abcdef") != RING_KEY_LEN)
-                return error_set_param(err, -EINVAL, "key", "invalid key: use %u hexadecimal digits", RING_KEY_LEN);
+                return error_set_param(
+                        err, -EINVAL, "key",
+                        MSG(INVALID_KEY_USE_HEXADECIMAL_DIGITS, "invalid key: use %u hexadecimal digits"),
+                        RING_KEY_LEN);
         return strcmp(a->name, "install") == 0 ? job_ring_key_install(j, a->key, err)
                                                : job_ring_key_finish(j, a->key, err);
 }

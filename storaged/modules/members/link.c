@@ -81,9 +81,10 @@ static int drop(Job *j, void *data, struct storaged_error *err)
                 if (i != c->link && coroconf_has_link(c->before, i))
                         strbuf_addf(&others, "%s%u", others.len ? "," : "", i);
         if (others.len == 0)
-                return error_set(err, -EBUSY, "link %u is the only one: add another link first", c->link);
+                return error_set(err, -EBUSY, MSG(LINK_ONLY_ONE, "link %u is the only one: add another link first"),
+                                 c->link);
         if (check_connected(j, others.data, &why) < 0)
-                return error_set(err, -EBUSY, "link %u is still needed: %s", c->link, why.text);
+                return error_set(err, -EBUSY, MSG(LINK_STILL_NEEDED, "link %u is still needed: %s"), c->link, why.text);
         if (take_out(j, data, err) < 0)
                 return err->code;
         /* Retry, since storaged's own connections between nodes may be moving to another address. */
@@ -134,7 +135,8 @@ static int replace(Job *j, Change *c, struct storaged_error *err)
         why = *err;
         job_log(j, "%s; undoing the change", why.text);
         TRY(job_steps_undo(j, &run, err));
-        return error_set(err, -EIO, "link %u does not work, so the change was undone: %s", c->link, why.text);
+        return error_set(err, -EIO, MSG(LINK_NOT_WORK, "link %u does not work, so the change was undone: %s"), c->link,
+                         why.text);
 }
 
 /* --- the commands that add, change and remove a link */
@@ -152,9 +154,11 @@ static int set_addresses(Job *j, json_object *conf, unsigned link, const char *l
                 json_object *node = coroconf_find_node(conf, name);
 
                 if (!node || !address || !coroconf_is_address(address))
-                        return error_set_param(err, -EINVAL, "addresses",
-                                               "invalid entry for '%s': use NODE=ADDRESS with a node of the cluster",
-                                               name);
+                        return error_set_param(
+                                err, -EINVAL, "addresses",
+                                MSG(INVALID_ENTRY_USE_NODE_ADDRESS,
+                                    "invalid entry for '%s': use NODE=ADDRESS with a node of the cluster"),
+                                name);
                 if (coroconf_set_address(node, link, address) < 0)
                         return error_oom(err);
                 TRY(ask(j, coroconf_get_name(node), "address", address, err));
@@ -197,8 +201,9 @@ static int change(Job *j, json_object *args, enum operation op, struct storaged_
 
         TRY(job_conf_read(j, &before, err));
         if (coroconf_has_link(before, link) == (op == LINK_ADD))
-                return error_set(err, -EINVAL, "link %u %s: see pvesm cluster link list", link,
-                                 op == LINK_ADD ? "already exists" : "does not exist");
+                return error_set(
+                        err, -EINVAL, MSG(LINK_SEE_CLUSTER_LIST, "link %u %s: see pvesm cluster link list"), link,
+                        op == LINK_ADD ? MSG(ALREADY_EXISTS, "already exists") : MSG(NOT_EXIST, "does not exist"));
         TRY(conf_check_online(job_get_core(j), before, err));
         if (op != LINK_REMOVE)
                 TRY(prepare(j, args, link, before, &wanted, err));
@@ -259,8 +264,9 @@ static int check_reached(Job *j, const char *links, struct storaged_error *err)
                         is_reached |=
                                 strchr(links, '0' + (int) link) && is_connected(job_get_core(j), stats, node, link);
                 if (!is_reached)
-                        return error_set(err, -EAGAIN, "no connection to node '%s' on link %s", coroconf_get_name(node),
-                                         links);
+                        return error_set(err, -EAGAIN,
+                                         MSG(NO_CONNECTION_NODE_LINK, "no connection to node '%s' on link %s"),
+                                         coroconf_get_name(node), links);
         }
         return 0;
 }

@@ -22,8 +22,9 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
         m = membership_find(c->members, node);
         if (spaces.n > 0 && !m && !str_eq(node, c->node))
                 return error_set(err, -EBUSY,
-                                 "can't tell whether node '%s' is in a DLM lockspace, because Corosync has no member "
-                                 "of that name: run pvecm reload",
+                                 MSG(CANNOT_TELL_WHETHER_NODE_DLM,
+                                     "can't tell whether node '%s' is in a DLM lockspace, because "
+                                     "Corosync has no member of that name: run pvecm reload"),
                                  node);
         for (size_t i = 0; i < spaces.n; i++) {
                 AUTO(freep) char *entry = NULL;
@@ -31,8 +32,9 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
                 entry = xasprintf(DIR_SPACES "/%s/nodes/%u", spaces.items[i], m ? m->id : 0);
                 if (str_eq(node, c->node) || member_file_exists(c, entry))
                         return error_set(err, -EBUSY,
-                                         "node '%s' is in the DLM lockspace '%s', which needs Corosync: stop its locks "
-                                         "there first (for LVM: vgchange --lock-stop)",
+                                         MSG(NODE_DLM_LOCKSPACE,
+                                             "node '%s' is in the DLM lockspace '%s', which needs Corosync: "
+                                             "stop its locks there first (for LVM: vgchange --lock-stop)"),
                                          node, spaces.items[i]);
         }
         return 0;
@@ -45,7 +47,8 @@ int job_lockspaces_check_stopped(Job *j, struct storaged_error *err)
         TRY(job_member_list(j, DIR_ADDRESSES, &nodes, err));
         if (nodes.n > 0)
                 return error_set(err, -EBUSY,
-                                 "DLM uses the link with the lowest number, and can't change its addresses: stop it on "
-                                 "all nodes first (vgchange --lock-stop; systemctl stop lvmlockd dlm)");
+                                 MSG(DLM_USES_LINK_LOWEST_NUMBER,
+                                     "DLM uses the link with the lowest number, and can't change its addresses: stop "
+                                     "it on all nodes first (vgchange --lock-stop; systemctl stop lvmlockd dlm)"));
         return 0;
 }

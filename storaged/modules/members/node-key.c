@@ -94,7 +94,10 @@ static int check_in_use(Job *j, void *unused, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (links_has_other_key(c->links, key))
-                r = error_set(err, -ETIME, "node '%s' does not use its new key yet: see the log of storaged", c->node);
+                r = error_set(err, -ETIME,
+                              MSG(NODE_NOT_USE_NEW_KEY_YET,
+                                  "node '%s' does not use its new key yet: see the log of storaged"),
+                              c->node);
         explicit_bzero(key, strlen(key));
         return r;
 }

@@ -86,7 +86,7 @@ static int request(Job *j, json_object *args, json_object **ret, struct storaged
         if (r < 0)
                 return r;
         if (getentropy(noise, sizeof(noise)) < 0)
-                return error_set(err, -EIO, "can't make a key: %m");
+                return error_set(err, -EIO, MSG(CANNOT_MAKE_KEY, "can't make a key: %m"));
         subject = xasprintf("CN=%s", name);
         JSON_SET(answer, J_STRING("cluster", name));
         TRY(job_member_remove_dir(j, WORK, err));
@@ -155,7 +155,8 @@ static int check_params(json_object *args, struct storaged_error *err)
         const char *address = json_get_string(args, "address");
 
         return coroconf_is_address(address) ? 0
-                                            : error_set_param(err, -EINVAL, "address", "invalid address '%s'", address);
+                                            : error_set_param(err, -EINVAL, "address",
+                                                              MSG(INVALID_ADDRESS, "invalid address '%s'"), address);
 }
 
 static int distribute_store(Job *j, json_object *files, struct storaged_error *err)

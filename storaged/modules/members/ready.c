@@ -28,7 +28,7 @@ static int make_directories(Core *c, void *node, struct storaged_error *err)
                 path = xasprintf("%s/nodes/%s/%s", c->paths.cluster, (const char *) node, names[i]);
                 r = fs_mkdir_p(path, 0755);
                 if (r < 0)
-                        return error_set(err, r, "can't create %s: %s", path, fs_strerror(r));
+                        return error_set(err, r, MSG(CANNOT_CREATE, "can't create %s: %s"), path, fs_strerror(r));
         }
         return 0;
 }
@@ -55,7 +55,8 @@ static int check_https(Job *j, struct storaged_error *err)
         TRY(job_member_read(j, "/var/lib/storaged/https/ca.crt", &own, NULL, err));
         if (!strstr(shared, own))
                 return error_set(err, -EAGAIN,
-                                 "the cluster has not signed this node's HTTPS certificate: see storaged's log");
+                                 MSG(CLUSTER_NOT_SIGNED_NODE_HTTPS,
+                                     "the cluster has not signed this node's HTTPS certificate: see storaged's log"));
         return 0;
 }
 
@@ -70,7 +71,9 @@ int ready_check_certificates(Job *j, void *unused, struct storaged_error *err)
         TRY(runtime_check_writable(j, unused, err));
         links_look(c->links);
         if (links_get_certificate_end(c->links, &end) < 0)
-                return error_set(err, -EAGAIN, "node '%s' has no certificate of the cluster: see storaged's log",
+                return error_set(err, -EAGAIN,
+                                 MSG(NODE_NO_CERTIFICATE_CLUSTER,
+                                     "node '%s' has no certificate of the cluster: see storaged's log"),
                                  c->node);
         r = job_ask(j, &ask, &answers, err);
         if (answers.n == 0)

@@ -26,7 +26,7 @@ const RecordKind join_record_kind = {
         FATE(KEPT, KEPT),
         .flags = RECORD_HAS_MESSAGES,
         .required = KEYS("corosync_conf"),
-        .remedy = "remove it, and repeat the command with --force",
+        .remedy = MSG(REMOVE_REPEAT_COMMAND_FORCE, "remove it, and repeat the command with --force"),
         WORK("join", work_of_join, 150),
         SETTLED(ON_RETURN, "The node continues when storaged starts."),
 };

@@ -45,7 +45,9 @@ static int check_offline(Job *j, void *node, struct storaged_error *err)
         const Member *m = find_member(job_get_core(j), node);
 
         if (m && m->is_online)
-                return error_set(err, -EBUSY, "node '%s' is still online: stop Corosync there, and repeat this command",
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_STILL_ONLINE,
+                                     "node '%s' is still online: stop Corosync there, and repeat this command"),
                                  m->name);
         return runtime_check_writable(j, NULL, err);
 }
@@ -106,15 +108,17 @@ static int check_idle(Job *j, const char *name, bool is_online, struct storaged_
                 return 0;
         if (is_online)
                 return error_set(err, -EBUSY,
-                                 "node '%s' is running, and volume '%s' is active there: move its guests away, use "
-                                 "pvesm separate, or fence it and add --force",
+                                 MSG(NODE_RUNNING_VOLUME_ACTIVE,
+                                     "node '%s' is running, and volume '%s' is active there: move its guests away, use "
+                                     "pvesm separate, or fence it and add --force"),
                                  name, held.items[0]);
         TRY(job_fenced_read(j, &fenced, err));
         if (str_eq(json_get_string(json_get(fenced, name), "state"), "fenced"))
                 return 0;
         return error_set(err, -EBUSY,
-                         "node '%s' is offline but not fenced, and may still write to volume '%s': run `pvesm fence "
-                         "%s`, or power it off and add --force",
+                         MSG(NODE_OFFLINE_BUT_NOT_FENCED,
+                             "node '%s' is offline but not fenced, and may still write to volume "
+                             "'%s': run `pvesm fence %s`, or power it off and add --force"),
                          name, held.items[0], name);
 }
 
@@ -130,9 +134,10 @@ static int check_no_ha_guests(Job *j, const char *name, struct storaged_error *e
         if (owned.n == 0)
                 return 0;
         return error_set(err, -EBUSY,
-                         "node '%s' has the HA resource %s: if it runs, move its resources with `ha-manager "
-                         "crm-command node-maintenance enable %s`; if it is switched off, run `ha-manager confirm-off "
-                         "%s`; or remove them from HA",
+                         MSG(NODE_HAS_HA_RESOURCE_RUNS,
+                             "node '%s' has the HA resource %s: if it runs, move its resources with "
+                             "`ha-manager crm-command node-maintenance enable %s`; if it is switched "
+                             "off, run `ha-manager confirm-off %s`; or remove them from HA"),
                          name, owned.items[0], name, name);
 }
 
@@ -183,15 +188,22 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         if (r < 0)
                 return r;
         if (!node)
-                return error_set(err, -ENOENT, "no such node '%s' in the cluster: see pvesm cluster status",
-                                 json_get_string(args, "member"));
+                return error_set(
+                        err, -ENOENT,
+                        MSG(NO_SUCH_NODE_CLUSTER_SEE, "no such node '%s' in the cluster: see pvesm cluster status"),
+                        json_get_string(args, "member"));
         if (m && m->is_local)
-                return error_set(err, -EBUSY, "node '%s' can't remove itself: run this on a node that stays", name);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NODE_CANNOT_REMOVE_ITSELF, "node '%s' can't remove itself: run this on a node that stays"),
+                        name);
         TRY(membership_check_quorum(c->members, err));
         if (!is_lost)
                 TRY(conf_check_no_device(conf, err));
         if (!membership_is_settled(c->members))
-                return error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
+                return error_set(
+                        err, -EBUSY,
+                        MSG(COROSYNC_NOT_KNOW_MEMBERS_YET, "Corosync does not know the members yet: try again"));
         TRY(check_no_ha_guests(j, name, err));
         if (job_member_warn_of_removal(j, args, name, ret))
                 return is_forced ? 0 : check_idle(j, name, is_online, err);

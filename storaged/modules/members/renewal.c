@@ -98,7 +98,7 @@ static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *e
         int r = fn(j, run->data, &why);
 
         if (r < 0)
-                return error_set(err, r, "can't replace %s yet: %s", title, why.text);
+                return error_set(err, r, MSG(CANNOT_REPLACE_YET, "can't replace %s yet: %s"), title, why.text);
         if (r == RING_KEY_E_NONE && services_belong_to_pve(job_get_core(j))) {
                 job_log(j, "warning: the removed node knows Proxmox VE's keys: replace " FILE_AUTHKEY
                            ", and authkey.key and pve-root-ca.key in /etc/pve/priv");
@@ -132,7 +132,7 @@ int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clea
         uint32_t token;
 
         if (getrandom(&token, sizeof(token), 0) < 0)
-                return error_set(err, -errno, "can't get a random number: %m");
+                return error_set(err, -errno, MSG(CANNOT_GET_RANDOM_NUMBER, "can't get a random number: %m"));
         line = xasprintf("%" PRIu32 " %" PRIu32 " %s%s\n", nodeid, token, node, is_clean ? " " REMOVED_CLEAN : "");
         return job_record_write_text(j, &leaving_record_kind, node, line, NULL, err);
 }
@@ -150,7 +150,8 @@ static int check_gone(Job *j, void *line, struct storaged_error *err)
         TRY(job_runtime_read(j, "icmap", "runtime.members.", &keys, err));
         if (str_eq(runtime_get(keys, "runtime.members.%lu.status", nodeid), "joined"))
                 return error_set(err, -EBUSY,
-                                 "the removed node with id %lu is still in Corosync's ring: stop Corosync there",
+                                 MSG(REMOVED_NODE_ID_COROSYNC_RING,
+                                     "the removed node with id %lu is still in Corosync's ring: stop Corosync there"),
                                  nodeid);
         return runtime_check_writable(j, NULL, err);
 }
@@ -259,7 +260,9 @@ static int has_work(const Core *c, bool is_patient)
 int renewal_check_done(const Core *c, struct storaged_error *err)
 {
         if (has_work(c, false) > 0)
-                return error_set(err, -EBUSY, "a node has left the cluster, and not all keys have been replaced yet");
+                return error_set(err, -EBUSY,
+                                 PUBLIC_MSG(KEYS_NOT_RENEWED,
+                                            "a node has left the cluster, and not all keys have been replaced yet"));
         return 0;
 }
 

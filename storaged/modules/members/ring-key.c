@@ -56,7 +56,9 @@ static int check_pending(Job *j, const char *key, struct storaged_error *err)
         int r = job_record_read_text(j, &ring_key_record_kind, NULL, &pending, err);
 
         if (pending && !str_eq(pending, key))
-                return error_set(err, -EBUSY, "node '%s' has not finished the last change of Corosync's key",
+                return error_set(err, -EBUSY,
+                                 MSG(NOT_FINISHED_LAST_CHANGE_COROSYNC,
+                                     "node '%s' has not finished the last change of Corosync's key"),
                                  job_get_core(j)->node);
         return r;
 }
@@ -81,7 +83,9 @@ int job_ring_key_install(Job *j, const char *key, struct storaged_error *err)
         TRY(services_check_not_pve(c, err));
         TRY(job_member_read_conf(j, FILE_OWN_CONF, &conf, err));
         if (!ring_key_get_file(c, conf))
-                return error_set(err, -EINVAL, "Corosync uses no key file on node '%s': check its corosync.conf",
+                return error_set(err, -EINVAL,
+                                 MSG(COROSYNC_USES_NO_KEY_FILE_NODE,
+                                     "Corosync uses no key file on node '%s': check its corosync.conf"),
                                  c->node);
         TRY(check_pending(j, key, err));
         (void) fault_point("rotate.corosync-key.received");
@@ -128,7 +132,8 @@ static int spread(Job *j, const char *key, struct storaged_error *err)
 
         TRY(job_member_read_conf(j, FILE_OWN_CONF, &conf, err));
         if (!membership_is_settled(c->members))
-                return error_set(err, -EAGAIN, "Corosync does not answer on node '%s'", c->node);
+                return error_set(err, -EAGAIN, MSG(COROSYNC_NOT_ANSWER_NODE, "Corosync does not answer on node '%s'"),
+                                 c->node);
         missing = job_key_action(j, "install", key, &answers, err);
         if (!is_installed_in_ring(c, &answers))
                 return missing;
@@ -169,7 +174,7 @@ int job_ring_key_renew(Job *j, struct storaged_error *err)
         TRY(conf_check_online(job_get_core(j), conf, err));
         TRY(job_key_action(j, "check", NULL, NULL, err));
         if (getrandom(random, sizeof(random), 0) < 0)
-                return error_set(err, -errno, "can't create a key for Corosync: %m");
+                return error_set(err, -errno, MSG(CANNOT_CREATE_KEY_COROSYNC, "can't create a key for Corosync: %m"));
         for (size_t i = 0; i < sizeof(random); i++)
                 (void) snprintf(key + 2 * i, 3, "%02x", random[i]);
         TRY(job_record_write_text(j, &ring_key_record_kind, NULL, key, NULL, err));

@@ -22,8 +22,9 @@ int job_runtime_read(Job *j, const char *map, const char *prefix, json_object **
         TRY(job_run(j, (const char *[]) { "corosync-cmapctl", "-m", map, prefix, NULL }, RUNTIME_TIMEOUT_S, &result,
                     err));
         if (result.status != 0 && result.last_error[0])
-                return error_set(err, -ENOTCONN, "Corosync does not answer on node '%s': %s", job_get_core(j)->node,
-                                 result.last_error);
+                return error_set(err, -ENOTCONN,
+                                 MSG(COROSYNC_DOES_NOT_ANSWER_NODE, "Corosync does not answer on node '%s': %s"),
+                                 job_get_core(j)->node, result.last_error);
         /* Each line is "KEY (TYPE) = VALUE". */
         for (char *rest = result.out; rest;) {
                 char *line = strsep(&rest, "\n");
@@ -78,7 +79,9 @@ int runtime_check_writable(Job *j, void *unused, struct storaged_error *err)
                                 json_parse(text, len, &members) >= 0 &&
                                 json_get_int(json_get(members, "cluster"), "quorate", 0) == 1;
         if (!is_in_sync)
-                return error_set(err, -EAGAIN, "clusterfs on node '%s' is not in sync with the cluster: see its log",
+                return error_set(err, -EAGAIN,
+                                 MSG(CLUSTERFS_NODE_NOT_SYNC_CLUSTER,
+                                     "clusterfs on node '%s' is not in sync with the cluster: see its log"),
                                  c->node);
         return 0;
 }

@@ -27,8 +27,10 @@ bool services_belong_to_pve(const Core *c)
 int services_check_not_pve(const Core *c, struct storaged_error *err)
 {
         if (services_belong_to_pve(c))
-                return error_set(err, -EOPNOTSUPP, "Proxmox VE manages the cluster of node '%s': use its pvecm",
-                                 c->node);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(PVE_MANAGES_CLUSTER_NODE, "Proxmox VE manages the cluster of node '%s': use its pvecm"),
+                        c->node);
         return 0;
 }
 
@@ -36,12 +38,15 @@ int services_check(const Core *c, struct storaged_error *err)
 {
         TRY(services_check_not_pve(c, err));
         if (c->is_passive)
-                return error_set(err, -EOPNOTSUPP, "storaged is not running: start it first");
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(STORAGED_NOT_RUNNING_START, "storaged is not running: start it first"));
         if (member_file_exists(c, CONTROL) || (!c->paths.root[0] && sd_booted() > 0))
                 return 0;
-        return error_set(err, -EOPNOTSUPP,
-                         "can't control Corosync and clusterfs on node '%s' %s: provide %s" CONTROL ", see pvecm(1)",
-                         c->node, c->paths.root[0] ? "with --root" : "without systemd", c->paths.root);
+        return error_set(
+                err, -EOPNOTSUPP,
+                MSG(CANNOT_CONTROL_COROSYNC_CLUSTERFS,
+                    "can't control Corosync and clusterfs on node '%s' %s: provide %s" CONTROL) ", see pvecm(1)",
+                c->node, c->paths.root[0] ? "with --root" : MSG(WITHOUT_SYSTEMD, "without systemd"), c->paths.root);
 }
 
 static int systemctl(Job *j, const char *verb, const char *unit, struct storaged_error *err)
@@ -126,8 +131,9 @@ int job_unit(Job *j, const char *verb, const char *unit, unsigned timeout_s, cha
         if (member_file_exists(c, CONTROL)) {
                 TRY(job_run(j, (const char *[]) { own, verb, unit, NULL }, timeout_s, &result, err));
         } else if (c->paths.root[0] || sd_booted() <= 0) {
-                return error_set(err, -EOPNOTSUPP, "can't %s %s on node '%s' %s: provide %s", verb, unit, c->node,
-                                 c->paths.root[0] ? "with --root" : "without systemd", own);
+                return error_set(err, -EOPNOTSUPP, MSG(CANNOT_NODE_PROVIDE, "can't %s %s on node '%s' %s: provide %s"),
+                                 verb, unit, c->node,
+                                 c->paths.root[0] ? "with --root" : MSG(WITHOUT_SYSTEMD, "without systemd"), own);
         } else {
                 if (str_eq(verb, "start")) /* avoids the unit's rate limit, as in start_unit() */
                         (void) systemctl(j, "reset-failed", unit, err);

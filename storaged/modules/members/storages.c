@@ -82,8 +82,9 @@ int member_check_storages(const Core *c, const char *node, const char *list, str
                         return error_oom(err);
                 if (!s || !storage_config_is_enabled_on(s, node) || !str_eq(ours, *entry))
                         return error_set(err, -EBUSY,
-                                         "node '%s' would lose storage '%s' and its disks: add the same storage to the "
-                                         "cluster first, or use --force",
+                                         MSG(NODE_LOSE_STORAGE_DISKS,
+                                             "node '%s' would lose storage '%s' and its disks: add the "
+                                             "same storage to the cluster first, or use --force"),
                                          node, id);
         }
         return 0;

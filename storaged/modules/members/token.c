@@ -74,7 +74,8 @@ static int find(Job *j, const char *secret, char name[static NAME_SIZE], struct 
 
         if (!is_valid)
                 return error_set(err, -EACCES,
-                                 "the token is unknown, used or expired: make a new one with pvecm token");
+                                 MSG(TOKEN_UNKNOWN_USED_EXPIRED,
+                                     "the token is unknown, used or expired: make a new one with pvecm token"));
         return 0;
 }
 
@@ -122,7 +123,8 @@ static int add_contact(Job *j, json_object *token, struct storaged_error *err)
             sscanf(https_port, "%63s %7s", address, port) != 2 || !https_cert_get_fingerprint(c->https_cert))
                 return error_set(
                         err, -EOPNOTSUPP,
-                        "node '%s' has no HTTPS port for the new node to call: see --https-listen in storaged(8)",
+                        MSG(NODE_NO_HTTPS_PORT_NEW_CALL,
+                            "node '%s' has no HTTPS port for the new node to call: see --https-listen in storaged(8)"),
                         c->node);
         self = membership_find(c->members, c->node);
         JSON_SET(token, J_STRING("address", self && !address[strspn(address, "0.:")] ? self->ip : address),
@@ -138,7 +140,7 @@ static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_e
         uint8_t bytes[SECRET_SIZE];
 
         if (getentropy(bytes, sizeof(bytes)) < 0)
-                return error_set(err, -EIO, "can't make a secret: %m");
+                return error_set(err, -EIO, MSG(CANNOT_MAKE_SECRET, "can't make a secret: %m"));
         secret = join_encode_base64(bytes, sizeof(bytes));
         if (!secret || json_add_string(token, "secret", secret) < 0)
                 return error_oom(err);

@@ -84,7 +84,8 @@ static int show_join(Job *j, json_object *args, json_object **ret, struct storag
         TRY(job_conf_read(j, &conf, err));
         TRY(job_member_read(j, FILE_SHARED_CONF, &text, NULL, err));
         if (!coroconf_find_node(conf, preferred))
-                return error_set_param(err, -EINVAL, "node", "no such node '%s' in the cluster", preferred);
+                return error_set_param(err, -EINVAL, "node",
+                                       MSG(NO_SUCH_NODE_CLUSTER, "no such node '%s' in the cluster"), preferred);
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
                 if (add_contact(c, node) < 0)
                         return error_oom(err);

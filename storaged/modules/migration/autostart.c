@@ -134,7 +134,8 @@ static int list_links(const Core *c, StrList *ret, struct storaged_error *err)
         AUTO(freep) char *path = NULL;
         int r = str_printf(&path, "%s" LINKS, c->paths.root) < 0 ? -ENOMEM : fs_list_dir(path, ret);
 
-        return r < 0 && r != -ENOENT ? error_set(err, r, "can't read " LINKS ": %s", strerror(-r)) : 0;
+        return r < 0 && r != -ENOENT ? error_set(err, r, MSG(CANNOT_READ, "can't read " LINKS ": %s"), strerror(-r))
+                                     : 0;
 }
 
 static bool has_link(const StrList *links, const char *name)
@@ -156,8 +157,9 @@ int autostart_check(const Core *c, const char *name, struct storaged_error *err)
         TRY(list_links(c, &links, err));
         if (has_link(&links, name))
                 return error_set(err, -EBUSY,
-                                 "it has autostart: storaged starts it in its turn, when there is quorum and its "
-                                 "storages are active");
+                                 MSG(HAS_AUTOSTART_STORAGED_STARTS_TURN,
+                                     "it has autostart: storaged starts it in its turn, "
+                                     "when there is quorum and its storages are active"));
         return 0;
 }
 
@@ -299,7 +301,8 @@ static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged
                 if (r <= 0)
                         continue;
                 if (migration_get_role(job_get_core(j), g->name) != MIGRATION_NONE) {
-                        (void) error_set(&why, -EAGAIN, "its migration has not ended yet");
+                        (void) error_set(&why, -EAGAIN,
+                                         MSG(MIGRATION_NOT_ENDED_YET, "its migration has not ended yet"));
                 } else if (job_guest_check_storages(j, g, &why) >= 0 && check_not_fenced(j, g, &why) >= 0) {
                         r = start(j, a, g, policy.delay_s, err);
                         if (r <= 0)
@@ -307,7 +310,7 @@ static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged
                         why = *err;
                 }
                 if (waiting.code == 0)
-                        (void) error_set(&waiting, -EAGAIN, "guest %s: %s", g->name, why.text);
+                        (void) error_set(&waiting, -EAGAIN, MSG(ON_GUEST, "guest %s: %s"), g->name, why.text);
         }
         if (r < 0)
                 return r;
@@ -332,7 +335,7 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
                         return BACKGROUND_E_AGAIN;
                 if (!inventory_has_file(c, "/run/libvirt/libvirt-sock") &&
                     !inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
-                        return error_set(err, -ECONNREFUSED, "libvirt does not run");
+                        return error_set(err, -ECONNREFUSED, MSG(LIBVIRT_NOT_RUN, "libvirt does not run"));
                 a.since_usec = a.since_usec ?: now_usec();
                 TRY(store(c, &a, err));
                 TRY(start_all(j, &a, &links, err));

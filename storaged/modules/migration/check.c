@@ -28,28 +28,36 @@ int migration_check_target(const Core *c, const char *target, struct storaged_er
         const Member *member = membership_find(c->members, target);
 
         if (inventory_has_file(c, GUEST_QM))
-                return error_set(err, -EOPNOTSUPP, "Proxmox VE migrates the guests of this node: use 'qm migrate'");
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(PVE_MIGRATES_GUESTS_NODE, "Proxmox VE migrates the guests of this node: use 'qm migrate'"));
         if (str_eq(target, c->node))
-                return error_set_param(err, -EINVAL, "target", "target is local node");
+                return error_set_param(err, -EINVAL, "target", MSG(TARGET_LOCAL_NODE, "target is local node"));
         if (!member)
-                return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", target);
+                return error_set_param(err, -EINVAL, "target",
+                                       PUBLIC_MSG(NODE_NOT_MEMBER, "node '%s' is not a member of the cluster", node),
+                                       target);
         if (!member->is_online)
-                return error_set(err, -EHOSTDOWN, "node %s is offline", target);
+                return error_set(err, -EHOSTDOWN, MSG(NODE_IS_OFFLINE, "node %s is offline"), target);
         return membership_check_quorum(c->members, err);
 }
 
 static int check_owner(const Guest *g, const MigrationRequest *request, struct storaged_error *err)
 {
         if (g->owner == GUEST_PVE)
-                return error_set(err, -EOPNOTSUPP, "it is a guest of Proxmox VE: use 'qm migrate'");
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(GUEST_PVE_USE_QM_MIGRATE, "it is a guest of Proxmox VE: use 'qm migrate'"));
         if (g->owner != GUEST_LIBVIRT)
                 return error_set(err, -EOPNOTSUPP,
-                                 "it is plain QEMU, which storaged can't start on another node: migrate it with "
-                                 "QEMU's monitor and 'pvesm migrate'");
+                                 MSG(PLAIN_QEMU_STORAGED_CANNOT_START,
+                                     "it is plain QEMU, which storaged can't start on another node: migrate it with "
+                                     "QEMU's monitor and 'pvesm migrate'"));
         if (g->is_running && !request->is_online)
-                return error_set(err, -EBUSY, "can't migrate a running guest without --online");
+                return error_set(err, -EBUSY,
+                                 MSG(CANNOT_MIGRATE_RUNNING_GUEST, "can't migrate a running guest without --online"));
         if (str_eq(g->pinned, GUEST_SAVED))
-                return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
+                return error_set(err, -EBUSY,
+                                 MSG(MEMORY_SAVED_NODE, "its memory is saved on this node: start it first"));
         if (str_eq(g->pinned, GUEST_IN_BACKUP))
                 return error_set(err, -EBUSY, "%s", g->pinned);
         return 0;
@@ -65,12 +73,17 @@ static int check_firmware(const Guest *g, const Migration *m, struct storaged_er
 
         if (nvram && !nvram->volid)
                 return m->is_online
-                               ? error_set(err, -EXDEV,
-                                           "a paused guest would arrive without its UEFI variables: "
-                                           "resume it first")
-                               : error_set(err, -EXDEV, "its UEFI variables are only on this node: migrate it online");
+                               ? error_set(
+                                         err, -EXDEV,
+                                         MSG(PAUSED_GUEST_ARRIVE_WITHOUT_UEFI,
+                                             "a paused guest would arrive without its UEFI variables: resume it first"))
+                               : error_set(err, -EXDEV,
+                                           MSG(UEFI_VARIABLES_ONLY_NODE,
+                                               "its UEFI variables are only on this node: migrate it online"));
         if (!m->is_online && strstr(m->xml, "<backend type='emulator'"))
-                return error_set(err, -EXDEV, "the state of its TPM is only on this node: migrate it online");
+                return error_set(
+                        err, -EXDEV,
+                        MSG(STATE_TPM_ONLY_NODE, "the state of its TPM is only on this node: migrate it online"));
         return 0;
 }
 
@@ -115,7 +128,8 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
         m->xml_seen = domain_query(job_get_core(j), "etc", g->name);
         TRY(job_outdated_read_checked(j, g->name, &d, err));
         if (d.is_active != g->is_running)
-                return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
+                return error_set(err, -EAGAIN,
+                                 MSG(HAS_JUST_STARTED_STOPPED, "it has just been started or stopped: try again"));
         stream_make_token(token);
         memcpy(m->id, token, sizeof(m->id) - 1);
         (void) snprintf(m->source, sizeof(m->source), "%s", job_get_core(j)->node);
@@ -141,7 +155,8 @@ int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest 
         TRY(job_inventory_here(j, &q, guests, err));
         *ret = inventory_find_named(guests, name);
         return *ret ? 0
-                    : error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
+                    : error_set(err, -ENOENT,
+                                MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
                                 job_get_core(j)->node, name);
 }
 
@@ -161,7 +176,9 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
         TRY(fill_journal(j, g, request->target, ret, err));
         TRY(job_migration_read_snapshots(j, request, ret, err));
         if (!request->is_forced && migration_count_host_devices(ret->xml) > 0)
-                return error_set(err, -EXDEV, "it uses devices of node %s: detach them, or use --force", c->node);
+                return error_set(err, -EXDEV,
+                                 MSG(USES_DEVICES_NODE, "it uses devices of node %s: detach them, or use --force"),
+                                 c->node);
         return 0;
 }
 

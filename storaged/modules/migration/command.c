@@ -91,7 +91,10 @@ static int migrate_one(Job *j, void *data, json_object **ret, struct storaged_er
                 return job_migrate_guest(j, request, &outcome, err);
         }
         if (g->is_running && !request->is_online)
-                return error_set(err, -EBUSY, "can't migrate the running guest %s without --online", g->name);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(CANNOT_MIGRATE_RUNNING_GUEST_ONLINE, "can't migrate the running guest %s without --online"),
+                        g->name);
         if (request->type || request->network || request->has_bwlimit)
                 job_log(j, "WARN: HA takes the type, network and bandwidth limit only from datacenter.cfg");
         job_log(j, "Requesting HA migration for VM %s to node %s", g->name, request->target);
@@ -138,7 +141,8 @@ static int choose_guests(Job *j, const Command *c, json_object *rows, struct sto
                 return error_oom(err);
         for (size_t i = 0; i < names.n; i++)
                 if (!inventory_find_named(&guests, names.items[i]))
-                        return error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
+                        return error_set(err, -ENOENT,
+                                         MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
                                          job_get_core(j)->node, names.items[i]);
         if (guests.guests.n > 0)
                 qsort_r(guests.guests.items, guests.guests.n, sizeof(Guest), compare_guests, &policy);
@@ -242,7 +246,8 @@ static int migrate_all(Job *j, void *data, json_object **ret, struct storaged_er
         }
         *ret = json_object_get(b.rows);
         if (b.n_failed > 0)
-                return error_set(err, -EIO, "%zu of %zu guests were not migrated", b.n_failed, b.n_ended);
+                return error_set(err, -EIO, MSG(GUESTS_NOT_MIGRATED, "%zu of %zu guests were not migrated"), b.n_failed,
+                                 b.n_ended);
         return 0;
 }
 

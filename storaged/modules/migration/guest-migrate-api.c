@@ -53,7 +53,8 @@ static void migrate_one(Request *r, const char *guest)
 
         if (request_get(r, "targetstorage"))
                 request_fail_status(r, 400, "targetstorage",
-                                    "a migration keeps each disk's storage: use 'pvesm move' to change it");
+                                    MSG(MIGRATION_KEEPS_EACH_DISK_STORAGE,
+                                        "a migration keeps each disk's storage: use 'pvesm move' to change it"));
         else
                 migration_start(r->core, &request, request_on_reply, r);
 }

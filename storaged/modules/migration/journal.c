@@ -77,7 +77,7 @@ int migration_from_json(json_object *o, Migration *ret, struct storaged_error *e
 {
         TRY(json_struct_read(fields, o, ret, err));
         if (strspn(ret->id, "0123456789abcdef") != MIGRATION_ID_SIZE - 1)
-                return error_set(err, -EBADMSG, "invalid id of a migration");
+                return error_set(err, -EBADMSG, MSG(INVALID_ID_MIGRATION, "invalid id of a migration"));
         return 0;
 }
 
@@ -105,7 +105,8 @@ int migration_load(const Core *c, const char *id, Migration *ret, struct storage
         if (r < 0)
                 return r;
         if (!record)
-                return error_set(err, -ENOENT, "node %s has no part in this migration", c->node);
+                return error_set(err, -ENOENT, MSG(NODE_NO_PART_MIGRATION, "node %s has no part in this migration"),
+                                 c->node);
         return migration_from_json(record, ret, NULL) < 0 ? record_damaged(&c->paths, &migration_record_kind, id, err)
                                                           : 0;
 }
@@ -168,7 +169,8 @@ int migration_enter(const Core *c, Migration *m, enum migration_state state, str
         (void) snprintf(point, sizeof(point), "migration.%s.before", states[state]);
         r = fault_point(point);
         if (r < 0)
-                return error_set(err, r, "guest %s: can't write the journal: %s", m->name, strerror(-r));
+                return error_set(err, r, "guest %s: " MSG(CANNOT_WRITE_JOURNAL, "can't write the journal: %s"), m->name,
+                                 strerror(-r));
         TRY(record_store(&c->paths, &migration_record_kind, m->id, record, NULL, err));
         m->state = state;
         (void) snprintf(point, sizeof(point), "migration.%s.after", states[state]);
@@ -189,5 +191,8 @@ int job_migration_lock(Job *j, const char *id, uint64_t wait_usec, ClusterLock *
 
         (void) snprintf(name, sizeof(name), "migration-%s", id);
         r = job_lock(j, name, true, wait_usec, ret, err);
-        return r == -ETIMEDOUT ? error_set(err, -EBUSY, "a task is still working on the guest's migration") : r;
+        return r == -ETIMEDOUT ? error_set(err, -EBUSY,
+                                           MSG(TASK_STILL_WORKING_GUEST_MIGRATION,
+                                               "a task is still working on the guest's migration"))
+                               : r;
 }

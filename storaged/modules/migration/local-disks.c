@@ -26,14 +26,14 @@
 static const char *find_obstacle(const Guest *g, const DiskRef *drive, bool is_file)
 {
         if (!g->is_running)
-                return "only a running guest takes its disks along: start it";
+                return MSG(ONLY_RUNNING_GUEST_TAKES_DISKS, "only a running guest takes its disks along: start it");
         if (!drive->is_attached || !drive->is_configured)
-                return "its definition has a pending change: restart the guest";
+                return MSG(DEFINITION_HAS_PENDING_CHANGE, "its definition has a pending change: restart the guest");
         GUEST_EACH_DISK_REF (n, g) {
                 bool is_its_backing = n->role == DISK_REF_BACKING && str_eq(n->slot, drive->slot);
 
                 if (is_its_backing && (!is_file || n->is_configured))
-                        return "it has a backing file: move it to a shared storage";
+                        return MSG(HAS_BACKING_FILE, "it has a backing file: move it to a shared storage");
         }
         return drive->pinned;
 }
@@ -58,13 +58,15 @@ static const char *find_flaw(const DiskRef *n, const Source *s, const char *stor
         if (s->problem)
                 return s->problem;
         if (s->snapshots.n > 0)
-                return "its snapshots can't go along: delete them first";
+                return MSG(SNAPSHOTS_CANNOT_GO_ALONG_DELETE, "its snapshots can't go along: delete them first");
         if (path_is_device(n->path ?: "") &&
             str_eq(n->format, "qcow2")) /* libvirt's copy can't wait for the logical volume to grow */
-                return "it is qcow2 on LVM: move it to a shared storage";
+                return MSG(QCOW2_LVM_MOVE_SHARED_STORAGE, "it is qcow2 on LVM: move it to a shared storage");
         if (!str_eq(n->format, s->stat.format))
-                return "its definition names another format than its storage";
-        return storage ? NULL : "the target has no local directory for images: allow them with `pvesm set --content`";
+                return MSG(DEFINITION_NAMES_ANOTHER_FORMAT, "its definition names another format than its storage");
+        return storage ? NULL
+                       : MSG(TARGET_NO_LOCAL_DIRECTORY_IMAGES,
+                             "the target has no local directory for images: allow them with `pvesm set --content`");
 }
 
 static int add_disk(Job *j, const DiskRef *n, const char *from, const char *target, Migration *m,
@@ -79,7 +81,7 @@ static int add_disk(Job *j, const DiskRef *n, const char *from, const char *targ
                 TRY(move_choose_vmid(j, &s.name.vmid, err));
         storage = path_is_local(from) ? choose_storage(job_get_core(j), target) : s.name.storage;
         if (find_flaw(n, &s, storage))
-                return error_set(err, -EXDEV, "disk %s: %s", n->slot, find_flaw(n, &s, storage));
+                return error_set(err, -EXDEV, MSG(ON_DISK, "disk %s: %s"), n->slot, find_flaw(n, &s, storage));
         disk = (LocalDisk) {
                 .slot = xstrdup(n->slot),
                 .format = xstrdup(n->format),
@@ -158,7 +160,8 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
                 if (!is_own_disk || !is_local)
                         continue;
                 if (find_obstacle(g, n, !is_volume))
-                        return error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n, !is_volume));
+                        return error_set(err, -EXDEV, MSG(ON_DISK, "disk %s: %s"), n->slot,
+                                         find_obstacle(g, n, !is_volume));
                 TRY(add_disk(j, n, is_volume ? n->volid : n->path, target, m, err));
                 strlist_append(slots, n->slot);
         }
@@ -199,17 +202,21 @@ static int compare_medium(Job *j, const Migration *m, const LocalMedium *d, stru
                 return 0;
         if (d->is_base)
                 return error_set(err, -EXDEV,
-                                 "the backing file %s is missing or different there: merge that into the disk "
-                                 "with `virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`",
+                                 MSG(BACKING_FILE_MISSING_DIFFERENT,
+                                     "the backing file %s is missing or different there: merge that into the disk with "
+                                     "`virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`"),
                                  d->path);
         if (d->is_unused)
-                return error_set(err, -EXDEV,
-                                 "the medium %s is missing or different there: copy it before the guest's next start",
-                                 d->path);
-        return error_set(err, -EXDEV,
-                         "the medium %s is missing or different there: copy it, or run `virsh "
-                         "change-media %s %s --eject`",
-                         d->path, command_name_argument(m->name, "GUEST"), d->slot);
+                return error_set(
+                        err, -EXDEV,
+                        MSG(MEDIUM_MISSING_DIFFERENT,
+                            "the medium %s is missing or different there: copy it before the guest's next start"),
+                        d->path);
+        return error_set(
+                err, -EXDEV,
+                MSG(MEDIUM_MISSING_DIFFERENT_RUN,
+                    "the medium %s is missing or different there: copy it, or run `virsh change-media %s %s --eject`"),
+                d->path, command_name_argument(m->name, "GUEST"), d->slot);
 }
 
 int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, struct storaged_error *err)
@@ -241,7 +248,8 @@ int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err
                         needed += str_eq(other->storage, s->id) ? other->needed : 0;
                 if (status->state == STORAGE_ACTIVE && needed > status->avail_bytes)
                         return error_set(err, -ENOSPC,
-                                         "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free",
+                                         MSG(NEEDS_MIB_STORAGE_FREE,
+                                             "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free"),
                                          needed >> 20, s->id, status->avail_bytes >> 20);
         }
         return 0;
@@ -255,8 +263,10 @@ static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err
 
         INVENTORY_EACH (g, &guests)
                 if (guest_find_disk_ref(g, volid))
-                        return error_set(err, -EEXIST, "guest %s still has the missing disk '%s': detach it", g->id,
-                                         volid);
+                        return error_set(
+                                err, -EEXIST,
+                                MSG(GUEST_STILL_MISSING_DISK, "guest %s still has the missing disk '%s': detach it"),
+                                g->id, volid);
         return r;
 }
 
@@ -349,9 +359,10 @@ int local_disks_rewrite(Migration *m, struct storaged_error *err)
                 return error_oom(err);
         free(m->xml);
         m->xml = strbuf_take(&b);
-        return n == m->disks.n
-                       ? 0
-                       : error_set(err, -EXDEV, "its definition must name each local disk once, by a plain path");
+        return n == m->disks.n ? 0
+                               : error_set(err, -EXDEV,
+                                           MSG(DEFINITION_MUST_NAME_EACH_LOCAL,
+                                               "its definition must name each local disk once, by a plain path"));
 }
 
 /*
@@ -367,7 +378,9 @@ static int free_copy(Job *j, const char *volid, bool is_source, struct storaged_
         if (r < 0 && r != -EOPNOTSUPP)
                 return r;
         if (json_count_rows(snapshots) > 0)
-                return error_set(err, -EBUSY, "its snapshots can't go along: delete them first");
+                return error_set(
+                        err, -EBUSY,
+                        MSG(SNAPSHOTS_CANNOT_GO_ALONG_DELETE, "its snapshots can't go along: delete them first"));
         (void) job_migration_on_volume(j, volid, false, err);
         return job_volume_by_id(j, (VolumeCall) { VOLUME_FREE }, volid,
                                 json_with(json_object_new_object(), "if-unused", json_object_new_boolean(is_source)),

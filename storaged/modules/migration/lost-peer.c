@@ -288,7 +288,9 @@ static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
 {
         const int r = ticket_list(&c->paths, volumes);
 
-        return r < 0 ? error_set(err, r, "can't read the migration tickets: %s", strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_MIGRATION_TICKETS, "can't read the migration tickets: %s"),
+                                 strerror(-r))
+                     : 0;
 }
 
 static int settle_tickets(Job *j, const Settling *s, struct storaged_error *err)

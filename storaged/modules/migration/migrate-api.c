@@ -49,7 +49,7 @@ static void migrate(Request *r)
         if (!volume == !call.vmid)
                 request_fail_status(r, 400, "volume", "give either a volume or the vmid of a guest");
         else if (call.op == MIGRATE_PREPARE && !target)
-                request_fail_status(r, 400, "target", "no target node was given");
+                request_fail_status(r, 400, "target", MSG(NO_TARGET_NODE_GIVEN, "no target node was given"));
         else if (request_get(r, "uuid") && domain_is_staying(r->core, request_get(r, "uuid")))
                 request_fail_status(r, 409, "uuid", "it runs on another node, which is not migrating it");
         else

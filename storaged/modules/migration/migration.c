@@ -77,7 +77,7 @@ static int abandon_incoming(Job *j, Migration *m, struct storaged_error *err)
         if (r < 0 && r != -ESRCH)
                 return r;
         if (m->state > MIGRATION_RESUMING || d.is_running)
-                return error_set(err, -EBUSY, "its migration has not ended yet");
+                return error_set(err, -EBUSY, MSG(MIGRATION_NOT_ENDED_YET, "its migration has not ended yet"));
         return job_receive_end(j, m, err);
 }
 

@@ -42,8 +42,10 @@ int migration_check_alone(const Core *c, const char *name, struct storaged_error
         TRY(migrations_load(c, &all, err));
         VEC_EACH (m, &all)
                 if (str_eq(m->name, name) && m->state != MIGRATION_TAKEN)
-                        return error_set(err, -EBUSY, "its migration from node %s to %s has not ended yet", m->source,
-                                         m->target);
+                        return error_set(
+                                err, -EBUSY,
+                                MSG(MIGRATION_NODE_NOT_ENDED_YET, "its migration from node %s to %s has not ended yet"),
+                                m->source, m->target);
         return 0;
 }
 

@@ -68,10 +68,11 @@ static int add_address(const Core *c, const char *network, json_object *answer, 
         int r = network ? list_addresses(&all) : 0;
 
         if (r < 0)
-                return error_set(err, r, "can't list its addresses: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_LIST_ADDRESSES, "can't list its addresses: %s"), strerror(-r));
         r = network ? migration_choose_address(&all, network, &address, err) : 0;
         if (r >= 0 && !address[0])
-                return error_set(err, -EADDRNOTAVAIL, "its address is not known: name a migration network");
+                return error_set(err, -EADDRNOTAVAIL,
+                                 MSG(ADDRESS_NOT_KNOWN, "its address is not known: name a migration network"));
         if (r < 0)
                 return r;
         return json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
@@ -99,7 +100,7 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
                 return error_oom(err);
         if (r >= 0 && v->source_journal.is_online)
                 r = add_address(c, json_get_string(v->args, "network"), *ret, &why);
-        return r < 0 ? error_set(err, r, "node %s: %s", c->node, why.text) : 0;
+        return r < 0 ? error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), c->node, why.text) : 0;
 }
 
 static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
@@ -110,7 +111,8 @@ static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct
         TRY(check(j, v, ret, err));
         r = job_local_disks_compare(j, &v->source_journal, json_ensure(*ret, "warnings", json_object_new_array), &why);
         if (r < 0)
-                return error_set(err, r, "node %s: %s", job_get_core(j)->node, why.text);
+                return error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), job_get_core(j)->node,
+                                 why.text);
         return 0;
 }
 
@@ -191,7 +193,9 @@ static int check_disks(Job *j, const Migration *m, struct storaged_error *err)
 
                 TRY(job_read_records(j, m->volumes.items[i], &v, err));
                 if (!volume_is_held_by(v, m->target) || v->ticket.state == TICKET_ABORTING)
-                        return error_set(err, -EPERM, "the migration of volume '%s' was aborted", v->volid);
+                        return error_set(err, -EPERM,
+                                         MSG(MIGRATION_VOLUME_ABORTED, "the migration of volume '%s' was aborted"),
+                                         v->volid);
         }
         return 0;
 }
@@ -273,8 +277,9 @@ static int take_ended(Job *j, const Migration *m, struct storaged_error *err)
         r = d.xml ? domain_xml_has_switched(m->xml ?: "", d.xml) : 0;
         if (r < 0)
                 return error_oom(err);
-        return r > 0 || m->disks.n > 0 ? before_resume(j, m, err)
-                                       : error_set(err, -EPERM, "its copy on node %s has ended", m->target);
+        return r > 0 || m->disks.n > 0
+                       ? before_resume(j, m, err)
+                       : error_set(err, -EPERM, MSG(COPY_NODE_HAS_ENDED, "its copy on node %s has ended"), m->target);
 }
 
 static int resume_copy(Job *j, const Migration *m, struct storaged_error *err)
@@ -342,7 +347,9 @@ static int take_confirmation(Job *j, Receiver *v, json_object *answer, struct st
         int r = migration_load(c, v->source_journal.id, &m, err);
 
         if (r == -ENOENT)
-                return json_add_string(answer, "refused", "the target has given it up") < 0 ? error_oom(err) : 0;
+                return json_add_string(answer, "refused", MSG(TARGET_HAS_GIVEN_UP, "the target has given it up")) < 0
+                               ? error_oom(err)
+                               : 0;
         if (r >= 0 && m.state == MIGRATION_WAITING) {
                 m.has_autostart = v->source_journal.has_autostart;
                 /*
@@ -451,7 +458,8 @@ void receive_call(Core *c, const char *op, const char *migration, const char *ar
                               (!args || json_parse(args, strlen(args), &v->args) >= 0);
 
         if (!is_valid) {
-                (void) error_set_param(&err, -EINVAL, "migration", "this is no migration to node %s", c->node);
+                (void) error_set_param(&err, -EINVAL, "migration",
+                                       MSG(NO_MIGRATION_NODE, "this is no migration to node %s"), c->node);
                 receiver_free(v);
                 fn(userdata, NULL, &err);
                 return;

@@ -28,7 +28,9 @@ char *relay_get_path(const Core *c, const Migration *m, const char *file)
 int relay_get_certificate(Core *c, const char **ret, struct storaged_error *err)
 {
         *ret = links_get_certs(c->links).cert;
-        return *ret ? 0 : error_set(err, -EAGAIN, "node %s has no certificate yet: try again", c->node);
+        return *ret ? 0
+                    : error_set(err, -EAGAIN, MSG(NODE_NO_CERTIFICATE_YET, "node %s has no certificate yet: try again"),
+                                c->node);
 }
 
 /* Creates the relay's directory, with permissions that let QEMU's user reach only its own socket. */

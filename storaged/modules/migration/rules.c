@@ -57,11 +57,15 @@ int migration_choose_route(const MigrationRequest *request, json_object *options
         const char *network = request->network ?: json_get_string(stored, "network");
 
         if (!str_eq(type, "secure") && !str_eq(type, "insecure"))
-                return error_set(err, -EINVAL, "invalid type of migration '%s'%s: use secure or insecure", type,
-                                 request->type ? "" : " in datacenter.cfg");
+                return error_set(
+                        err, -EINVAL,
+                        MSG(INVALID_TYPE_MIGRATION, "invalid type of migration '%s'%s: use secure or insecure"), type,
+                        request->type ? "" : MSG(DATACENTER_CFG, " in datacenter.cfg"));
         if (network && (!strchr(network, '/') || !network_is_valid(network)))
-                return error_set(err, -EINVAL, "invalid migration network '%s'%s: use one like 10.0.0.0/24", network,
-                                 request->network ? "" : " in datacenter.cfg");
+                return error_set(
+                        err, -EINVAL,
+                        MSG(INVALID_MIGRATION_NETWORK, "invalid migration network '%s'%s: use one like 10.0.0.0/24"),
+                        network, request->network ? "" : MSG(DATACENTER_CFG, " in datacenter.cfg"));
         *ret = (MigrationRoute) { str_eq(type, "secure"), network };
         return 0;
 }
@@ -78,12 +82,15 @@ int migration_choose_address(const StrList *addresses, const char *network, cons
                         continue;
                 if (found)
                         return error_set(err, -EADDRNOTAVAIL,
-                                         "it has several addresses in %s, %s and %s: name a smaller network", network,
-                                         found, addresses->items[i]);
+                                         MSG(HAS_SEVERAL_ADDRESSES,
+                                             "it has several addresses in %s, %s and %s: name a smaller network"),
+                                         network, found, addresses->items[i]);
                 found = addresses->items[i];
         }
         if (!found)
-                return error_set(err, -EADDRNOTAVAIL, "it has no address in the migration network %s", network);
+                return error_set(err, -EADDRNOTAVAIL,
+                                 MSG(NO_ADDRESS_MIGRATION_NETWORK, "it has no address in the migration network %s"),
+                                 network);
         *ret = found;
         return 0;
 }

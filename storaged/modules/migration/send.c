@@ -137,7 +137,7 @@ static int release_stopped(Job *j, const Migration *m, const StrList *volumes, s
 
         TRY(job_domain_get(j, m->name, &d, err));
         if (d.is_active)
-                return error_set(err, -EBUSY, "it has just been started");
+                return error_set(err, -EBUSY, MSG(HAS_JUST_STARTED, "it has just been started"));
         for (size_t i = 0; i < volumes->n; i++)
                 TRY(job_migration_on_volume(j, volumes->items[i], false, err));
         return 0;
@@ -170,7 +170,7 @@ static int check_not_migrating(Job *j, Sender *s, struct storaged_error *err)
 
         TRY(ask_libvirt(j, s, "migrate-look", NULL, &job, err));
         if (json_get_bool(job, "migrating", false))
-                return error_set(err, -EBUSY, "libvirt is already migrating it");
+                return error_set(err, -EBUSY, MSG(LIBVIRT_ALREADY_MIGRATING, "libvirt is already migrating it"));
         return 0;
 }
 
@@ -281,7 +281,8 @@ static void end_stall(Job *j, Sender *s)
         s->stalled_usec = s->stalled_usec ?: now_usec();
         if (now_usec() < s->stalled_usec + (s->is_cancelled ? CANCEL_USEC : STALL_USEC))
                 return;
-        note_failure(s, -ETIMEDOUT, "the guest was paused for a minute, and the target has not taken it");
+        note_failure(s, -ETIMEDOUT,
+                     MSG(GUEST_PAUSED_MINUTE, "the guest was paused for a minute, and the target has not taken it"));
         stop_relay(j, s);
 }
 
@@ -385,7 +386,9 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
                 return migration_enter(c, m, MIGRATION_ABORTING, err);
         }
         if (!json_get_bool(answer, "taken", false))
-                return error_set(err, -EPROTO, "node %s does not say whether it has the guest", m->target);
+                return error_set(err, -EPROTO,
+                                 MSG(NODE_NOT_SAY_WHETHER_GUEST, "node %s does not say whether it has the guest"),
+                                 m->target);
         str_assign(&s->unfinished, json_get_string(answer, "unfinished"));
         if (s->request && s->request->on_taken)
                 s->request->on_taken(s->request->userdata);
@@ -504,18 +507,23 @@ static int report(Job *j, Sender *s, const char *guest, struct storaged_error *e
                 job_log(j, "a node has not released the disks yet: see 'pvesm work list'");
         if (s->outcome == MIGRATION_MOVED && s->unfinished)
                 return error_set(err, -EIO,
-                                 "guest %s is on node %s, but its migration is unfinished: %s. That node keeps trying: "
-                                 "see 'pvesm work list'",
+                                 MSG(NODE_BUT_MIGRATION_UNFINISHED,
+                                     "guest %s is on node %s, but its migration is unfinished: "
+                                     "%s. That node keeps trying: see 'pvesm work list'"),
                                  m->name, m->target, s->unfinished);
         if (s->outcome == MIGRATION_MOVED) {
                 job_log(j, "guest %s is on node %s", m->name, m->target);
                 return 0;
         }
-        note_failure(s, -EIO, "libvirt has not completed it");
+        note_failure(s, -EIO, MSG(LIBVIRT_HAS_NOT_COMPLETED, "libvirt has not completed it"));
         if (s->failure.code == -ECANCELED)
                 return error_set(err, -ECANCELED, "%s", s->failure.text);
-        return error_set(err, s->failure.code, "can't migrate guest %s to node %s: %s. It %s node %s", guest, m->target,
-                         s->failure.text, s->outcome == MIGRATION_STAYED ? "remains on" : "is stopped, on", m->source);
+        return error_set(err, s->failure.code,
+                         MSG(CANNOT_MIGRATE_GUEST_NODE_IT, "can't migrate guest %s to node %s: %s. It %s node %s"),
+                         guest, m->target, s->failure.text,
+                         s->outcome == MIGRATION_STAYED ? MSG(REMAINS_ON, "remains on")
+                                                        : MSG(IS_STOPPED_ON, "is stopped, on"),
+                         m->source);
 }
 
 int job_migrate_guest(Job *j, const MigrationRequest *request, enum migration_outcome *ret, struct storaged_error *err)
@@ -530,14 +538,16 @@ int job_migrate_guest(Job *j, const MigrationRequest *request, enum migration_ou
         job_plan(j, (const char *const[]) { "check", "prepare", "copy", "resume", "commit", NULL });
         r = begin(j, &s, request, &lock, &why);
         if (r < 0)
-                return error_set(err, r, "can't migrate guest %s to node %s: %s", request->guest, request->target,
-                                 why.text);
+                return error_set(err, r, MSG(CANNOT_MIGRATE_GUEST_NODE, "can't migrate guest %s to node %s: %s"),
+                                 request->guest, request->target, why.text);
         r = follow(j, &s, &why);
         *ret = s.outcome;
         if (r >= 0)
                 return report(j, &s, request->guest, err);
         migration_watch(job_get_core(j), m.id);
-        return error_set(err, r,
-                         "the migration of guest %s is unfinished: %s. storaged keeps trying: see 'pvesm work list'",
-                         m.name, why.text);
+        return error_set(
+                err, r,
+                MSG(MIGRATION_GUEST_UNFINISHED,
+                    "the migration of guest %s is unfinished: %s. storaged keeps trying: see 'pvesm work list'"),
+                m.name, why.text);
 }

@@ -49,11 +49,13 @@ int job_migration_read_snapshots(Job *j, const MigrationRequest *request, Migrat
                 return 0;
         if (m->disks.n > 0)
                 return error_set(err, -EXDEV,
-                                 "libvirt's snapshots refer to its local disks: delete the snapshots first");
+                                 MSG(LIBVIRT_SNAPSHOTS_REFER_LOCAL,
+                                     "libvirt's snapshots refer to its local disks: delete the snapshots first"));
         if (get_size(m) > limit)
                 return error_set(err, -EFBIG,
-                                 "the descriptions of its snapshots take %zu KiB, and %zu KiB can go along: delete "
-                                 "some snapshots",
+                                 MSG(DESCRIPTIONS_SNAPSHOTS_TAKE_KIB,
+                                     "the descriptions of its snapshots take %zu KiB, and %zu "
+                                     "KiB can go along: delete some snapshots"),
                                  get_size(m) >> 10, limit >> 10);
         return 0;
 }
@@ -67,7 +69,8 @@ int job_migration_detach_snapshots(Job *j, Migration *m, struct storaged_error *
         if (!json_object_equal(current, m->snapshots)) {
                 /* Drop the outdated list, or undoing the migration would restore a deleted snapshot. */
                 json_object_put(TAKE(m->snapshots));
-                return error_set(err, -EAGAIN, "its snapshots have just changed: try again");
+                return error_set(err, -EAGAIN,
+                                 MSG(SNAPSHOTS_HAVE_JUST_CHANGED, "its snapshots have just changed: try again"));
         }
         if (!m->snapshots)
                 return 0;

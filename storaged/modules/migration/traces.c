@@ -52,7 +52,7 @@ static int write_note(const Core *c, const Migration *m, const char *name, struc
 
         if (!path)
                 return error_oom(err);
-        return fd < 0 && errno != ENOENT ? error_set(err, -errno, "can't write %s: %m", path) : 0;
+        return fd < 0 && errno != ENOENT ? error_set(err, -errno, MSG(CANNOT_WRITE, "can't write %s: %m"), path) : 0;
 }
 
 int traces_note_departure(const Core *c, const Migration *m, struct storaged_error *err)

@@ -119,7 +119,7 @@ static int pass_run(Job *j, Pass *p, struct storaged_error *err)
         if (!p->from)
                 return pass_receive(j, p, err);
         if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, p->fds) < 0)
-                return error_set(err, -errno, "can't create a socket pair: %m");
+                return error_set(err, -errno, MSG(CANNOT_CREATE_SOCKET_PAIR, "can't create a socket pair: %m"));
         r = job_both(j, pass_receive, pass_send, p, err);
         closep(&p->fds[0]);
         closep(&p->fds[1]);
@@ -145,8 +145,10 @@ static int verify_checksum(Job *j, const MoveDisk *d, const Pass *source, Pass *
                 found = json_get_string(copy->answer, "checksum");
         }
         if (!found || !str_eq(found, expected))
-                return error_set(err, -EIO, "the copy '%s' has checksum %s instead of %s: check storage '%s'", d->to,
-                                 found ? found : "none", expected, copy->storage);
+                return error_set(err, -EIO,
+                                 MSG(COPY_HAS_CHECKSUM_INSTEAD,
+                                     "the copy '%s' has checksum %s instead of %s: check storage '%s'"),
+                                 d->to, found ? found : "none", expected, copy->storage);
         job_log(j, "verified %s%s: checksum %s", source->snapshot ? "snapshot " : "the data",
                 source->snapshot ? source->snapshot : "", found);
         return 0;

@@ -152,8 +152,9 @@ static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err
 static int fail_ended(const MoveDisk *d, struct storaged_error *err)
 {
         return error_set(err, -EIO,
-                         "guest %s: libvirt's copy to '%s' failed or was cancelled: check that both storages work and "
-                         "that the target has room",
+                         "guest %s: " MSG(LIBVIRT_COPY_FAILED_CANCELLED,
+                                          "libvirt's copy to '%s' failed or was cancelled: check "
+                                          "that both storages work and that the target has room"),
                          d->source.use.guest.id, d->to);
 }
 

@@ -73,7 +73,7 @@ static int read_slot(Job *j, const MoveDisk *d, Slot *ret, struct storaged_error
         if (!ret->guest)
                 return 0;
         if (ret->guest->problem)
-                return error_set(err, -EBUSY, "guest %s: %s", get_guest_id(d), ret->guest->problem);
+                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), get_guest_id(d), ret->guest->problem);
         GUEST_EACH_DISK_REF (n, ret->guest) {
                 if (disk_ref_is_drive(n) && qdev && str_eq(n->qdev, qdev))
                         ret->live = n->volid ?: n->path;
@@ -163,8 +163,9 @@ static int start_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         TRY(wait_for_lock(j, d, &lock, err));
         TRY(read_slot(j, d, &slot, err));
         if (!volid_is_same(slot.configured, d->from))
-                return error_set(err, -ESTALE, "guest %s: its configuration does not have '%s' as %s", get_guest_id(d),
-                                 d->from, get_slot_name(d));
+                return error_set(err, -ESTALE,
+                                 "guest %s: " MSG(CONFIG_NOT_HAVE, "its configuration does not have '%s' as %s"),
+                                 get_guest_id(d), d->from, get_slot_name(d));
         TRY(list_new_volumes(j, d, &before, err));
         assert(!d->notes.has_before);
         d->notes.has_before = true;
@@ -293,7 +294,10 @@ static int adopt_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err
                 TRY(name_target(j, m, d, *volid, err));
                 return target_adopt(j, m, d, *volid, err);
         }
-        return error_set(err, -EIO, "guest %s: can't find the volume to which qm copies its disk", get_guest_id(d));
+        return error_set(
+                err, -EIO,
+                MSG(CANNOT_FIND_VOLUME_QM_COPIES_DISK, "guest %s: can't find the volume to which qm copies its disk"),
+                get_guest_id(d));
 }
 
 static int announce(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
@@ -367,8 +371,10 @@ static int switch_disk(Job *j, Move *m, MoveDisk *d, QmJob *q, struct storaged_e
         TRY(job_guest_pause(j, &control, note_pause, m, err));
         TRY(job_block_job_pivot(j, &q->job, &q->status, err));
         if (q->status.is_refused)
-                return error_set(err, -EIO, "guest %s: QEMU refuses to switch to '%s': check that storage",
-                                 get_guest_id(d), d->to);
+                return error_set(
+                        err, -EIO,
+                        MSG(GUEST_QEMU_REFUSES_SWITCH, "guest %s: QEMU refuses to switch to '%s': check that storage"),
+                        get_guest_id(d), d->to);
         TRY(job_block_job_await(j, &q->job, BLOCK_JOB_CONCLUDED, &q->status, err));
         TRY(move_check_fault(fault_point("move.pending"), err));
         if (q->status.state == BLOCK_JOB_CONCLUDED)
@@ -458,8 +464,9 @@ static int check_result(Job *j, MoveDisk *d, json_object *status, struct storage
         (void) fault_point("guest.pve.ended");
         TRY(r);
         if (volid_is_same(current ?: d->from, d->from))
-                return error_set(err, -EIO, "guest %s: qm disk move failed: %s", get_guest_id(d),
-                                 json_get_string(status, "last") ?: "it ended without a message");
+                return error_set(
+                        err, -EIO, "guest %s: " MSG(QM_DISK_MOVE_FAILED, "qm disk move failed: %s"), get_guest_id(d),
+                        json_get_string(status, "last") ?: MSG(ENDED_WITHOUT_MESSAGE, "it ended without a message"));
         d->notes.is_ended = true;
         return 0;
 }
@@ -529,8 +536,9 @@ static int check_leftover(Job *j, Move *m, MoveDisk *d, const Slot *slot, const 
         if (!slot->live && !d->notes.is_guarded)
                 return error_set(
                         err, -EBUSY,
-                        "guest %s and qm both ended during the move, so '%s' is either incomplete or newer than "
-                        "'%s': before you start the guest, free it, or select it with 'qm set %s --%s %s'",
+                        MSG(GUEST_QM_BOTH_ENDED_DURING_MOVE,
+                            "guest %s and qm both ended during the move, so '%s' is either incomplete or newer than "
+                            "'%s': before you start the guest, free it, or select it with 'qm set %s --%s %s'"),
                         get_guest_id(d), volid, d->from, get_guest_id(d), get_slot_name(d), volid);
         if (TRY(close_volume(j, d, volid, err)) > 0)
                 return name_target(j, m, d, volid, err);

@@ -269,9 +269,11 @@ static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err
 
                 drivers[i] = storage_get_qemu_driver(find_storage(&s, m->storage), d->to_path);
                 if (!drivers[i])
-                        return error_set(err, -EOPNOTSUPP,
-                                         "storage '%s' does not say how QEMU opens '%s': stop the guest to move it",
-                                         m->storage, d->to_path);
+                        return error_set(
+                                err, -EOPNOTSUPP,
+                                MSG(STORAGE_NOT_SAY_HOW_QEMU_OPENS,
+                                    "storage '%s' does not say how QEMU opens '%s': stop the guest to move it"),
+                                m->storage, d->to_path);
                 TRY(graph_read(d, storage_get_traits(find_storage(&s, d->source.name.storage))->qemu_protocol, row,
                                nodes, &graphs[i], err));
                 graph_list_nodes(row, &d->notes.nodes);
@@ -317,8 +319,9 @@ static int count_jobs(Session *s, enum block_job_state wanted)
                  */
                 is_cancelled = s->status.state == BLOCK_JOB_PENDING && wanted != BLOCK_JOB_PENDING;
                 if (block_job_has_ended(&s->status) || is_cancelled)
-                        return error_set(s->err, -EIO, "the mirror of '%s' to '%s' failed: %s", d->from, d->to,
-                                         s->status.error ?: "it was cancelled in QEMU");
+                        return error_set(s->err, -EIO, MSG(MIRROR_FAILED, "the mirror of '%s' to '%s' failed: %s"),
+                                         d->from, d->to,
+                                         s->status.error ?: MSG(CANCELLED_QEMU, "it was cancelled in QEMU"));
                 if (d->plan.thin_step > 0 && s->status.is_full)
                         TRY(extend_and_resume_job(s, d));
                 n += s->status.state == wanted;

@@ -69,7 +69,7 @@ static int run_tool(Job *j, const char *const *argv, const char *name, ProcResul
 {
         TRY(job_run(j, argv, TOOL_TIMEOUT_S, ret, err));
         if (ret->status != 0)
-                return error_set(err, -EINVAL, "can't read %s: %s", name, ret->last_error);
+                return error_set(err, -EINVAL, MSG(CANNOT_READ, "can't read %s: %s"), name, ret->last_error);
         return 0;
 }
 
@@ -77,7 +77,8 @@ static int run_tool(Job *j, const char *const *argv, const char *name, ProcResul
 
 static int fail_without_disk(const char *name, struct storaged_error *err)
 {
-        return error_set(err, -ENOENT, "can't read a disk inside %s: unpack it with `tar -xf`", name);
+        return error_set(err, -ENOENT,
+                         MSG(CANNOT_READ_DISK_INSIDE, "can't read a disk inside %s: unpack it with `tar -xf`"), name);
 }
 
 /* Appends the disks in the archive f->path to `names`. If f->name is among the disks, sets f->offset and f->size. */
@@ -134,7 +135,9 @@ static int check_digest(Job *j, const char *path, const char *line, struct stora
                     DIGEST_TIMEOUT_S, &sum, err));
         if (sum.status == 0 && strcasestr(sum.out ?: "", hex))
                 return 0;
-        return error_set(err, -EBADMSG, "%s in %s does not match the manifest: download it again", name, path);
+        return error_set(err, -EBADMSG,
+                         MSG(NOT_MATCH_MANIFEST, "%s in %s does not match the manifest: download it again"), name,
+                         path);
 }
 
 /* Compares the disks of an appliance with its manifest. The manifest is optional, so tar's exit status is ignored. */
@@ -437,7 +440,9 @@ static int read_use(const File *f, GuestUse *ret, struct storaged_error *err)
                 return error_set(err, -EBUSY, "process %" PRIu64 " has %s open for writing: stop it first",
                                  json_get_uint(f->found, "writer", 0), f->path);
         if (json_get_bool(f->found, "mounted", false))
-                return error_set(err, -EBUSY, "%s is mounted, or another device is built on it: release it first",
+                return error_set(err, -EBUSY,
+                                 MSG(MOUNTED_ANOTHER_DEVICE_BUILT,
+                                     "%s is mounted, or another device is built on it: release it first"),
                                  f->path);
         return 0;
 }
@@ -471,7 +476,10 @@ int move_file_remove(Job *j, const char *path, struct storaged_error *err)
         VEC_EACH (n, &f.guests.overlays)
                 append_unique(args, "bases", n->path ?: "");
         if (f.is_needed)
-                return error_set(err, -EBUSY, "%s is still open, or a guest or another image needs it", path);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(OPEN_GUEST_ANOTHER_IMAGE_NEEDS, "%s is still open, or a guest or another image needs it"),
+                        path);
         return job_agent(j, AGENT_QEMU, "remove-file", NULL, args, NULL, err);
 }
 
@@ -497,22 +505,27 @@ static int check_foreign(Job *j, const File *f, const char *qemu_name, struct st
         AUTO(proc_result_deinit) ProcResult check = PROC_RESULT_INIT;
 
         if (json_get_bool(f->found, "archive", false) || HAS_SUFFIX(f->name, ".lzo", ".ovf", ".iso"))
-                return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
+                return error_set(err, -EINVAL,
+                                 MSG(NOT_DISK_IMAGE, "%s is not a disk image: unpack it, or name the disk itself"),
+                                 f->name);
         if (json_get_bool(f->found, "truncated", false))
-                return error_set(err, -EINVAL, "can't read %s: %s", f->name, "it is truncated");
+                return error_set(err, -EINVAL, MSG(CANNOT_READ, "can't read %s: %s"), f->name,
+                                 MSG(IT_IS_TRUNCATED, "it is truncated"));
         if (json_get_bool(f->found, "refers", true))
                 return error_set(err, -EINVAL,
-                                 "%s has an invalid header, or refers to other files: if you trust it, make one file "
-                                 "of it with `qemu-img convert`",
+                                 MSG(INVALID_HEADER_REFERS_OTHER_FILES,
+                                     "%s has an invalid header, or refers to other files: if you trust it, make one "
+                                     "file of it with `qemu-img convert`"),
                                  f->name);
         TRY(job_run(j, (const char *[]) { "qemu-img", "check", "-q", "--", qemu_name, NULL }, TOOL_TIMEOUT_S, &check,
                     err));
         if (check.status == 0 || check.status == CHECK_FOUND_LEAKS || check.status == CHECK_UNSUPPORTED)
                 return 0;
         if (check.status == CHECK_FOUND_ERRORS)
-                return error_set(err, -EINVAL, "can't read %s: %s", f->name,
-                                 "it has errors: if its host has crashed, run `qemu-img check -r all` on it");
-        return error_set(err, -EINVAL, "can't read %s: %s", f->name, check.last_error);
+                return error_set(err, -EINVAL, MSG(CANNOT_READ, "can't read %s: %s"), f->name,
+                                 MSG(HAS_ERRORS_IF_HOST_CRASHED_RUN,
+                                     "it has errors: if its host has crashed, run `qemu-img check -r all` on it"));
+        return error_set(err, -EINVAL, MSG(CANNOT_READ, "can't read %s: %s"), f->name, check.last_error);
 }
 
 /* Refuses a file that is probably not a raw disk. QEMU reports every file that it does not recognize as raw. */
@@ -524,12 +537,16 @@ static int check_raw(const File *f, struct storaged_error *err)
         if (!format && HAS_SUFFIX(f->name, ".vhd"))
                 format = "vpc";
         if (format)
-                return error_set(err, -EINVAL,
-                                 "%s seems to be in format %s: make a qcow2 file of it with `qemu-img convert -f %s`",
-                                 f->name, format, format);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(SEEMS_FORMAT_MAKE_QCOW2_FILE_QEMU,
+                            "%s seems to be in format %s: make a qcow2 file of it with `qemu-img convert -f %s`"),
+                        f->name, format, format);
         if (!is_named_raw && (HAS_SUFFIX(f->name, ".qcow2", ".vmdk", ".vhdx", ".vdi") ||
                               (f->size ?: json_get_uint(f->found, "file-size", 0)) % 512 != 0))
-                return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
+                return error_set(err, -EINVAL,
+                                 MSG(NOT_DISK_IMAGE, "%s is not a disk image: unpack it, or name the disk itself"),
+                                 f->name);
         return 0;
 }
 
@@ -546,10 +563,11 @@ static int read_layers(const File *f, json_object *layers, const char *qemu_name
 
                 used += json_get_uint(layer, "actual-size", 0);
                 if (json_get(layer, "backing-filename") && !s->use.guest.is_running && is_header_unreliable)
-                        return error_set(
-                                err, -EINVAL,
-                                "only the running guest knows the backing files of %s: start it, then repeat the move",
-                                f->name);
+                        return error_set(err, -EINVAL,
+                                         MSG(ONLY_RUNNING_GUEST_KNOWS_BACKING,
+                                             "only the running guest knows the backing files "
+                                             "of %s: start it, then repeat the move"),
+                                         f->name);
         }
         JSON_EACH (snapshot, json_get(top, "snapshots"))
                 if (strlist_adds(&s->snapshots, json_get_string(snapshot, "name") ?: "") < 0)
@@ -561,7 +579,9 @@ static int read_layers(const File *f, json_object *layers, const char *qemu_name
                  J_UINT("size", json_get_uint(top, "virtual-size", 0)));
         volume_stat_read(f->found, &s->stat);
         if (s->stat.size == 0)
-                return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
+                return error_set(err, -EINVAL,
+                                 MSG(NOT_DISK_IMAGE, "%s is not a disk image: unpack it, or name the disk itself"),
+                                 f->name);
         return !s->use.has_disk && str_eq(s->stat.format, "raw") ? check_raw(f, err) : 0;
 }
 
@@ -581,7 +601,8 @@ static int read_image(Job *j, const File *f, Source *s, struct storaged_error *e
                 TRY(check_foreign(j, f, name, err));
         TRY(run_tool(j, argv, f->name, &info, err));
         if (json_parse(info.out, info.out_len, &layers) < 0)
-                return error_set(err, -EBADMSG, "can't read %s: %s", f->name, "invalid output of qemu-img");
+                return error_set(err, -EBADMSG, MSG(CANNOT_READ, "can't read %s: %s"), f->name,
+                                 MSG(INVALID_OUTPUT_QEMU_IMG, "invalid output of qemu-img"));
         return read_layers(f, layers, name, s, err);
 }
 

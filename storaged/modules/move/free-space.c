@@ -45,7 +45,9 @@ int free_space_add(Job *j, MoveDisk *d, struct storaged_error *err)
         TRY(move_check_fault(fault_point("move.extending"), err));
         TRY(free_space_ensure(j, d, before + MAX(d->plan.thin_step, before / SEGMENTS), err));
         if (d->device_size == before)
-                return error_set(err, -ENOSPC, "'%s' has its full size, yet no space: check the array of storage '%s'",
+                return error_set(err, -ENOSPC,
+                                 MSG(FULL_SIZE_YET_NO_SPACE,
+                                     "'%s' has its full size, yet no space: check the array of storage '%s'"),
                                  d->to, d->plan.storage);
         return 0;
 }

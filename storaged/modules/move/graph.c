@@ -99,16 +99,18 @@ int graph_read(const MoveDisk *d, const char *protocol, json_object *stats, json
         DiskGraph g = { 0 };
 
         if (is_encrypted(stats, nodes))
-                return error_set(err, -EOPNOTSUPP, "a mirror would decrypt volume '%s': stop the guest to move it",
-                                 d->from);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(MIRROR_DECRYPT_VOLUME, "a mirror would decrypt volume '%s': stop the guest to move it"),
+                        d->from);
         for (json_object *node; (node = find_node(nodes, stats)); stats = json_get(stats, "parent")) {
                 const char *driver = json_get_string(node, "drv");
 
                 if (!is_filter(driver) && !is_plain(d, protocol, driver))
                         return error_set(
                                 err, -EOPNOTSUPP,
-                                "the guest uses volume '%s' through QEMU's driver '%s': stop the guest to move "
-                                "it",
+                                MSG(USES_VOLUME_THROUGH_QEMU_DRIVER,
+                                    "the guest uses volume '%s' through QEMU's driver '%s': stop the guest to move it"),
                                 d->from, driver ?: "?");
                 if (!g.replaced && !can_stay(driver)) {
                         g.replaced = json_get_string(node, "node-name");
@@ -119,7 +121,9 @@ int graph_read(const MoveDisk *d, const char *protocol, json_object *stats, json
                 g.cache = json_get(node, "cache");
         }
         if (stats || !g.replaced)
-                return error_set(err, -EBUSY, "the guest has changed how it uses volume '%s': repeat the move",
+                return error_set(err, -EBUSY,
+                                 MSG(GUEST_CHANGED_HOW_USES_VOLUME_REPEAT,
+                                     "the guest has changed how it uses volume '%s': repeat the move"),
                                  d->from);
         *ret = g;
         return 0;

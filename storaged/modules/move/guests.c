@@ -31,10 +31,11 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
                 if (!name || is_on_target || strlist_has(ret, name))
                         continue;
                 if (is_disk(n) && !has_id && !path_is_local(name))
-                        return error_set(
-                                err, -EINVAL,
-                                "disk %s of guest %s is neither a volume nor a file: move it with `virsh blockcopy`",
-                                name, g->id);
+                        return error_set(err, -EINVAL,
+                                         MSG(DISK_GUEST_NEITHER_VOLUME_NOR_FILE,
+                                             "disk %s of guest %s is neither a volume nor a "
+                                             "file: move it with `virsh blockcopy`"),
+                                         name, g->id);
                 if (is_disk(n))
                         strlist_append(ret, name);
                 if (is_logged && !is_disk(n) && disk_ref_is_drive(n))
@@ -103,8 +104,11 @@ static int plan_nvram(Job *j, const MoveSpec *spec, const Guest *g, json_object 
 {
         const MovePlan refused = { .storage = (char *) spec->storage,
                                    .obstacle = OBSTACLE_IN_USE,
-                                   .reason = g->pinned ?: (char *) "it holds the UEFI variables of a running guest",
-                                   .remedy = (char *) "stop the guest, or move only its disks with `pvesm move`" };
+                                   .reason = g->pinned
+                                                     ?: (char *) MSG(HOLDS_UEFI_VARIABLES_RUNNING_GUEST,
+                                                                     "it holds the UEFI variables of a running guest"),
+                                   .remedy = (char *) MSG(STOP_GUEST_MOVE_ONLY_DISKS,
+                                                          "stop the guest, or move only its disks with `pvesm move`") };
         const char *path = find_stray_nvram(g);
 
         return path && (g->is_running || g->pinned) ? add_refusal(j, rows, refused, g, path, err) : 0;
@@ -122,12 +126,15 @@ static int plan_layers(Job *j, const MoveSpec *spec, const Guest *g, const DiskR
         const MovePlan refused = { .storage = (char *) spec->storage,
                                    .obstacle = OBSTACLE_BACKING,
                                    .reason = reason,
-                                   .remedy = (char *) "merge that into the disk with `virsh blockpull`, or stop the "
-                                                      "guest and use `qemu-img rebase -b ''`" };
+                                   .remedy = (char *) MSG(MERGE_DISK_VIRSH_BLOCKPULL_STOP,
+                                                          "merge that into the disk with `virsh blockpull`, or stop "
+                                                          "the guest and use `qemu-img rebase -b ''`") };
 
         if (!layer)
                 return 0;
-        (void) snprintf(reason, sizeof(reason), "it is built on %s, which is not on a shared storage", layer->path);
+        (void) snprintf(reason, sizeof(reason),
+                        MSG(BUILT_NOT_SHARED_STORAGE, "it is built on %s, which is not on a shared storage"),
+                        layer->path);
         return add_refusal(j, rows, refused, g, drive->volid, err);
 }
 
@@ -188,8 +195,9 @@ static int check_plans(Job *j, json_object *rows, struct storaged_error *err)
                 needed += own <= avail ? own : 0;
                 if (needed > avail)
                         return error_set(err, -ENOSPC,
-                                         "the disks need more than the %" PRIu64
-                                         " MiB that storage '%s' has free: move fewer of them",
+                                         MSG(DISKS_NEED_MORE_THAN_MIB_STORAGE,
+                                             "the disks need more than the %" PRIu64
+                                             " MiB that storage '%s' has free: move fewer of them"),
                                          avail >> 20, json_get_string(row, "storage"));
         }
         return 0;
@@ -223,7 +231,8 @@ int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret
         TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &here, err));
         named = spec->guest ? inventory_find_named(&here, spec->guest) : NULL;
         if (spec->guest && !named)
-                return error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
+                return error_set(err, -ENOENT,
+                                 MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
                                  job_get_core(j)->node, spec->guest);
         INVENTORY_EACH (g, &here)
                 if (!named || g == named)

@@ -180,7 +180,7 @@ int move_new(const MoveSpec *spec, enum move_method method, Move **ret, struct s
         unsigned long long number = 0;
 
         if (getrandom(&number, sizeof(number), 0) < 0)
-                return error_set(err, -errno, "can't get a random number: %m");
+                return error_set(err, -errno, MSG(CANNOT_GET_RANDOM_NUMBER, "can't get a random number: %m"));
         m->id = xasprintf("%012llx", number >> 16);
         m->storage = xstrdup(spec->storage);
         m->method = method;

@@ -62,8 +62,9 @@ static int avoid_zeroes(Job *j, Move *m, const MirrorDriver *driver, MoveDisk *d
                 return 0;
         if (avail > 0 && d->plan.size > avail)
                 return error_set(err, -ENOSPC,
-                                 "storage '%s' can't punch holes, so a mirror of '%s' needs %" PRIu64
-                                 " MiB, and it has %" PRIu64 " MiB free: use --format qcow2, or stop the guest",
+                                 MSG(STORAGE_CANNOT_PUNCH_HOLES,
+                                     "storage '%s' can't punch holes, so a mirror of '%s' needs %" PRIu64
+                                     " MiB, and it has %" PRIu64 " MiB free: use --format qcow2, or stop the guest"),
                                  d->plan.storage, d->from, d->plan.size >> 20, avail >> 20);
         job_log(j,
                 "warning: storage '%s' can't punch holes: QEMU fills '%s' with zeroes, and ignores the bandwidth limit "
@@ -163,7 +164,8 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
         move_begin_pass(j, m, PHASE_COPY, 0);
         r = copy_until_ready(j, m, driver, err);
         if (r == -ESRCH)
-                return error_set(err, r, "guest %s stopped during the move: repeat it", guest->id);
+                return error_set(err, r, MSG(GUEST_STOPPED_DURING_MOVE, "guest %s stopped during the move: repeat it"),
+                                 guest->id);
         move_finish_pass(m);
         TRY(r);
 
@@ -186,7 +188,10 @@ int mirror_reconcile(Job *j, Move *m, struct storaged_error *err)
         enum move_side sides[MOVE_DISKS_MAX] = { SIDE_UNKNOWN };
 
         if (!driver)
-                return error_set(err, -EBADMSG, "the journal of move %s names an unknown owner of guests", m->id);
+                return error_set(err, -EBADMSG,
+                                 MSG(JOURNAL_MOVE_NAMES_UNKNOWN_OWNER,
+                                     "the journal of move %s names an unknown owner of guests"),
+                                 m->id);
         if (m->is_started)
                 TRY(driver->reconcile(j, m, sides, err));
         for (size_t i = 0; i < m->n_disks; i++) {

@@ -24,7 +24,9 @@ static int permit_volume(const Request *r, const char *volid, struct storaged_er
 
         TRY(volid_split(volid, storage, &volname, err));
         if (volume_is_lease_only(r->core, volid) && !str_eq(r->user, ROOT_USER))
-                return error_set(err, -EACCES, "'%s' is not a volume, so only root may move it", volid);
+                return error_set(err, -EACCES,
+                                 MSG(NOT_VOLUME_ONLY_ROOT_MAY_MOVE, "'%s' is not a volume, so only root may move it"),
+                                 volid);
         return access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
 }
 
@@ -35,9 +37,11 @@ static int read_file(const Request *r, StrList *ret, struct storaged_error *err)
 
         if (n_sources != 1 || (file && file[0] != '/'))
                 return error_set_param(err, -EINVAL, "file",
-                                       "name either the absolute path of a file, a guest, or all guests");
+                                       MSG(NAME_EITHER_ABSOLUTE_PATH_FILE,
+                                           "name either the absolute path of a file, a guest, or all guests"));
         if (!file && !request_get(r, "target-storage"))
-                return error_set_param(err, -EINVAL, "target-storage", "property is missing and it is not optional");
+                return error_set_param(err, -EINVAL, "target-storage",
+                                       PUBLIC_MSG(PARAMETER_MISSING, "property is missing and it is not optional"));
         if (file)
                 strlist_append(ret, file);
         return 0;
@@ -56,7 +60,7 @@ static int read_volumes(const Request *r, StrList *ret, struct storaged_error *e
         volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
         strlist_append(ret, volid);
         if (more && strlist_split(ret, more, ",") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 

@@ -45,7 +45,8 @@ static int file_open(Job *j, const char *volid, bool for_change, StateFile *f, s
         TRY(volid_split(volid, storage, &volname, err));
         s = config_find(c->config, storage);
         if (!s)
-                return error_set(err, -ENODEV, "storage '%s' does not exist", storage);
+                return error_set(err, -ENODEV, PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                 storage);
         f->volid = volid;
         f->kind = volume_move_state_get_kind(!s->is_shared);
         if (for_change) {
@@ -200,7 +201,9 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
                 return r == -ENOENT ? 0 : r;
         TRY(move_states_read(j, volid, &move_state, err));
         if (move_state.state != MOVE_PHASE_MOVED || volume_move_state_is_stale(&move_state, stat.ctime))
-                return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
+                return error_set(err, -EINVAL,
+                                 MSG(NOT_LEFT_BEHIND_MOVE_CHANGED,
+                                     "volume '%s' was not left behind by a move, or has changed since"),
                                  volid);
         TRY(job_check_in_use(j, volid, NULL, IN_USE_DISCARD, err));
         TRY(job_check_unlisted_clones(j, volid, err));
@@ -232,7 +235,8 @@ static int refuse_outdated(Job *j, const VolumeMoveState *move_state, struct sto
                 return 0;
         return error_set(
                 err, -EBUSY,
-                "volume '%s' is not the live copy; '%s' has the current data: unmark that one first, and keep it",
+                MSG(VOLUME_NOT_LIVE_COPY,
+                    "volume '%s' is not the live copy; '%s' has the current data: unmark that one first, and keep it"),
                 move_state->volume, other);
 }
 
@@ -242,9 +246,13 @@ int job_move_unmark(Job *j, const char *volid, struct storaged_error *err)
 
         TRY(file_open(j, volid, true, &f, err));
         if (f.move_state.state == MOVE_PHASE_NONE)
-                return error_set_param(err, -ENOENT, "volume", "volume '%s' is not marked", volid);
+                return error_set_param(err, -ENOENT, "volume", MSG(VOLUME_NOT_MARKED, "volume '%s' is not marked"),
+                                       volid);
         if (move_is_running(volid))
-                return error_set(err, -EBUSY, "volume '%s' is being moved: stop the task instead", volid);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VOLUME_MOVED_STOP_TASK_INSTEAD, "volume '%s' is being moved: stop the task instead"),
+                        volid);
         if (f.move_state.state != MOVE_PHASE_MOVED && !str_eq(f.move_state.node, job_get_core(j)->node)) {
                 TRY(job_volume_require_proof(j, volid, f.move_state.node, WORD_NAMED, err));
                 TRY(refuse_outdated(j, &f.move_state, err));

@@ -146,7 +146,8 @@ static int plan_all(Job *j, Batch *b, struct storaged_error *err)
 
                 for (size_t k = 0; k < i; k++)
                         if (volid_is_same(volumes[k], volumes[i]))
-                                return error_set(err, -EINVAL, "volume '%s' is given twice", volumes[i]);
+                                return error_set(err, -EINVAL, MSG(VOLUME_GIVEN_TWICE, "volume '%s' is given twice"),
+                                                 volumes[i]);
                 TRY(plan_disk(j, b->spec, volumes[i], &d, err));
                 VEC_APPEND(&b->disks, d);
                 if (d->live == SIDE_UNKNOWN)
@@ -242,7 +243,8 @@ static int report_outcome(Job *j, const Move *m, int result, struct storaged_err
         MOVE_EACH_DISK (d, m) {
                 if (d->live != SIDE_TO || !d->to) {
                         TRY(result);
-                        return error_set(err, -EIO, "the guest has stayed on volume '%s'", d->from);
+                        return error_set(err, -EIO, MSG(GUEST_HAS_STAYED_VOLUME, "the guest has stayed on volume '%s'"),
+                                         d->from);
                 }
                 background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = m->storage, .action = "move",
                                                                 .volname = strchr(d->to, ':') + 1 });
@@ -278,7 +280,7 @@ static int run_move(Job *j, void *data, struct storaged_error *err)
         job_log(j, "cleaning up continues in the background, see `pvesm move list`: %s", why.text);
         move_reconcile_later(job_get_core(j), TAKE(*m));
         TRY(transferred);
-        return error_set(err, reconciled, "the move is not finished: %s", why.text);
+        return error_set(err, reconciled, MSG(MOVE_NOT_FINISHED, "the move is not finished: %s"), why.text);
 }
 
 static int run_nothing(Job *j, void *data, struct storaged_error *err)
@@ -300,7 +302,10 @@ static bool switch_together(const MoveDisk *a, const MoveDisk *b)
 static int check_not_moving(const MoveDisk *d, const char *node, struct storaged_error *err)
 {
         if (path_is_local(d->from) && move_find(d->from))
-                return error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", d->from, node);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VOLUME_PART_ANOTHER_MOVE_NODE, "volume '%s' is part of another move, on node '%s'"),
+                        d->from, node);
         return 0;
 }
 
@@ -369,7 +374,9 @@ static int check_copy_is_known(Job *j, const MoveDisk *d, struct storaged_error 
 {
         if (d->plan.obstacle != OBSTACLE_MOVED || move_states_knows_copy(j, &d->source.move_state))
                 return 0;
-        return error_set(err, -ESTALE, "it was moved earlier; check that '%s' is still its copy, then use `pvesm free`",
+        return error_set(err, -ESTALE,
+                         MSG(MOVED_EARLIER_CHECK_COPY_USE_FREE,
+                             "it was moved earlier; check that '%s' is still its copy, then use `pvesm free`"),
                          d->to);
 }
 
@@ -399,8 +406,9 @@ static json_object *report_disk(Job *j, const MoveDisk *d)
 
         job_log(j, "moved '%s' to '%s'; the old volume is %s", d->from, d->to, fate);
         if (d->plan.method == METHOD_MIRROR && !guest_has_config(&d->source.use.guest)) {
-                todo = xasprintf("the guest has no configuration: from now on, start it with %s as %s", d->to_path,
-                                 d->plan.format);
+                todo = xasprintf(
+                        MSG(GUEST_HAS_NO_CONFIG, "the guest has no configuration: from now on, start it with %s as %s"),
+                        d->to_path, d->plan.format);
                 job_log(j, "%s", todo);
         }
         return JSON_OBJECT(J_STRING("from", d->from), J_STRING("to", d->to),

@@ -68,8 +68,8 @@ static int check_disk(Job *j, const Guest *g, const DiskRef *disk, struct storag
         if (!o || !str_eq(json_get_string(o, "guest"), g->name) || json_get_uint(o, "seen", 0) != read_version(j, path))
                 return 0;
         return error_set(err, -EINVAL,
-                         "disk %s was moved to '%s' and is outdated: give the guest that volume, or delete %s to use "
-                         "the old data",
+                         MSG(DISK_MOVED_OUTDATED, "disk %s was moved to '%s' and is outdated: give the guest that "
+                                                  "volume, or delete %s to use the old data"),
                          path, json_get_string(o, "to"), file);
 }
 

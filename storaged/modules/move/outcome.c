@@ -10,14 +10,18 @@
 
 static enum move_side names_neither(const MoveDisk *d, struct storaged_error *err)
 {
-        (void) error_set(err, -ESTALE, "the guest's configuration names neither '%s' nor '%s': add the one to keep",
+        (void) error_set(err, -ESTALE,
+                         MSG(GUEST_CONFIG_NAMES_NEITHER_NOR,
+                             "the guest's configuration names neither '%s' nor '%s': add the one to keep"),
                          d->from, d->to);
         return SIDE_UNKNOWN;
 }
 
 static enum move_side runs_on_outdated(const MoveDisk *d, const char *to, struct storaged_error *err)
 {
-        (void) error_set(err, -EBUSY, "guest %s was switched to '%s', but runs on the outdated '%s': shut it down",
+        (void) error_set(err, -EBUSY,
+                         MSG(GUEST_SWITCHED_BUT_RUNS_OUTDATED,
+                             "guest %s was switched to '%s', but runs on the outdated '%s': shut it down"),
                          d->source.use.guest.id ?: "", to, d->from);
         return SIDE_UNKNOWN;
 }
@@ -91,7 +95,9 @@ enum move_side outcome_without_qemu(const MoveDisk *d, enum guest_names commit, 
                 return SIDE_FROM;
         if (!is_source_in_use)
                 return SIDE_TO;
-        (void) error_set(err, -EBUSY, "a guest was started on '%s' after the switch to '%s': both may have new data",
+        (void) error_set(err, -EBUSY,
+                         MSG(GUEST_STARTED_AFTER_SWITCH,
+                             "a guest was started on '%s' after the switch to '%s': both may have new data"),
                          d->from, d->to);
         return SIDE_UNKNOWN;
 }
@@ -144,7 +150,9 @@ QmOutcome outcome_of_qm(const MoveDisk *d, const char *live, const char *configu
         } else if (d->notes.live) {
                 o.side = runs_on_outdated(d, d->notes.live, err);
         } else if (configured && !volid_is_same(configured, d->from)) {
-                (void) error_set(err, -EBUSY, "guest %s runs on '%s', but its configuration has '%s' as %s: correct it",
+                (void) error_set(err, -EBUSY,
+                                 MSG(GUEST_RUNS_BUT_CONFIG,
+                                     "guest %s runs on '%s', but its configuration has '%s' as %s: correct it"),
                                  use->guest.id ?: "", d->from, configured, use->disk.slot ?: "");
         } else {
                 o.side = SIDE_FROM;
@@ -171,10 +179,14 @@ int outcome_check_move_state(const Move *m, const MoveDisk *d, enum move_side si
         if (side == SIDE_TO || str_eq(found->id, m->id))
                 return 0;
         if (found->state != MOVE_PHASE_NONE)
-                return error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", d->from,
-                                 found->node);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(VOLUME_PART_ANOTHER_MOVE_NODE, "volume '%s' is part of another move, on node '%s'"),
+                        d->from, found->node);
         if (state == MOVE_PHASE_SWITCHING)
-                return error_set(err, -ESTALE, "volume '%s' was unmarked during its move, and may have changed",
+                return error_set(err, -ESTALE,
+                                 MSG(VOLUME_UNMARKED_DURING_MOVE,
+                                     "volume '%s' was unmarked during its move, and may have changed"),
                                  d->from);
         return 0;
 }

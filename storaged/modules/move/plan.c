@@ -91,21 +91,27 @@ static bool check_move_state(Plan *p)
         const VolumeMoveState *move_state = &p->source->move_state;
 
         if (volume_move_state_is_stale(move_state, p->stat->ctime))
-                return refuse(p, OBSTACLE_CHANGED, "delete it with `pvesm free`, or keep it with `pvesm unmark`",
-                              "it has moved to '%s', but was changed or replaced since", move_state->to);
+                return refuse(
+                        p, OBSTACLE_CHANGED,
+                        MSG(DELETE_FREE_KEEP_UNMARK, "delete it with `pvesm free`, or keep it with `pvesm unmark`"),
+                        MSG(HAS_MOVED_BUT_CHANGED_REPLACED, "it has moved to '%s', but was changed or replaced since"),
+                        move_state->to);
         if (move_state->state == MOVE_PHASE_MOVED)
-                return refuse(p, OBSTACLE_MOVED, "delete it with `pvesm free`", "it is the old copy of '%s'",
-                              move_state->to);
+                return refuse(p, OBSTACLE_MOVED, MSG(DELETE_FREE, "delete it with `pvesm free`"),
+                              MSG(IT_OLD_COPY, "it is the old copy of '%s'"), move_state->to);
         if (move_state->state != MOVE_PHASE_NONE)
-                return refuse(p, OBSTACLE_MOVING, "wait for that move, or stop its task",
-                              "it is part of an unfinished move on node '%s'", move_state->node);
+                return refuse(p, OBSTACLE_MOVING, MSG(WAIT_MOVE_STOP_TASK, "wait for that move, or stop its task"),
+                              MSG(PART_UNFINISHED_MOVE_NODE, "it is part of an unfinished move on node '%s'"),
+                              move_state->node);
         return true;
 }
 
 static bool check_link(Plan *p)
 {
-        return !p->source->is_link || refuse(p, OBSTACLE_LINK, "make the same link on the other storage with `ln -s`",
-                                             "it is a symbolic link");
+        return !p->source->is_link ||
+               refuse(p, OBSTACLE_LINK,
+                      MSG(MAKE_SAME_LINK_OTHER_STORAGE_LN, "make the same link on the other storage with `ln -s`"),
+                      MSG(SYMBOLIC_LINK, "it is a symbolic link"));
 }
 
 static bool check_backing(Plan *p)
@@ -114,19 +120,22 @@ static bool check_backing(Plan *p)
         const bool has_foreign_parent = parent && !strstr(parent, "base-") && !str_skip(parent, "snap-");
 
         if (overlay)
-                return refuse(
-                        p, OBSTACLE_BACKING,
-                        "stop that image's guest, then detach it with `qemu-img rebase -b ''` or `qemu-img convert`",
-                        "the image %s is built on it", overlay);
+                return refuse(p, OBSTACLE_BACKING,
+                              MSG(STOP_IMAGE_GUEST_DETACH_QEMU_IMG, "stop that image's guest, then detach it with "
+                                                                    "`qemu-img rebase -b ''` or `qemu-img convert`"),
+                              MSG(IMAGE_BUILT, "the image %s is built on it"), overlay);
         if (has_foreign_parent && !p->is_running && p->from->type->naming == STORAGED_NAMING_FILE)
-                return refuse(p, OBSTACLE_BACKING, "stop its guest, then detach it with `qemu-img rebase -b ''`",
-                              "its backing file '%s' is not a template", parent);
+                return refuse(p, OBSTACLE_BACKING,
+                              MSG(STOP_GUEST_DETACH_QEMU_IMG_REBASE,
+                                  "stop its guest, then detach it with `qemu-img rebase -b ''`"),
+                              MSG(BACKING_FILE_NOT_TEMPLATE, "its backing file '%s' is not a template"), parent);
         return true;
 }
 
 static bool refuse_same_storage(Plan *p)
 {
-        return refuse(p, OBSTACLE_SAME_STORAGE, "choose another storage", "it is on storage '%s' already", p->from->id);
+        return refuse(p, OBSTACLE_SAME_STORAGE, MSG(CHOOSE_ANOTHER_STORAGE, "choose another storage"),
+                      MSG(STORAGE_ALREADY, "it is on storage '%s' already"), p->from->id);
 }
 
 static bool check_storage(Plan *p)
@@ -148,25 +157,33 @@ static bool check_storage(Plan *p)
         p->is_rootdir = content == STORAGED_CONTENT_ROOTDIR;
         /* A storage of whole LUNs must have the content "images", or the guests on its LUNs are not tracked. */
         if (storage_has_whole_luns(p->from) && !(p->from->contents & STORAGED_CONTENT_IMAGES))
-                return refuse(p, OBSTACLE_CONTENT, "set its content to images first",
-                              "storage '%s' does not hold content '%s'", p->from->id, "images");
+                return refuse(p, OBSTACLE_CONTENT, MSG(SET_CONTENT_IMAGES_FIRST, "set its content to images first"),
+                              MSG(STORAGE_NOT_HOLD_CONTENT, "storage '%s' does not hold content '%s'"), p->from->id,
+                              "images");
         if (!(p->to->contents & content))
-                return refuse(p, OBSTACLE_CONTENT, "allow it with `pvesm set --content`, or choose another storage",
-                              "storage '%s' does not hold content '%s'", id, content_to_string(content));
+                return refuse(
+                        p, OBSTACLE_CONTENT,
+                        MSG(ALLOW_SET_CONTENT_CHOOSE, "allow it with `pvesm set --content`, or choose another storage"),
+                        MSG(STORAGE_NOT_HOLD_CONTENT, "storage '%s' does not hold content '%s'"), id,
+                        content_to_string(content));
         volume_type = volume_type_of(content, volid_get_file_name(p->source->volid), p->old_format);
         if (content_is_volume_type(volume_type) && storage_config_get(p->to, "content") &&
             !content_list_allows(storage_config_get(p->to, "content"), volume_type))
-                return refuse(p, OBSTACLE_CONTENT, "allow it with `pvesm set --content`, or choose another storage",
-                              "storage '%s' does not hold content '%s'", id, volume_type);
+                return refuse(
+                        p, OBSTACLE_CONTENT,
+                        MSG(ALLOW_SET_CONTENT_CHOOSE, "allow it with `pvesm set --content`, or choose another storage"),
+                        MSG(STORAGE_NOT_HOLD_CONTENT, "storage '%s' does not hold content '%s'"), id, volume_type);
         if (p->target->inactive)
-                return refuse(p, OBSTACLE_UNUSABLE, "see `pvesm doctor`", "storage '%s' is not active: %s", id,
-                              p->target->inactive);
+                return refuse(p, OBSTACLE_UNUSABLE, "see `pvesm doctor`",
+                              MSG(STORAGE_NOT_ACTIVE, "storage '%s' is not active: %s"), id, p->target->inactive);
         if (!type_has_op(p->to->type, SCHEMA_OP_ALLOC) || !type_has_op(p->to->type, SCHEMA_OP_RENAME))
-                return refuse(p, OBSTACLE_UNSUPPORTED, "choose another storage",
-                              "type '%s' can't create and rename volumes", p->to->type_name);
+                return refuse(p, OBSTACLE_UNSUPPORTED, MSG(CHOOSE_ANOTHER_STORAGE, "choose another storage"),
+                              MSG(TYPE_CANNOT_CREATE_RENAME_VOLUMES, "type '%s' can't create and rename volumes"),
+                              p->to->type_name);
         if (source_is_image(p->source) && p->source->name.vmid == 0 && p->use->guest.vmid == 0)
-                return refuse(p, OBSTACLE_UNSUPPORTED, "choose a number for its new name, with --vmid",
-                              "it belongs to no guest with a VMID");
+                return refuse(p, OBSTACLE_UNSUPPORTED,
+                              MSG(CHOOSE_NUMBER_NEW_NAME_VMID, "choose a number for its new name, with --vmid"),
+                              MSG(BELONGS_NO_GUEST_VMID, "it belongs to no guest with a VMID"));
         return true;
 }
 
@@ -177,9 +194,12 @@ static bool is_machine_too_old(const Plan *p, const char *format)
 
 static bool refuse_old_machine(Plan *p)
 {
-        return refuse(p, OBSTACLE_FORMAT, "raise its machine version, or use a raw volume",
-                      "guest %s or one of its snapshots has a machine version below 10.0, which can't use qcow2 on "
-                      "storage '%s'",
+        return refuse(p, OBSTACLE_FORMAT,
+                      PUBLIC_MSG(DO_RAISE_MACHINE, "raise its machine version, or use a raw volume"),
+                      PUBLIC_MSG(MOVE_MACHINE_OLD,
+                                 "guest %s or one of its snapshots has a machine version below 10.0, which can't use "
+                                 "qcow2 on storage '%s'",
+                                 value, storage),
                       p->use->guest.id, p->to->id);
 }
 
@@ -216,18 +236,21 @@ static bool choose_format(Plan *p)
         bool is_disk = source_is_image(p->source) && !str_eq(p->old_format, "subvol");
 
         if (!p->old_format || str_eq(p->old_format, "invalid"))
-                return refuse(p, OBSTACLE_FORMAT, "run `qemu-img check` on it", "its header can't be read");
+                return refuse(p, OBSTACLE_FORMAT, MSG(RUN_QEMU_IMG_CHECK, "run `qemu-img check` on it"),
+                              MSG(HEADER_CANNOT_READ, "its header can't be read"));
         if (p->stat->is_encrypted)
-                return refuse(p, OBSTACLE_FORMAT, "copy its file, and change the guest by hand",
-                              "it is encrypted, and storaged has no key");
+                return refuse(p, OBSTACLE_FORMAT,
+                              MSG(COPY_FILE_CHANGE_GUEST_HAND, "copy its file, and change the guest by hand"),
+                              MSG(ENCRYPTED_STORAGED_NO_KEY, "it is encrypted, and storaged has no key"));
         if (p->stat->has_data_file)
-                return refuse(p, OBSTACLE_FORMAT, "make one file of it with `qemu-img convert`",
-                              "it keeps its data in another file");
+                return refuse(p, OBSTACLE_FORMAT,
+                              MSG(MAKE_ONE_FILE_QEMU_IMG_CONVERT, "make one file of it with `qemu-img convert`"),
+                              MSG(KEEPS_DATA_ANOTHER_FILE, "it keeps its data in another file"));
         if (requested && !str_eq(requested, p->old_format) && !is_disk)
                 return refuse(p, OBSTACLE_FORMAT,
                               str_eq(p->old_format, "subvol") ? "leave the format out, or use `pct move-volume`"
-                                                              : "leave the format out",
-                              "format '%s' can't be converted", p->old_format);
+                                                              : MSG(LEAVE_FORMAT_OUT, "leave the format out"),
+                              MSG(FORMAT_CANNOT_CONVERTED, "format '%s' can't be converted"), p->old_format);
         p->format = requested ?: p->old_format;
         if (!requested && p->is_file && !str_eq(p->old_format, "raw"))
                 p->format = "qcow2";
@@ -243,11 +266,13 @@ static bool choose_format(Plan *p)
                 p->format = "raw";
         }
         if (source_is_image(p->source) && !has_format(p->to, p->format))
-                return refuse(p, OBSTACLE_FORMAT, "choose another format or storage", "storage '%s' has no format '%s'",
-                              p->to->id, p->format);
+                return refuse(p, OBSTACLE_FORMAT,
+                              MSG(CHOOSE_ANOTHER_FORMAT_STORAGE, "choose another format or storage"),
+                              MSG(STORAGE_HAS_NO_FORMAT, "storage '%s' has no format '%s'"), p->to->id, p->format);
         if (is_disk && !guest_accepts(p, p->format))
-                return refuse(p, OBSTACLE_FORMAT, "leave the format out", "guest %s can't use it in format '%s'",
-                              p->use->guest.id, p->format);
+                return refuse(p, OBSTACLE_FORMAT, MSG(LEAVE_FORMAT_OUT, "leave the format out"),
+                              MSG(GUEST_CANNOT_USE_FORMAT, "guest %s can't use it in format '%s'"), p->use->guest.id,
+                              p->format);
         return true;
 }
 
@@ -273,16 +298,20 @@ static bool choose_thin(Plan *p)
         if (storage_is_thin(p->to) && str_eq(p->format, "qcow2"))
                 p->thin_step = storage_get_thin_step(p->to);
         if (p->thin_step > 0 && p->use->disk.never_pauses)
-                return refuse(p, OBSTACLE_FORMAT, "remove its werror or error_policy, or use --format raw",
-                              "guest %s would lose writes instead of waiting for a thin disk to grow",
-                              p->use->guest.id);
+                return refuse(
+                        p, OBSTACLE_FORMAT,
+                        MSG(REMOVE_WERROR_ERROR_POLICY_USE, "remove its werror or error_policy, or use --format raw"),
+                        MSG(LOSE_WRITES_INSTEAD_WAITING_THIN,
+                            "guest %s would lose writes instead of waiting for a thin disk to grow"),
+                        p->use->guest.id);
         if (!str_eq(p->to->id, p->from->id))
                 return true;
         if (p->stat->is_thin == (p->thin_step > 0))
                 return refuse_same_storage(p);
         if (p->is_running && p->use->guest.owner == GUEST_PVE && str_eq(p->format, p->old_format))
-                return refuse(p, OBSTACLE_IN_USE, "stop the guest",
-                              "Proxmox VE moves a disk within its storage only to another format");
+                return refuse(p, OBSTACLE_IN_USE, MSG(STOP_GUEST, "stop the guest"),
+                              MSG(PVE_MOVES_DISK_WITHIN_STORAGE,
+                                  "Proxmox VE moves a disk within its storage only to another format"));
         return true;
 }
 
@@ -329,25 +358,30 @@ static void choose_snapshots(Plan *p)
                 p->loss = "only the current state of a file is copied";
         else if (!from || !storage_can_hold_snapshots(p->to) ||
                  !has_feature(p->to, p->format, STORAGED_FEATURE_SNAPSHOT))
-                p->loss = "the target has no snapshots in this format";
+                p->loss = MSG(TARGET_NO_SNAPSHOTS_FORMAT, "the target has no snapshots in this format");
         else if (p->source->name.is_template)
-                p->loss = "a new template can't have snapshots";
+                p->loss = MSG(NEW_TEMPLATE_CANNOT_SNAPSHOTS, "a new template can't have snapshots");
         else if (p->is_running && p->use->guest.owner != GUEST_QEMU)
-                p->loss = "the guest's manager copies only the current state while the guest runs";
+                p->loss = MSG(MANAGER_COPIES_ONLY_CURRENT_STATE,
+                              "the guest's manager copies only the current state while the guest runs");
         else if (p->stat->has_inner_snapshots)
-                p->loss = "the files of its chain contain further snapshots, which `qemu-img snapshot -l` shows";
+                p->loss = MSG(FILES_CHAIN_CONTAIN_FURTHER,
+                              "the files of its chain contain further snapshots, which `qemu-img snapshot -l` shows");
         else if (p->is_running && is_file && !p->stat->chain_used)
-                p->loss = "snapshots inside a qcow2 file can't be read while the guest runs";
+                p->loss = MSG(SNAPSHOTS_INSIDE_QCOW2_FILE,
+                              "snapshots inside a qcow2 file can't be read while the guest runs");
         else if (can_stream_snapshots(p, from, to))
                 p->stream = to->exports_with_snapshots;
         else if (p->stream)
-                p->loss = "an archive of a directory has only its current state";
+                p->loss = MSG(ARCHIVE_DIRECTORY_ONLY_CURRENT, "an archive of a directory has only its current state");
         else if (!has_valid_names(p, snapshot_name_is_valid))
-                p->loss = "one has a name that is not 2 to 40 letters, digits, - or _, beginning with a letter";
+                p->loss = MSG(NAME_NOT_LETTERS_DIGITS_BEGINNING,
+                              "one has a name that is not 2 to 40 letters, digits, - or _, beginning with a letter");
         else if (p->source->largest_snapshot > p->stat->size)
-                p->loss = "one is larger than the disk, so enlarge the disk first";
+                p->loss = MSG(ONE_LARGER_THAN_DISK, "one is larger than the disk, so enlarge the disk first");
         else if (p->source->has_vmstate)
-                p->loss = "they contain the guest's memory, which only a copy of the whole qcow2 file keeps";
+                p->loss = MSG(CONTAIN_GUEST_MEMORY,
+                              "they contain the guest's memory, which only a copy of the whole qcow2 file keeps");
 }
 
 /*
@@ -360,12 +394,17 @@ static bool check_lun_target(Plan *p)
         const DiskRef *disk = &p->use->disk;
 
         if (g->owner == GUEST_PVE && p->is_running)
-                return refuse(p, OBSTACLE_IN_USE, "stop the guest, or use `qm disk move`",
-                              "storaged can't follow a live move of Proxmox VE to storage '%s'", p->to->id);
+                return refuse(p, OBSTACLE_IN_USE,
+                              MSG(STOP_GUEST_USE_QM_DISK_MOVE, "stop the guest, or use `qm disk move`"),
+                              MSG(CANNOT_FOLLOW_LIVE_MOVE_PVE,
+                                  "storaged can't follow a live move of Proxmox VE to storage '%s'"),
+                              p->to->id);
         if (g->owner == GUEST_PVE ? disk->role == DISK_REF_TPM
                                   : g->owner == GUEST_LIBVIRT && (disk->is_cdrom || disk->is_shareable))
-                return refuse(p, OBSTACLE_FORMAT, "choose a directory or NFS storage",
-                              "guest %s could not open such a disk on storage '%s'", g->id, p->to->id);
+                return refuse(p, OBSTACLE_FORMAT,
+                              MSG(CHOOSE_DIRECTORY_NFS_STORAGE, "choose a directory or NFS storage"),
+                              MSG(CANNOT_OPEN_SUCH_DISK_STORAGE, "guest %s could not open such a disk on storage '%s'"),
+                              g->id, p->to->id);
         return true;
 }
 
@@ -401,28 +440,38 @@ static bool check_guest(Plan *p)
 
         p->node = find_other_node(p);
         if (p->node)
-                return refuse(p, OBSTACLE_ELSEWHERE, "move it there, with --node", "it is used on node '%s'", p->node);
+                return refuse(p, OBSTACLE_ELSEWHERE, MSG(MOVE_NODE, "move it there, with --node"),
+                              MSG(USED_NODE, "it is used on node '%s'"), p->node);
         if (p->source->problem)
-                return refuse(p, OBSTACLE_IN_USE, "see `pvesm guest list`", "%s", p->source->problem);
+                return refuse(p, OBSTACLE_IN_USE, MSG(SEE_GUEST_LIST, "see `pvesm guest list`"), "%s",
+                              p->source->problem);
         if (p->use->guest.lock)
-                return refuse(p, OBSTACLE_IN_USE, "wait until it is unlocked", "guest %s is locked (%s)", id,
-                              p->use->guest.lock);
+                return refuse(p, OBSTACLE_IN_USE, MSG(WAIT_UNTIL_UNLOCKED, "wait until it is unlocked"),
+                              MSG(GUEST_LOCKED, "guest %s is locked (%s)"), id, p->use->guest.lock);
         if (p->use->needs_file && p->to->type->naming != STORAGED_NAMING_FILE)
-                return refuse(p, OBSTACLE_FORMAT, "choose a directory or NFS storage",
-                              "it holds the UEFI variables of guest %s, which must stay a file", id);
+                return refuse(p, OBSTACLE_FORMAT,
+                              MSG(CHOOSE_DIRECTORY_NFS_STORAGE, "choose a directory or NFS storage"),
+                              MSG(HOLDS_UEFI_VARIABLES_GUEST,
+                                  "it holds the UEFI variables of guest %s, which must stay a file"),
+                              id);
         if (!p->is_running && source_is_image(p->source) && uses_other_format)
-                return refuse(p, OBSTACLE_FORMAT, "use `pvesm copy`, and change the guest by hand",
-                              "guest %s uses it as %s, but it is listed as %s", id, disk->format, p->old_format);
+                return refuse(p, OBSTACLE_FORMAT,
+                              MSG(USE_COPY_CHANGE_GUEST_HAND, "use `pvesm copy`, and change the guest by hand"),
+                              MSG(GUEST_USES_BUT_LISTED, "guest %s uses it as %s, but it is listed as %s"), id,
+                              disk->format, p->old_format);
         if (storage_has_sessions(p->to) && !check_lun_target(p))
                 return false;
         if (!p->is_running)
                 return true;
         if (problem)
-                return refuse(p, OBSTACLE_IN_USE, "stop the guest", "guest %s: %s", id, problem);
+                return refuse(p, OBSTACLE_IN_USE, MSG(STOP_GUEST, "stop the guest"), MSG(ON_GUEST, "guest %s: %s"), id,
+                              problem);
         if (!can_mirror(p))
-                return refuse(p, OBSTACLE_IN_USE, "stop the guest, or detach the volume",
-                              "guest %s runs, and only writable, unshared disks of virtual machines can be mirrored",
-                              id);
+                return refuse(
+                        p, OBSTACLE_IN_USE, MSG(STOP_GUEST_DETACH_VOLUME, "stop the guest, or detach the volume"),
+                        MSG(RUNS_ONLY_WRITABLE_UNSHARED_DISKS,
+                            "guest %s runs, and only writable, unshared disks of virtual machines can be mirrored"),
+                        id);
         return true;
 }
 
@@ -443,9 +492,10 @@ static bool check_visible(Plan *p)
         uint64_t size = p->stat->size, seen = p->use->disk.size ?: size;
 
         if (p->is_running && seen + get_rounding(p->from) <= size && !str_eq(p->use->disk.slot, "efidisk0"))
-                return refuse(p, OBSTACLE_IN_USE, "stop the guest, or tell it the volume's size",
-                              "guest %s sees only %" PRIu64 " of its %" PRIu64 " MiB", p->use->guest.id, seen >> 20,
-                              size >> 20);
+                return refuse(p, OBSTACLE_IN_USE,
+                              MSG(STOP_GUEST_TELL_VOLUME_SIZE, "stop the guest, or tell it the volume's size"),
+                              MSG(GUEST_SEES_ONLY_MIB, "guest %s sees only %" PRIu64 " of its %" PRIu64 " MiB"),
+                              p->use->guest.id, seen >> 20, size >> 20);
         return true;
 }
 
@@ -600,8 +650,10 @@ static bool check_space(Plan *p)
         if (p->thin_step > 0)
                 is_known = count_thin(p);
         if (is_known && p->needed > avail && p->target->is_active)
-                return refuse(p, OBSTACLE_SPACE, "free some space, or choose another storage",
-                              "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free",
+                return refuse(p, OBSTACLE_SPACE,
+                              MSG(FREE_SOME_SPACE_CHOOSE, "free some space, or choose another storage"),
+                              MSG(NEEDS_MIB_STORAGE_FREE,
+                                  "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free"),
                               (p->needed + (1 << 20) - 1) >> 20, p->to->id, avail >> 20);
         return true;
 }
@@ -609,7 +661,9 @@ static bool check_space(Plan *p)
 static bool check_rights(Plan *p)
 {
         return !p->target->forbidden ||
-               refuse(p, OBSTACLE_FORBIDDEN, "ask an administrator for this privilege", "%s", p->target->forbidden);
+               refuse(p, OBSTACLE_FORBIDDEN,
+                      MSG(ASK_ADMINISTRATOR_PRIVILEGE, "ask an administrator for this privilege"), "%s",
+                      p->target->forbidden);
 }
 
 /*
@@ -635,9 +689,12 @@ static bool check_replication(Plan *p)
 {
         VEC_EACH (name, &p->source->snapshots)
                 if (p->loss && str_skip(*name, "__replicate_"))
-                        return refuse(p, OBSTACLE_IN_USE,
-                                      "remove the job with `pvesr delete`; if it is gone, remove that snapshot",
-                                      "its snapshot '%s' belongs to a replication job", *name);
+                        return refuse(
+                                p, OBSTACLE_IN_USE,
+                                MSG(REMOVE_JOB_PVESR_DELETE,
+                                    "remove the job with `pvesr delete`; if it is gone, remove that snapshot"),
+                                MSG(SNAPSHOT_BELONGS_REPLICATION_JOB, "its snapshot '%s' belongs to a replication job"),
+                                *name);
         return true;
 }
 
@@ -655,8 +712,9 @@ static void decide(Plan *p)
         if (!check_guest(p) || !check_visible(p) || !check_space(p))
                 return;
         if (check_replication(p) && p->loss && !p->spec->drop_snapshots)
-                (void) refuse(p, OBSTACLE_SNAPSHOTS, "use --drop-snapshots to move it without them",
-                              "its snapshots can't go along: %s", p->loss);
+                (void) refuse(p, OBSTACLE_SNAPSHOTS,
+                              MSG(USE_DROP_SNAPSHOTS_MOVE, "use --drop-snapshots to move it without them"),
+                              MSG(SNAPSHOTS_CANNOT_GO_ALONG, "its snapshots can't go along: %s"), p->loss);
 }
 
 void plan_deinit(MovePlan *p)
@@ -769,7 +827,7 @@ static PlanTarget read_target(Core *c, const PlanFacts *f, json_object *status, 
                          .avail = json_get_uint(status, "avail", 0) };
 
         if (!t.is_active && !str_eq(json_get_string(status, "state"), "unknown"))
-                t.inactive = json_get_string(status, "reason") ?: "it does not answer";
+                t.inactive = json_get_string(status, "reason") ?: MSG(NOT_ANSWER, "it does not answer");
         t.config = core_find_usable(c, t.id, why);
         if (!t.config || check_storages_usable(c, f->from, &t, why) < 0)
                 t.unusable = why->text;
@@ -785,8 +843,9 @@ static int check_place(Job *j, const Source *source, MovePlan *p, struct storage
 
         if (!TRY(job_is_also_on(j, source->volid, p->storage, err)))
                 return 0;
-        reason = xasprintf("storage '%s' is the same place, and has this very volume", p->storage);
-        set_obstacle(p, OBSTACLE_SAME_PLACE, "choose another storage", reason);
+        reason = xasprintf(MSG(STORAGE_SAME_PLACE, "storage '%s' is the same place, and has this very volume"),
+                           p->storage);
+        set_obstacle(p, OBSTACLE_SAME_PLACE, MSG(CHOOSE_ANOTHER_STORAGE, "choose another storage"), reason);
         return 0;
 }
 
@@ -810,8 +869,8 @@ static void check_name(Job *j, const Source *source, MovePlan *p)
 
         if (move_do(j, VOLUME_STAT, volid, &why) < 0)
                 return;
-        reason = xasprintf("volume '%s' exists already", volid);
-        set_obstacle(p, OBSTACLE_EXISTS, "delete one of the two", reason);
+        reason = xasprintf(MSG(VOLUME_EXISTS_ALREADY, "volume '%s' exists already"), volid);
+        set_obstacle(p, OBSTACLE_EXISTS, MSG(DELETE_ONE_TWO, "delete one of the two"), reason);
 }
 
 /* Returns 1 if the guest, or another one that follows the volume, is under HA and needs the volume to start. */
@@ -889,7 +948,8 @@ static int query_status(Job *j, const char *storage, json_object **ret, struct s
         JobCall *call;
 
         if (storage && !config_find(job_get_core(j)->config, storage))
-                return error_set_param(err, -ENOENT, "target-storage", "storage '%s' does not exist", storage);
+                return error_set_param(err, -ENOENT, "target-storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), storage);
         call = job_call_new(j, err, "reading the status of the storages");
         if (!call)
                 return err->code;
@@ -897,7 +957,8 @@ static int query_status(Job *j, const char *storage, json_object **ret, struct s
                      job_call_on_reply, call);
         TRY(job_call_wait(call, NULL, NULL, ret, err));
         if (storage && json_count_rows(*ret) != 1)
-                return error_set_param(err, -ENOENT, "target-storage", "storage '%s' is not available on this node",
+                return error_set_param(err, -ENOENT, "target-storage",
+                                       MSG(STORAGE_NOT_AVAILABLE_NODE, "storage '%s' is not available on this node"),
                                        storage);
         return 0;
 }

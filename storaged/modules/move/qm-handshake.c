@@ -39,7 +39,9 @@ int handshake_advance(const Core *c, const MoveDisk *d, enum handshake_step from
 {
         AUTO(freep) char *old = get_path(c, d, from), *new = get_path(c, d, to);
 
-        return rename(old, new) < 0 ? error_set(err, -errno, "can't write %s: %s", new, strerror(errno)) : 0;
+        return rename(old, new) < 0
+                       ? error_set(err, -errno, MSG(CANNOT_WRITE, "can't write %s: %s"), new, strerror(errno))
+                       : 0;
 }
 
 void handshake_forget(const Core *c, const MoveDisk *d)

@@ -42,7 +42,9 @@ static int announce_on_source(Job *j, Move *m, MoveDisk *d, struct storaged_erro
                 return 0;
         TRY(source_read_holder(j, &d->source, err));
         if (!str_eq(d->source.holder, job_get_core(j)->node))
-                return error_set(err, -ESTALE, "volume '%s' was deactivated or taken over during the move: repeat it",
+                return error_set(err, -ESTALE,
+                                 MSG(DEACTIVATED_TAKEN_OVER_DURING_MOVE,
+                                     "volume '%s' was deactivated or taken over during the move: repeat it"),
                                  d->from);
         return 0;
 }
@@ -82,7 +84,9 @@ static int check_untouched(Job *j, const MoveDisk *d, struct storaged_error *err
         TRY(move_stat(j, d->from, &stat, err));
         TRY(move_find_use(j, d->from, &use, err));
         if (use.guest.is_running || !str_eq(use.guest.id, d->source.use.guest.id) || stat.ctime != d->source.stat.ctime)
-                return error_set(err, -EBUSY, "volume '%s' was used while it was being copied: repeat the move",
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_USED_WHILE_COPIED,
+                                     "volume '%s' was used while it was being copied: repeat the move"),
                                  d->from);
         return 0;
 }

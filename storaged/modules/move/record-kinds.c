@@ -47,7 +47,7 @@ const RecordKind move_record_kind = {
         .version = 1,
         .required = KEYS("id", "state"),
         .is_valid = is_move,
-        .remedy = "its volumes stay marked, see `pvesm move list`",
+        .remedy = MSG(VOLUMES_STAY_MARKED_SEE_MOVE_LIST, "its volumes stay marked, see `pvesm move list`"),
         WORK("move", work_of_move, 50),
         SETTLED(ON_RETURN,
                 "The node cleans up. The marks of shared volumes say what the other nodes have settled meanwhile."),

@@ -202,7 +202,9 @@ int source_check_unchanged(Job *j, Source *s, struct storaged_error *err)
         is_resized = s->stat.has_size && s->stat.size != (now.has_size ? now.size : 0);
         if (!are_equal(&snapshots, &s->snapshots) || now.has_inner_snapshots != s->stat.has_inner_snapshots ||
             is_resized)
-                return error_set(err, -EBUSY, "volume '%s' has changed since its move was planned: repeat the move",
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_CHANGED_SINCE_MOVE_PLANNED,
+                                     "volume '%s' has changed since its move was planned: repeat the move"),
                                  s->volid);
         volume_stat_read(now.json, &s->stat);
         return 0;
@@ -271,7 +273,8 @@ static int read_name(Job *j, const char *volid, json_object **ret, struct storag
 static void complete_named_by_hand(Job *j, const Inventory *guests, Source *s)
 {
         if (s->use.guest.owner == GUEST_NONE && !s->problem)
-                str_assign(&s->problem, "no guest has it: give it a volume's name with `rbd rename`");
+                str_assign(&s->problem,
+                           MSG(NO_GUEST_HAS, "no guest has it: give it a volume's name with `rbd rename`"));
         else
                 source_give_vmid(s, move_find_vmid(job_get_core(j), guests, s->volid));
 }

@@ -167,7 +167,9 @@ static int try_rename(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         spec.taken = &taken;
         spec.awaited = &awaited;
         if (name_choose(&spec, name) < 0)
-                return error_set(err, -EBUSY, "storage '%s' has a cloud-init drive of guest %u already: free it first",
+                return error_set(err, -EBUSY,
+                                 MSG(CLOUD_INIT_DRIVE_GUEST_ALREADY,
+                                     "storage '%s' has a cloud-init drive of guest %u already: free it first"),
                                  storage, spec.vmid);
         TRY(note_name(j, m, &d->to, temporary, name, err));
         TRY(move_check_fault(fault_point("move.naming"), err));
@@ -267,7 +269,10 @@ static int announce_clone(Job *j, Move *m, MoveDisk *d, struct storaged_error *e
                 return move_save(j, m, err);
         d->clone_vmid = 0;
         TRY(r);
-        return error_set(err, -EEXIST, "the temporary name for the copy of '%s' is taken: repeat the move", d->from);
+        return error_set(
+                err, -EEXIST,
+                MSG(TEMPORARY_NAME_COPY_TAKEN, "the temporary name for the copy of '%s' is taken: repeat the move"),
+                d->from);
 }
 
 static int name_clone(Job *j, Move *m, MoveDisk *d, const char *volid, struct storaged_error *err)

@@ -85,14 +85,15 @@ static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, co
         const StorageConfig *s;
 
         if (!n->volid)
-                return n->path && n->path[0] == '/' && !n->is_everywhere ? "is on no storage" : NULL;
+                return n->path && n->path[0] == '/' && !n->is_everywhere ? MSG(NO_STORAGE, "is on no storage") : NULL;
         s = volid_split(n->volid, id, &volname, &ignored) < 0 ? NULL : config_find(c->config, id);
         if (!s) /* check_guests() reports a missing storage */
                 return NULL;
         if (!storage_config_is_enabled_on(s, node))
-                return "is on a storage that is not enabled there";
+                return MSG(STORAGE_NOT_ENABLED, "is on a storage that is not enabled there");
         /* A local cloud-init drive does not count as missing, because Proxmox VE creates it again on the other node. */
-        return s->is_shared || n->role == DISK_REF_CLOUDINIT || is_replicated(h, g, node) ? NULL : "is local";
+        return s->is_shared || n->role == DISK_REF_CLOUDINIT || is_replicated(h, g, node) ? NULL
+                                                                                          : MSG(IS_LOCAL, "is local");
 }
 
 /* Reports the first disk that the guest would lack on another node. Returns whether there is one. */
@@ -106,10 +107,13 @@ static bool check_guest(Doctor *d, const PveHa *h, const Guest *g, const HaNodeR
 
                         if (!why || !may_run_there)
                                 continue;
-                        doctor_row(d, "warning", "HA_DISK_UNAVAILABLE", g->id,
-                                   "move it to a storage that these nodes share, or change the guest's HA rule",
-                                   "HA guest %s can't start on node '%s': '%s' (%s) %s", g->id, node,
-                                   n->volid ?: n->path, n->slot, why);
+                        doctor_row(
+                                d, "warning", "HA_DISK_UNAVAILABLE", g->id,
+                                PUBLIC_MSG(
+                                        DO_SHARE_HA_DISK,
+                                        "move it to a storage that these nodes share, or change the guest's HA rule"),
+                                MSG(HA_GUEST_CANNOT_START_NODE, "HA guest %s can't start on node '%s': '%s' (%s) %s"),
+                                g->id, node, n->volid ?: n->path, n->slot, why);
                         return true;
                 }
         return false;

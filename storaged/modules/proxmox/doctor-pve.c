@@ -42,13 +42,18 @@ static void check_plugin(Doctor *d)
                 return;
         }
         if (job_pve_probe(d->job, &state, &why) < 0 || pve_judge(state, d->node, NULL, &why) < 0) {
-                doctor_row(d, get_severity_of_failure(d->core, dependent), "PVE_PLUGIN_MISSING", dependent,
-                           PVE_REPAIR_ADVICE,
-                           "Proxmox VE ignores leases here, and deletes from storage.cfg what it doesn't know; %s",
-                           why.text);
+                doctor_row(
+                        d, get_severity_of_failure(d->core, dependent), "PVE_PLUGIN_MISSING", dependent,
+                        PVE_REPAIR_ADVICE,
+                        PUBLIC_MSG(
+                                PVE_IGNORES_LEASES,
+                                "Proxmox VE ignores leases here, and deletes from storage.cfg what it doesn't know; %s",
+                                reason),
+                        why.text);
                 return;
         }
-        doctor_row(d, "ok", "PVE_PLUGIN", NULL, NULL, "Proxmox VE loads storaged's plugin %s",
+        doctor_row(d, "ok", "PVE_PLUGIN", NULL, NULL,
+                   MSG(PVE_LOADS_STORAGED_PLUGIN, "Proxmox VE loads storaged's plugin %s"),
                    json_get_string(state, "plugin"));
         JSON_EACH (limit, json_get(state, "limits"))
                 doctor_row(d, "warning", "PVE_PLUGIN_LIMITED", NULL, PVE_UPGRADE_ADVICE,
@@ -65,7 +70,8 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
         bool is_shared = s->is_shared;
 
         if (is_managed)
-                doctor_row(d, "ok", "MANAGED", s->id, NULL, "Proxmox VE asks storaged for its volumes");
+                doctor_row(d, "ok", "MANAGED", s->id, NULL,
+                           MSG(PVE_ASKS_STORAGED_VOLUMES, "Proxmox VE asks storaged for its volumes"));
         /*
          * Skip an inactive storage silently, because the doctor's general check of the storage reports why it is
          * inactive.
@@ -73,7 +79,7 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
         if (!sharing_can_be_asked(s) || storage_get_status(d->core, s)->state != STORAGE_ACTIVE)
                 return false;
         (void) snprintf(id, sizeof(id), "%s", s->id);
-        (void) snprintf(action, sizeof(action), "run `pvesm manage %s`", id);
+        (void) snprintf(action, sizeof(action), PUBLIC_MSG(DO_MANAGE, "run `pvesm manage %s`", storage), id);
         if (job_act_on_nodes_of(d->job, s, d->node, "sharing", &answers, &why) < 0 || answers.n == 0)
                 return false;
         if (!answers.items[0].data)
@@ -84,13 +90,17 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
         is_shared |= json_get_bool(answers.items[0].data, "san", false);
         if (locking && !is_managed)
                 doctor_row(d, "error", "NOT_MANAGED", id, action,
-                           "it has %s locks and is not managed, so guests of Proxmox VE can't migrate", locking);
+                           PUBLIC_MSG(PVE_NOT_MANAGED,
+                                      "it has %s locks and is not managed, so guests of Proxmox VE can't migrate",
+                                      locking),
+                           locking);
         else if (!is_managed && is_shared)
                 doctor_row(d, "warning", "NOT_MANAGED", id, action,
-                           "it is not managed, so nothing keeps two nodes from using the same volume");
+                           PUBLIC_MSG(PVE_NO_LEASES,
+                                      "it is not managed, so nothing keeps two nodes from using the same volume"));
         if (problem)
-                doctor_row(d, "error", "HOST_NOT_SET_UP", id, action, "Proxmox VE's own code can't use it: %s",
-                           problem);
+                doctor_row(d, "error", "HOST_NOT_SET_UP", id, action,
+                           PUBLIC_MSG(PVE_CANNOT_USE, "Proxmox VE's own code can't use it: %s", reason), problem);
         return locking != NULL;
 }
 
@@ -104,17 +114,21 @@ typedef struct UnitRule {
 
 static const UnitRule unit_rules[] = {
         { "pve-storage.target", "After", "storaged.service", false,
-          "guests may start before storaged, and stop after it", REINSTALL("storaged") },
-        { "storaged.service", "UnitFileState", "enabled", false, "storaged does not start at boot",
-          "systemctl enable storaged" },
+          MSG(GUESTS_MAY_START_BEFORE_STORAGED, "guests may start before storaged, and stop after it"),
+          REINSTALL("storaged") },
+        { "storaged.service", "UnitFileState", "enabled", false,
+          MSG(STORAGED_NOT_START_BOOT, "storaged does not start at boot"), "systemctl enable storaged" },
         { "pve-storage.target", "Wants", "storaged-lockspaces.service", true,
-          "at boot, guests may start before the locks of their volume groups", REINSTALL("storaged-lvm") },
-        { "lvmlockd.service", "UnitFileState", "enabled", true, "lvmlockd does not start at boot",
-          "systemctl enable lvmlockd" },
-        { "lvmlocks.service", "UnitFileState", "enabled", true, "the lockspaces are not stopped at shutdown",
+          MSG(BOOT_GUESTS_MAY_START_BEFORE_LOCKS, "at boot, guests may start before the locks of their volume groups"),
+          REINSTALL("storaged-lvm") },
+        { "lvmlockd.service", "UnitFileState", "enabled", true,
+          MSG(LVMLOCKD_NOT_START_BOOT, "lvmlockd does not start at boot"), "systemctl enable lvmlockd" },
+        { "lvmlocks.service", "UnitFileState", "enabled", true,
+          MSG(LOCKSPACES_NOT_STOPPED_SHUTDOWN, "the lockspaces are not stopped at shutdown"),
           "systemctl enable --now lvmlocks" },
         { "lvmlocks.service", "ActiveState", "active activating", true,
-          "the lockspaces are not stopped at the next shutdown", "systemctl start lvmlocks" },
+          MSG(LOCKSPACES_NOT_STOPPED_NEXT, "the lockspaces are not stopped at the next shutdown"),
+          "systemctl start lvmlocks" },
 };
 
 /* Returns 1 if the unit's property has one of the words that the rule requires. */
@@ -126,9 +140,10 @@ static int check_rule(Doctor *d, const char *systemctl, const UnitRule *rule, st
 
         TRY(job_run(d->job, argv, SYSTEMCTL_TIMEOUT_S, &result, err));
         if (result.status != 0)
-                return error_set(err, -EIO, "systemctl can't show %s: %s", rule->unit, result.last_error);
+                return error_set(err, -EIO, MSG(SYSTEMCTL_CANNOT_SHOW, "systemctl can't show %s: %s"), rule->unit,
+                                 result.last_error);
         if (strlist_split(&found, result.out, " \n") < 0 || strlist_split(&wanted, rule->words, " ") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < wanted.n; i++)
                 if (strlist_has(&found, wanted.items[i]))
                         return 1;
@@ -157,7 +172,8 @@ static void check_units(Doctor *d, bool has_locks)
                 is_right &= r > 0;
         }
         if (is_right)
-                doctor_row(d, "ok", "BOOT_ORDER", NULL, NULL, "storages start before guests, and stop after them");
+                doctor_row(d, "ok", "BOOT_ORDER", NULL, NULL,
+                           MSG(STORAGES_START_BEFORE_GUESTS, "storages start before guests, and stop after them"));
 }
 
 void check_pve(Doctor *d)

@@ -89,7 +89,7 @@ static int job_reconcile_storage(Job *j, const char *storage, struct storaged_er
                 return 0;
         path = xasprintf(FOLDER "/unleased/%s", c->paths.root, storage);
         r = fs_unlink(path);
-        return r < 0 ? error_set(err, r, "can't remove %s: %s", path, strerror(-r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_REMOVE, "can't remove %s: %s"), path, strerror(-r)) : 0;
 }
 
 static int reconcile_storages(Job *j, void *data, struct storaged_error *err)
@@ -100,7 +100,8 @@ static int reconcile_storages(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (result < 0)
-                return error_set(err, result, "can't read " FOLDER ": %s", c->paths.root, strerror(-result));
+                return error_set(err, result, MSG(CANNOT_READ, "can't read " FOLDER ": %s"), c->paths.root,
+                                 strerror(-result));
 
         /* Wait while a guest is starting, because its disks would be mistaken for unused disks and deactivated. */
         if (storages.n > 0 && is_start_under_way(c))

@@ -70,9 +70,12 @@ static int run_check(Job *j, json_object *state, struct storaged_error *err)
         program = xasprintf("%s" PVE_CHECK, job_get_core(j)->paths.root);
         TRY(job_run(j, (const char *const[]) { program, NULL }, CHECK_TIMEOUT_S, &result, err));
         if (result.status != 0 || json_parse(result.out, result.out_len, &said) < 0 || !json_get(said, "types"))
-                return error_set(err, -EPROTO, PVE_CHECK " gave no valid answer (exit status %d): %s", result.status,
-                                 result.last_error);
-        return json_copy_members(state, said, members) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+                return error_set(err, -EPROTO,
+                                 MSG(GAVE_NO_VALID_ANSWER, PVE_CHECK " gave no valid answer (exit status %d): %s"),
+                                 result.status, result.last_error);
+        return json_copy_members(state, said, members) < 0
+                       ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
+                       : 0;
 }
 
 int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err)
@@ -86,7 +89,7 @@ int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err)
 
         if (!stamp || json_add_bool01(state, "pve", is_host) < 0 ||
             json_add_bool01(state, "installed", is_installed) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (is_installed && json_get(proxmox_module_state(c)->pve_state, stamp)) {
                 *ret = json_object_get(json_get(proxmox_module_state(c)->pve_state, stamp));
                 return 0;
@@ -122,14 +125,22 @@ int pve_judge(json_object *state, const char *node, const char *type, struct sto
                 return 0;
         if (!json_get_bool(state, "installed", false))
                 return error_set(err, -EOPNOTSUPP,
-                                 "node '%s' lacks storaged's plugin for Proxmox VE: " PVE_INSTALL_ADVICE, node);
+                                 MSG(NODE_LACKS_STORAGED_PLUGIN_PVE,
+                                     "node '%s' lacks storaged's plugin for Proxmox VE: " PVE_INSTALL_ADVICE),
+                                 node);
         if (problem || !json_get_string(state, "plugin"))
                 return error_set(err, -EOPNOTSUPP,
-                                 "storaged's plugin for Proxmox VE does not work on node '%s': %.400s", node,
-                                 problem ? problem : "it is not loaded; reinstall the package storaged-pve");
+                                 MSG(STORAGED_PLUGIN_PVE_NOT_WORK_NODE,
+                                     "storaged's plugin for Proxmox VE does not work on node '%s': %.400s"),
+                                 node,
+                                 problem ? problem
+                                         : MSG(NOT_LOADED_REINSTALL_PACKAGE,
+                                               "it is not loaded; reinstall the package storaged-pve"));
         if (type && !json_get_bool(types, type, false))
                 return error_set(err, -EOPNOTSUPP,
-                                 "storaged's plugin for Proxmox VE does not serve type '%s' on node '%s'", type, node);
+                                 MSG(PLUGIN_PVE_NOT_SERVE_TYPE_NODE,
+                                     "storaged's plugin for Proxmox VE does not serve type '%s' on node '%s'"),
+                                 type, node);
         return 0;
 }
 
@@ -138,13 +149,18 @@ int pve_judge(json_object *state, const char *node, const char *type, struct sto
 static int judge_answer(const NodeAnswer *a, const char *type, const char *too_old, struct storaged_error *err)
 {
         if (too_old && str_eq(json_get_string(a->data, "plugin"), too_old))
-                return error_set(err, -EOPNOTSUPP, "node '%s' has storaged-pve %s: upgrade it", a->node, too_old);
+                return error_set(err, -EOPNOTSUPP, "node '%s' has storaged-pve %s: " MSG(UPGRADE_IT, "upgrade it"),
+                                 a->node, too_old);
         if (a->data)
                 return pve_judge(a->data, a->node, type, err);
         if (a->err.code == -ENOENT && !a->is_local)
                 return error_set(err, -EOPNOTSUPP,
-                                 "node '%s' runs an older storaged: upgrade it, and " PVE_INSTALL_ADVICE, a->node);
-        return error_set(err, -EHOSTUNREACH, "can't check storaged's plugin for Proxmox VE on node '%s': %.400s",
+                                 MSG(NODE_RUNS_OLDER_STORAGED,
+                                     "node '%s' runs an older storaged: upgrade it, and " PVE_INSTALL_ADVICE),
+                                 a->node);
+        return error_set(err, -EHOSTUNREACH,
+                         MSG(CANNOT_CHECK_STORAGED_PLUGIN_PVE,
+                             "can't check storaged's plugin for Proxmox VE on node '%s': %.400s"),
                          a->node, a->err.text);
 }
 
@@ -160,8 +176,9 @@ int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offl
         for (const Member *m = members; m < members + n; m++) {
                 if (!m->is_online && !offline)
                         return error_set(err, -EHOSTDOWN,
-                                         "node '%s' is offline, so storaged's plugin for Proxmox VE can't be checked "
-                                         "there: start that node",
+                                         MSG(OFFLINE_STORAGED_PLUGIN_PVE,
+                                             "node '%s' is offline, so storaged's plugin for "
+                                             "Proxmox VE can't be checked there: start that node"),
                                          m->name);
                 strlist_append(m->is_online ? &online : offline, m->name);
         }
@@ -183,7 +200,9 @@ int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struc
         r = job_pve_require(j, VOLUME_GROUP_PLUGIN, NULL, NULL, &why);
         return r >= 0 ? 0
                       : error_set(err, r,
-                                  "volume group \"%s\": Proxmox VE's own code can't migrate guests on a group with %s "
-                                  "locks, and %.600s. A group with --locking none needs no plugin",
+                                  "volume group \"%s\": " MSG(
+                                          PVE_OWN_CODE_CANNOT_MIGRATE_GUESTS_GROUP,
+                                          "Proxmox VE's own code can't migrate guests on a group with %s locks, and "
+                                          "%.600s. A group with --locking none needs no plugin"),
                                   vg, locking, why.text);
 }

@@ -4,11 +4,12 @@
  * Finds out whether a node runs Proxmox VE, and whether Proxmox VE has loaded storaged's plugin (the package
  * storaged-pve).
  */
+#include "base/message.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
 
-#define PVE_INSTALL_ADVICE "install the package storaged-pve on every node"
-#define PVE_REPAIR_ADVICE "install or reinstall the package storaged-pve"
+#define PVE_INSTALL_ADVICE MSG(INSTALL_PACKAGE_STORAGED_PVE, "install the package storaged-pve on every node")
+#define PVE_REPAIR_ADVICE PUBLIC_MSG(DO_INSTALL_PVE_PACKAGE, "install or reinstall the package storaged-pve")
 #define PVE_UPGRADE_ADVICE "upgrade the package storaged-pve"
 
 bool pve_has_package(const Core *c);

@@ -38,18 +38,22 @@ static int find_need(const Defining *d, struct storaged_error *ret)
 {
         if (d->is_new && storage_is_added_type(d->storage))
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
-                                       "Proxmox VE's own code deletes storages of type '%s' from storage.cfg",
+                                       MSG(PVE_OWN_CODE_DELETES_STORAGES_TYPE,
+                                           "Proxmox VE's own code deletes storages of type '%s' from storage.cfg"),
                                        d->storage->type_name);
         for (size_t i = 0; i < d->given->n; i++) {
                 const char *key = d->given->items[i].key;
 
                 if (pve_is_added_property(d->storage, key) && (!str_eq(key, "thin") || storage_is_thin(d->storage)))
                         return error_set_param(ret, -EOPNOTSUPP, key,
-                                               "Proxmox VE's own code deletes the property '%s' from storage.cfg", key);
+                                               MSG(PVE_OWN_CODE_DELETES_PROPERTY,
+                                                   "Proxmox VE's own code deletes the property '%s' from storage.cfg"),
+                                               key);
         }
         if (d->is_new && d->sharing->locking[0])
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
-                                       "Proxmox VE's own code can't migrate guests on a storage with %s locks",
+                                       MSG(PVE_OWN_CODE_CANNOT_MIGRATE_GUESTS,
+                                           "Proxmox VE's own code can't migrate guests on a storage with %s locks"),
                                        d->sharing->locking);
         return 0;
 }
@@ -88,10 +92,14 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
                 return error_set_param(err, r, need.param, "storage '%s': %.200s, and %.600s%s", d->id, need.text,
                                        why.text, r == -EHOSTDOWN ? ", or use --force" : "");
         if (r < 0)
-                warn(d, "storage '%s' is not managed, because %.600s. Then run `pvesm manage %s`", d->id, why.text,
-                     d->id);
+                warn(d,
+                     MSG(NOT_MANAGED_BECAUSE_RUN_MANAGE,
+                         "storage '%s' is not managed, because %.600s. Then run `pvesm manage %s`"),
+                     d->id, why.text, d->id);
         for (size_t i = 0; r >= 0 && i < offline.n; i++)
-                warn(d, "node '%s' is offline: run `pvesm doctor` there to check its plugin for Proxmox VE",
+                warn(d,
+                     MSG(OFFLINE_RUN_DOCTOR_CHECK_PLUGIN,
+                         "node '%s' is offline: run `pvesm doctor` there to check its plugin for Proxmox VE"),
                      offline.items[i]);
         return r >= 0 && !stays_unmanaged;
 }
@@ -130,7 +138,8 @@ void manage_on_defined(Job *j, Defining *d, bool is_written)
          * keeps its LVM lock, so no other node could use it.
          */
         if (job_manage_prepare_hosts(j, d->storage, &why) < 0)
-                warn(d, "storage '%s': %.700s. Then run `pvesm manage %s`", d->id, why.text, d->id);
+                warn(d, "storage '%s': " MSG(THEN_RUN_MANAGE, "%.700s. Then run `pvesm manage %s`"), d->id, why.text,
+                     d->id);
         else if (job_manage_reconcile(j, d->id, true, &why) < 0)
                 warn(d, "%s", why.text);
 }

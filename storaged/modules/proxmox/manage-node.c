@@ -69,7 +69,7 @@ static int call(Job *j, const Reconciliation *s, VolumeCall c, const char *flag,
         AUTO_JSON *args = json_empty_object();
 
         if (flag && json_add_bool01(args, flag, true) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         c.storage = s->storage;
         c.args = args;
         return job_volume(j, &c, ret, err);
@@ -91,9 +91,10 @@ bool manage_covers(const Guest *g, const DiskRef *n)
 const char *manage_get_remedy(int code)
 {
         if (code == -ELOOP)
-                return "replace the link by what it points to or by a bind mount, or move the disk to another storage";
-        return code == -EINVAL ? "rename the volume, or move the disk to another storage"
-                               : "make the volume available on that node";
+                return MSG(REPLACE_LINK_WHAT_POINTS_BIND, "replace the link by what it points to or by a bind mount, "
+                                                          "or move the disk to another storage");
+        return code == -EINVAL ? MSG(RENAME_VOLUME_MOVE_DISK, "rename the volume, or move the disk to another storage")
+                               : MSG(MAKE_VOLUME_AVAILABLE_NODE, "make the volume available on that node");
 }
 
 /*
@@ -329,7 +330,7 @@ static void begin(Core *c, const char *storage, Reconciliation what, reply_fn fn
                 }
                 reconciliation_free(s);
         }
-        (void) error_set(&err, -ENOMEM, "out of memory");
+        (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         fn(userdata, NULL, &err);
 }
 

@@ -36,7 +36,8 @@ static const StorageConfig *find(const Core *c, const char *storage, struct stor
         const StorageConfig *s = config_find(c->config, storage);
 
         if (!s)
-                (void) error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", storage);
+                (void) error_set_param(err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), storage);
         return s;
 }
 
@@ -48,7 +49,8 @@ int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_err
 
         for (size_t i = 0; r >= 0 && i < answers.n; i++)
                 if (answers.items[i].err.code < 0)
-                        return error_set(err, answers.items[i].err.code, "can't prepare node '%s': %.800s",
+                        return error_set(err, answers.items[i].err.code,
+                                         MSG(CANNOT_PREPARE_NODE, "can't prepare node '%s': %.800s"),
                                          answers.items[i].node, answers.items[i].err.text);
         return r;
 }
@@ -78,7 +80,7 @@ static int ask_nodes(Job *j, const char *storage, const char *form, Answers *ret
         if (!s)
                 return err->code;
         if (sharing_list_nodes(job_get_core(j), s, &nodes) < 0 || str_printf(&path, "/storage/%s/managed", storage) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         call.nodes = (const char *const *) nodes.items;
         call.path = path;
         return nodes.n > 0 ? job_ask(j, &call, ret, err) : 0;
@@ -102,8 +104,8 @@ static int check_guests(Job *j, Manage *m, struct storaged_error *err)
                 log_rows(j, a, "failed", "error: ");
                 if (get_failure(a))
                         r = error_set(err, a->data ? -EBUSY : a->err.code,
-                                      "can't manage storage '%s': node '%s': %.800s", m->storage, a->node,
-                                      get_failure(a));
+                                      "can't manage storage '%s': " MSG(ON_QUOTED_NODE, "node '%s': %.800s"),
+                                      m->storage, a->node, get_failure(a));
         }
         return r;
 }
@@ -126,9 +128,10 @@ int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct st
                 log_rows(j, a, "failed", "error: ");
                 if (failed)
                         r = error_set(err, a->data ? -EBUSY : a->err.code,
-                                      "storage '%s' is %s now, but node '%s' has not finished: %.500s. Remove the "
-                                      "cause, then repeat `pvesm %s %s`",
-                                      id, is_managed ? "managed" : "not managed", a->node, failed,
+                                      MSG(STORAGE_NOW_BUT_NODE_NOT_FINISHED,
+                                          "storage '%s' is %s now, but node '%s' has not finished: %.500s. Remove the "
+                                          "cause, then repeat `pvesm %s %s`"),
+                                      id, is_managed ? "managed" : MSG(NOT_MANAGED, "not managed"), a->node, failed,
                                       is_managed ? "manage" : "unmanage", id);
         }
         return r;
@@ -146,12 +149,14 @@ static int check_nodes(Job *j, const Manage *m, struct storaged_error *err)
         if (!s)
                 return err->code;
         if (!s->type || !s->type->has_plugin)
-                return error_set(err, -EOPNOTSUPP, "can't manage storage '%s': storaged has no plugin for type '%s'",
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(CANNOT_MANAGE_STORAGE_STORAGED,
+                                     "can't manage storage '%s': storaged has no plugin for type '%s'"),
                                  s->id, s->type_name);
         r = job_pve_require(j, s->type->name, NULL, m->is_forced ? &offline : NULL, &why);
         if (r < 0)
-                return error_set(err, r, "can't manage storage '%s': %.700s%s", m->storage, why.text,
-                                 r == -EHOSTDOWN ? ", or pass over it with --force" : "");
+                return error_set(err, r, MSG(CANNOT_MANAGE_STORAGE, "can't manage storage '%s': %.700s%s"), m->storage,
+                                 why.text, r == -EHOSTDOWN ? ", or pass over it with --force" : "");
         for (size_t i = 0; i < offline.n; i++)
                 job_log(j, "warning: node %s is offline: repeat this command when it is back", offline.items[i]);
         return 0;
@@ -172,9 +177,11 @@ static int prepare(Job *j, const Manage *m, struct storaged_error *err)
         if (!s)
                 return err->code;
         if (!s->is_shared)
-                return error_set(err, -EINVAL,
-                                 "storage '%s' has %s locks, but is not shared: run `pvesm set %s --shared 1` first",
-                                 s->id, sharing.locking, s->id);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(STORAGE_HAS_LOCKS,
+                            "storage '%s' has %s locks, but is not shared: run `pvesm set %s --shared 1` first"),
+                        s->id, sharing.locking, s->id);
         return job_manage_prepare_hosts(j, s, err);
 }
 
@@ -199,10 +206,12 @@ static int check_thin(Job *j, const Manage *m, struct storaged_error *err)
         int r = s ? job_thin_is_used(j, s, NULL, err) : err->code;
 
         if (r > 0 && !m->is_forced)
-                return error_set(err, -EBUSY,
-                                 "storage '%s' is thin or has thin disks, on which Proxmox VE's own code can't start "
-                                 "guests: set --thin 0 and convert the disks with `pvesm move`, or use --force",
-                                 m->storage);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(THIN_DISKS_PVE_OWN_CODE,
+                            "storage '%s' is thin or has thin disks, on which Proxmox VE's own code can't start "
+                            "guests: set --thin 0 and convert the disks with `pvesm move`, or use --force"),
+                        m->storage);
         if (r > 0)
                 job_log(j, "warning: guests with thin disks on storage '%s' can no longer start", m->storage);
         if (r < 0)
@@ -249,11 +258,13 @@ void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata)
         Manage *m = NULL;
 
         if (!pve_is_host(c))
-                (void) error_set(&err, -EOPNOTSUPP, "node '%s' does not run Proxmox VE: only its storages are managed",
-                                 c->node);
+                (void) error_set(
+                        &err, -EOPNOTSUPP,
+                        MSG(NODE_NOT_RUN_PVE, "node '%s' does not run Proxmox VE: only its storages are managed"),
+                        c->node);
         else if (find(c, call->storage, &err) && membership_check_quorum(c->members, &err) >= 0 &&
                  !(m = calloc(1, sizeof(*m))))
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!m) {
                 fn(userdata, NULL, &err);
                 return;
@@ -269,7 +280,7 @@ static int query_run(Job *j, void *storage, json_object **ret, struct storaged_e
         int r;
 
         if (!storage)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = find(job_get_core(j), storage, err) ? job_managed_get(j, storage, err) : err->code;
         if (r < 0)
                 return r;

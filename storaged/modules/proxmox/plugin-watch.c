@@ -66,7 +66,7 @@ static int job_add_findings(Job *j, json_object *findings, struct storaged_error
         else
                 r = json_add_text(findings, "limit",
                                   json_object_get_string(json_get_row(json_get(state, "limits"), 0)));
-        return r < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        return r < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static int check_plugin(Job *j, void *data, struct storaged_error *err)
@@ -78,7 +78,7 @@ static int check_plugin(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (!findings)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = job_pve_find_dependent(j, &dependent, err);
         if (r >= 0 && dependent)
                 r = job_add_findings(j, findings, err);

@@ -92,7 +92,7 @@ static int job_compare(Job *j, Comparison *comparison, struct storaged_error *er
         comparison_deinit(comparison);
         *comparison = (Comparison) { .outdated = json_object_new_object(), .lost = json_object_new_object() };
         if (!comparison->outdated || !comparison->lost || compare_config(config, &copies, comparison) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 

@@ -37,10 +37,14 @@ static int judge(const Core *c, const NodeAnswer *a, struct storaged_error *err)
         if (release_check(c, a->node, err) < 0)
                 return err->code;
         if (!a->data)
-                return error_set(err, -EHOSTUNREACH, "can't check whether node '%s' can use thin disks: %.400s",
+                return error_set(err, -EHOSTUNREACH,
+                                 MSG(CANNOT_CHECK_WHETHER_NODE_CAN_USE,
+                                     "can't check whether node '%s' can use thin disks: %.400s"),
                                  a->node, a->err.text);
         if (api > 0 && api < PVE_9_API)
-                return error_set(err, -EOPNOTSUPP, "node '%s' runs Proxmox VE 8, which can't use thin disks", a->node);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(NODE_RUNS_PVE_THIN, "node '%s' runs Proxmox VE 8, which can't use thin disks"),
+                                 a->node);
         return 0;
 }
 
@@ -66,12 +70,12 @@ const char *thin_describe_vote_risk(const Core *c, const StorageConfig *s)
         if (!s || !s->is_shared || !membership_has_vital_node(c->members))
                 return NULL;
         if (!membership_get_split_option(c->members))
-                return "the loss or reboot of one node ends the quorum, so thin disks stop growing and their guests "
-                       "pause";
+                return MSG(LOSS_REBOOT_ONE_NODE_ENDS_QUORUM, "the loss or reboot of one node ends the quorum, so thin "
+                                                             "disks stop growing and their guests pause");
         if (s->nodes.n == 1)
                 return NULL;
-        return "if one node is lost without a clean shutdown, the others have no majority, so thin disks stop growing "
-               "and their guests pause";
+        return MSG(IF_ONE_NODE_LOST_WITHOUT_CLEAN, "if one node is lost without a clean shutdown, the others have no "
+                                                   "majority, so thin disks stop growing and their guests pause");
 }
 
 static int warn_of_votes(const Core *c, Defining *d)
@@ -99,8 +103,9 @@ int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
                 if (r != 0)
                         return r;
                 return error_set_param(err, -EOPNOTSUPP, "thin",
-                                       "storage '%s' is not managed, so Proxmox VE could not start guests on thin "
-                                       "disks: run `pvesm manage %s` first",
+                                       MSG(STORAGE_NOT_MANAGED_PVE,
+                                           "storage '%s' is not managed, so Proxmox VE could not start "
+                                           "guests on thin disks: run `pvesm manage %s` first"),
                                        d->id, d->id);
         }
         r = job_thin_check_nodes(j, d->storage, &why);
@@ -110,7 +115,9 @@ int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
         }
         if (r < 0)
                 return error_set_param(err, r, "thin",
-                                       "storage '%s': %.600s: %s, leave it out with --nodes, or use --force", d->id,
-                                       why.text, r == -EOPNOTSUPP ? "upgrade it" : "repair it");
+                                       "storage '%s': %.600s: " MSG(LEAVE_OUT_NODES_USE_FORCE,
+                                                                    "%s, leave it out with --nodes, or use --force"),
+                                       d->id, why.text,
+                                       r == -EOPNOTSUPP ? MSG(UPGRADE_IT, "upgrade it") : MSG(REPAIR_IT, "repair it"));
         return 0;
 }

@@ -4,6 +4,7 @@
  * Finds the nodes that can't extend a thin disk. The check serves only to inform the administrator, because such a node
  * can't use thin disks in any case.
  */
+#include "base/message.h"
 #include "core/storage/definition.h"
 
 /* 1 if the storage is thin, or `node` (NULL: any) still sees thin disks on it; 0 if not. */
@@ -16,6 +17,6 @@ int job_thin_check_nodes(Job *j, const StorageConfig *s, struct storaged_error *
 /* The hook that checks a thin storage's nodes before the storage is defined. */
 int thin_on_defining(Job *j, Defining *d, struct storaged_error *err);
 
-#define THIN_VOTE_REMEDY "add a node or a quorum device"
+#define THIN_VOTE_REMEDY MSG(ADD_NODE_QUORUM_DEVICE, "add a node or a quorum device")
 /* Says how the loss of one node would stop the growth of the storage's thin disks; NULL if it would not. */
 const char *thin_describe_vote_risk(const Core *c, const StorageConfig *s);

@@ -58,11 +58,15 @@ void problems_of_array_space(Problems *list)
 
         json_object_object_foreach (warnings, lun, when) {
                 const Problem p = { "ARRAY_NEARLY_FULL", SEVERITY_WARNING, .lun = lun,
-                                    .remedy = "add space to the array's pool, or free some there; this warning ends a "
-                                              "day after the array's last one",
+                                    .remedy = MSG(ADD_SPACE_ARRAY_POOL_FREE_WARNING,
+                                                  "add space to the array's pool, or free some there; this warning "
+                                                  "ends a day after the array's last one"),
                                     .alarm = { .name = "array-space", .is_immediate = true } };
 
                 if (time(NULL) - json_object_get_int64(when) < VALID_FOR_S)
-                        problem_add(list, &p, "the array warns that the pool of LUN %s is nearly full", lun);
+                        problem_add(list, &p,
+                                    MSG(ARRAY_WARNS_POOL_LUN_NEARLY_FULL,
+                                        "the array warns that the pool of LUN %s is nearly full"),
+                                    lun);
         }
 }

@@ -20,9 +20,11 @@ static void check_group(Doctor *d, const char *id, const char *vg)
         (void) membership_get_members(d->core->members, &n_members);
         (void) snprintf(action, sizeof(action), "run `pvesm vg protect %s`", vg);
         if (disks.n > 0)
-                doctor_row(d, n_members > 1 ? "warning" : "info", "VG_UNPROTECTED", id, action,
-                           "`vgchange -ay` on any node would activate %zu of its disks without a lease, such as %s",
-                           disks.n, disks.items[0]);
+                doctor_row(
+                        d, n_members > 1 ? "warning" : "info", "VG_UNPROTECTED", id, action,
+                        MSG(VGCHANGE_AY_NODE_ACTIVATE_DISKS,
+                            "`vgchange -ay` on any node would activate %zu of its disks without a lease, such as %s"),
+                        disks.n, disks.items[0]);
         else if (job_vg_is_protected(d->job, vg, &ignored) == 0)
                 doctor_row(d, "info", "VG_UNPROTECTED", id, action,
                            "`vgchange -ay` on any node would activate its future disks without a lease");

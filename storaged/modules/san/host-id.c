@@ -36,14 +36,16 @@ static int take_own(json_object *ids, const char *node, unsigned own, bool *ret_
                 return (int) own;
         if (owner)
                 return error_set(err, -EEXIST,
-                                 "node %s has host_id %u in /etc/lvm/lvmlocal.conf, but that is the ID of node %s. "
-                                 "With the same ID they would take each other's leases: stop the sanlock locks of node "
-                                 "%s (vgchange --lock-stop) and remove the line",
+                                 MSG(NODE_HOST_ID_ETC_LVM_LVMLOCAL_CONF_SAME,
+                                     "node %s has host_id %u in /etc/lvm/lvmlocal.conf, but that is the ID of node %s. "
+                                     "With the same ID they would take each other's leases: stop the sanlock locks of "
+                                     "node %s (vgchange --lock-stop) and remove the line"),
                                  node, own, owner, node);
         if (given)
                 return error_set(err, -EEXIST,
-                                 "node %s has host_id %u in /etc/lvm/lvmlocal.conf, but was given %u before: stop its "
-                                 "sanlock locks (vgchange --lock-stop) and remove the line",
+                                 MSG(NODE_HOST_ID_ETC_LVM_LVMLOCAL_CONF,
+                                     "node %s has host_id %u in /etc/lvm/lvmlocal.conf, but was given %u before: stop "
+                                     "its sanlock locks (vgchange --lock-stop) and remove the line"),
                                  node, own, given);
         return give(ids, node, own, ret_is_new);
 }
@@ -76,7 +78,9 @@ int host_ids_assign(const Paths *p, const char *const *nodes, size_t n, unsigned
         for (size_t i = 0; i < n; i++) {
                 r = id_of(given, nodes[i], &is_new);
                 if (r < 0)
-                        return error_set(err, r, "can't give node %s a sanlock ID: %s", nodes[i], strerror(-r));
+                        return error_set(err, r,
+                                         MSG(CANNOT_GIVE_NODE_SANLOCK_ID, "can't give node %s a sanlock ID: %s"),
+                                         nodes[i], strerror(-r));
                 ids[i] = (unsigned) r;
         }
         return is_new ? record_store(p, &host_ids_record_kind, NULL, given, fence, err) : 0;

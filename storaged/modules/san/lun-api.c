@@ -2,6 +2,7 @@
 /* LUNs: /nodes/{node}/luns is what one node sees, /cluster/luns compares all nodes. */
 #include <errno.h>
 
+#include "base/message.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "core/job/job.h"
@@ -62,7 +63,8 @@ static void on_lun(void *userdata, const Reply *reply, const struct storaged_err
         if (err)
                 request_fail(r, -EIO, err);
         else if (!lun)
-                request_fail_status(r, 404, "wwid", "no LUN '%s' found; scan for new LUNs with pvesm lun scan",
+                request_fail_status(r, 404, "wwid",
+                                    MSG(NO_LUN_FOUND, "no LUN '%s' found; scan for new LUNs with pvesm lun scan"),
                                     request_get(r, "wwid"));
         else
                 request_reply(r, lun);

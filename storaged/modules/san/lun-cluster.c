@@ -118,20 +118,22 @@ static int compare_node(json_object *row, const NodeAnswer *a, int64_t most)
                 return add_finding(row, a->node, "unknown: %s", a->err.text);
         if (!lun) {
                 worsen(row, "missing");
-                return add_finding(row, a->node, "does not see it");
+                return add_finding(row, a->node, MSG(NOT_SEE, "does not see it"));
         }
         worsen(row, state);
         if (!str_eq(state, "ok"))
                 r = add_finding(row, a->node, "%s: %s", state ? state : "?", reason ? reason : "?");
         if (r >= 0 && json_get_int(lun, "n_paths", 0) < most) {
                 worsen(row, "degraded");
-                r = add_finding(row, a->node, "%" PRId64 " paths, others have %" PRId64,
+                r = add_finding(row, a->node, MSG(PATHS_OTHERS_HAVE, "%" PRId64 " paths, others have %" PRId64),
                                 json_get_int(lun, "n_paths", 0), most);
         }
         if (r >= 0 && json_get_uint(lun, "size", 0) != json_get_uint(row, "size", 0)) {
                 worsen(row, "changed");
-                r = add_finding(row, a->node, "%" PRIu64 " bytes, others see %" PRIu64 "; run pvesm lun resize",
-                                json_get_uint(lun, "size", 0), json_get_uint(row, "size", 0));
+                r = add_finding(
+                        row, a->node,
+                        MSG(BYTES_OTHERS_SEE, "%" PRIu64 " bytes, others see %" PRIu64 "; run pvesm lun resize"),
+                        json_get_uint(lun, "size", 0), json_get_uint(row, "size", 0));
         }
         return r;
 }
@@ -280,7 +282,7 @@ static void on_answers(void *userdata, const NodeAnswer *answers, size_t n)
         r = luns_merge_text(answers, n, &(LunFilter) { .wwid = q->wwid }, &text, &err);
         jsonw_object_end(&text);
         if (r >= 0 && (strbuf_error(&text) < 0 || json_parse(text.data, text.len, &merged) < 0))
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         query_end(q, merged, merged ? NULL : &err);
 }
 
@@ -294,7 +296,7 @@ void luns_cluster_query(Core *c, const char *wwid, unsigned flags, reply_fn fn, 
                                 .userdata = q,
                                 .keeps_text = true };
 
-        (void) error_set(&err, -ENOMEM, "out of memory");
+        (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!q) {
                 fn(userdata, NULL, &err);
                 return;

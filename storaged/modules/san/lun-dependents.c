@@ -86,8 +86,9 @@ int job_lun_check_dependents(Job *j, const Defining *d, struct storaged_error *e
                 for (size_t k = 0; depends && k < leaving.n; k++)
                         if (storage_config_is_enabled_on(user, leaving.items[k]))
                                 return error_set(err, -EBUSY,
-                                                 "storage '%s' is on a LUN of storage '%s', and node '%s' would lose "
-                                                 "it: disable or remove it first",
+                                                 MSG(STORAGE_LUN_NODE_LOSE,
+                                                     "storage '%s' is on a LUN of storage '%s', and node "
+                                                     "'%s' would lose it: disable or remove it first"),
                                                  user->id, d->id, leaving.items[k]);
         }
         return job_check_stop(j, err);

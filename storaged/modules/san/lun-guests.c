@@ -60,8 +60,12 @@ int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struc
         INVENTORY_EACH (g, &v)
                 GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && is_affected(g, n, lun, change))
-                                r = error_set(err, -EBUSY,
-                                              "LUN %s is %s of guest %s on node %s: remove it from the guest first",
-                                              json_get_string(lun, "wwid"), n->slot, g->id, g->node);
+                                r = error_set(
+                                        err, -EBUSY,
+                                        PUBLIC_MSG(
+                                                LUN_OF_GUEST,
+                                                "LUN %s is %s of guest %s on node %s: remove it from the guest first",
+                                                wwid, text, value, node),
+                                        json_get_string(lun, "wwid"), n->slot, g->id, g->node);
         return r;
 }

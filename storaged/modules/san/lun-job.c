@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "modules/san/lun-cluster.h"
 #include "modules/san/lun.h"
@@ -59,7 +60,7 @@ void lun_job_begin(Core *c, const char *type, const LunRequest *rq, bool is_lock
 
         named.wwid = rq->wwid ? wwid : NULL;
         if (r >= 0 && lun_job_new(&named, run, &l) < 0)
-                r = error_set(&err, -ENOMEM, "out of memory");
+                r = error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r < 0) {
                 fn(userdata, NULL, &err);
                 return;
@@ -104,7 +105,8 @@ int lun_job_act(Job *j, const LunJob *l, JobAction *a, Answers *ret, struct stor
                 NodeAnswer *answer = &ret->items[i];
 
                 if (!answer->data && answer->err.code >= 0) /* an empty answer must not count as success */
-                        (void) error_set(&answer->err, -EPROTO, "node '%s': no answer to %s", answer->node, a->action);
+                        (void) error_set(&answer->err, -EPROTO, "node '%s': " MSG(NO_ANSWER_TO, "no answer to %s"),
+                                         answer->node, a->action);
                 if (answer->err.code >= 0)
                         continue;
                 if (is_told)

@@ -12,7 +12,9 @@ int lun_journal_read(const Core *c, const char *wwid, json_object **ret, struct 
 {
         int r = record_load(&c->paths, &lun_removal_record_kind, wwid, ret, err);
 
-        return r >= 0 && !*ret ? error_set_param(err, -ENOENT, "wwid", "LUN %s is not being removed", wwid) : r;
+        return r >= 0 && !*ret ? error_set_param(err, -ENOENT, "wwid",
+                                                 MSG(LUN_NOT_REMOVED, "LUN %s is not being removed"), wwid)
+                               : r;
 }
 
 void lun_journal_each(const Core *c, void (*fn)(void *userdata, const char *wwid), void *userdata)

@@ -2,6 +2,7 @@
 /* luns_merge() for one LUN at a time. As trees, the inventories of a large cluster would take hundreds of megabytes. */
 #include <errno.h>
 
+#include "base/message.h"
 #include "base/vec.h"
 #include "modules/san/lun-cluster.h"
 #include "wire/json-rows.h"
@@ -91,7 +92,9 @@ static int read_nodes(Merge *m, const NodeAnswer *answers, size_t n)
                         return r;
                 if (r < 0) {
                         m->sightings.n = before;
-                        (void) error_set(&head->err, -EPROTO, "node '%s' sent an invalid list of LUNs", head->node);
+                        (void) error_set(&head->err, -EPROTO,
+                                         MSG(NODE_SENT_INVALID_LIST_OF_LUNS, "node '%s' sent an invalid list of LUNs"),
+                                         head->node);
                 }
         }
         if (m->sightings.n > 0)
@@ -136,7 +139,7 @@ int luns_merge_text(const NodeAnswer *answers, size_t n, const LunFilter *f, Str
         AUTO_JSON *without_luns = r < 0 ? NULL : luns_merge(m.heads.items, n, NULL);
 
         if (!without_luns)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         jsonw_key(to, "nodes");
         jsonw_tree(to, json_get(without_luns, "nodes"));
         jsonw_key(to, "luns");
@@ -145,6 +148,6 @@ int luns_merge_text(const NodeAnswer *answers, size_t n, const LunFilter *f, Str
                 r = write_lun(&m, &next, f, to);
         jsonw_array_end(to);
         if (r == -EINVAL)
-                return error_set(err, -EPROTO, "a node sent an invalid list of LUNs");
-        return r < 0 || strbuf_error(to) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+                return error_set(err, -EPROTO, MSG(NODE_SENT_INVALID_LIST_LUNS, "a node sent an invalid list of LUNs"));
+        return r < 0 || strbuf_error(to) < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }

@@ -2,6 +2,7 @@
 /* Builds an overview of the SAN from the summaries that each node makes of its own LUNs. */
 #include <errno.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "core/job/job.h"
 #include "modules/san/lun-cluster.h"
@@ -112,10 +113,10 @@ static int ports_run(Job *j, void *glance, json_object **ret, struct storaged_er
         AUTO(answers_deinit) Answers answers = { 0 };
 
         if (!glance)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(gather(j, glance, &answers, err));
         *ret = ports_to_json(&answers);
-        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return *ret ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 void luns_ports_query(Core *c, unsigned flags, reply_fn fn, void *userdata)

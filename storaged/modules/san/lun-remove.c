@@ -65,18 +65,22 @@ static int check_use(const char *node, json_object *lun, struct storaged_error *
         const char *wwid = json_get_string(lun, "wwid");
 
         if (length_of(lun, "mounts") > 0)
-                return error_set(err, -EBUSY, "LUN %s is mounted on node %s at %s", wwid, node,
+                return error_set(err, -EBUSY, MSG(LUN_MOUNTED_NODE, "LUN %s is mounted on node %s at %s"), wwid, node,
                                  first_of(lun, "mounts"));
         if (length_of(lun, "holders") > 0)
                 return error_set(
-                        err, -EBUSY, "LUN %s is in use on node %s by %s%s; deactivate those devices first%s", wwid,
-                        node, first_of(lun, "holders"), length_of(lun, "holders") > 1 ? " and others" : "",
-                        length_of(lun, "paths") == 0 ? " (with dmsetup remove, as LVM can't read the LUN)" : "");
+                        err, -EBUSY,
+                        MSG(LUN_IN_USE_NODE, "LUN %s is in use on node %s by %s%s; deactivate those devices first%s"),
+                        wwid, node, first_of(lun, "holders"), length_of(lun, "holders") > 1 ? " and others" : "",
+                        length_of(lun, "paths") == 0 ? MSG(DMSETUP_REMOVE_LVM_CANNOT_READ_LUN,
+                                                           " (with dmsetup remove, as LVM can't read the LUN)")
+                                                     : "");
         /* Without an active path, whoever has it open is waiting for I/O. The flush ends that, and fails if it stays
          * open. */
         if (json_get_uint(lun, "n_open", 0) > 0 && json_get_int(lun, "n_active", 0) > 0)
-                return error_set(err, -EBUSY, "LUN %s is open on node %s (%llu times); stop what uses %s first", wwid,
-                                 node, (unsigned long long) json_get_uint(lun, "n_open", 0),
+                return error_set(err, -EBUSY,
+                                 MSG(LUN_OPEN_NODE, "LUN %s is open on node %s (%llu times); stop what uses %s first"),
+                                 wwid, node, (unsigned long long) json_get_uint(lun, "n_open", 0),
                                  json_get_string(lun, "device"));
         return 0;
 }
@@ -90,16 +94,21 @@ static int check_node(json_object *node, json_object *lun, struct storaged_error
 
         if (!json_get_bool(node, "online", false))
                 return error_set(err, -EHOSTDOWN,
-                                 "node %s can't be reached (%s) and may use the LUN; bring the node back or remove it "
-                                 "from the cluster first",
+                                 MSG(NODE_CANNOT_REACHED_USE,
+                                     "node %s can't be reached (%s) and may use the LUN; bring the "
+                                     "node back or remove it from the cluster first"),
                                  name, json_get_string(node, "error"));
         if (doubt)
-                return error_set(err, -EAGAIN, "node %s can't tell whether it uses the LUN: %s", name, doubt);
+                return error_set(
+                        err, -EAGAIN,
+                        MSG(NODE_CANNOT_TELL_WHETHER_USES_LUN, "node %s can't tell whether it uses the LUN: %s"), name,
+                        doubt);
         if (!lun)
                 return 0;
         r = check_use(name, lun, err);
         if (r >= 0 && json_get(lun, "dm") && no_daemon)
-                r = error_set(err, -EAGAIN, "node %s can't remove the map of LUN %s: %s", name,
+                r = error_set(err, -EAGAIN,
+                              MSG(NODE_CANNOT_REMOVE_MAP_LUN, "node %s can't remove the map of LUN %s: %s"), name,
                               json_get_string(lun, "wwid"), no_daemon);
         return r;
 }
@@ -110,17 +119,19 @@ static int check_content(const LunJob *l, json_object *lun, struct storaged_erro
         const char *vg = json_get_string(lun, "vg");
 
         if (length_of(lun, "storages") > 0)
-                return error_set(err, -EBUSY, "storage '%s' uses LUN %s; remove the storage first",
+                return error_set(err, -EBUSY,
+                                 MSG(STORAGE_USES_LUN, "storage '%s' uses LUN %s; remove the storage first"),
                                  first_of(lun, "storages"), l->wwid);
         if (lookalike && !l->force)
                 return error_set(err, -EBUSY,
-                                 "LUN %s has a volume group %s, but not that of storage '%s'; use --force to remove "
-                                 "the LUN with its data",
+                                 MSG(LUN_HAS_VG_STORAGE, "LUN %s has a volume group %s, but not that of storage '%s'; "
+                                                         "use --force to remove the LUN with its data"),
                                  l->wwid, json_get_string(lookalike, "vg"), json_get_string(lookalike, "storage"));
         if (vg && *vg && !l->force)
                 return error_set(err, -EBUSY,
-                                 "LUN %s is a physical volume of volume group %s; destroy or reduce the group first, "
-                                 "or use --force to remove the LUN with its data",
+                                 MSG(LUN_PHYSICAL_VOLUME_VG,
+                                     "LUN %s is a physical volume of volume group %s; destroy or reduce "
+                                     "the group first, or use --force to remove the LUN with its data"),
                                  l->wwid, vg);
         return 0;
 }
@@ -138,11 +149,14 @@ static int check(const LunJob *l, json_object *matrix, json_object *lun, struct 
                         return r;
         }
         if (!lun)
-                return error_set(err, -ENOENT, "no node sees LUN %s; find new LUNs with pvesm lun scan", l->wwid);
+                return error_set(err, -ENOENT,
+                                 MSG(NO_NODE_SEES_LUN, "no node sees LUN %s; find new LUNs with pvesm lun scan"),
+                                 l->wwid);
         if (str_eq(json_get_string(lun, "transport"), "nvme"))
                 return error_set(err, -EOPNOTSUPP,
-                                 "LUN %s is an NVMe namespace: when nothing uses it any more, detach it on the array; "
-                                 "the nodes then drop it by themselves",
+                                 MSG(LUN_NVME_NAMESPACE,
+                                     "LUN %s is an NVMe namespace: when nothing uses it any more, detach it "
+                                     "on the array; the nodes then drop it by themselves"),
                                  l->wwid);
         return check_content(l, lun, err);
 }
@@ -280,7 +294,9 @@ static int act_on_all(Job *j, LunJob *l, enum step step, struct storaged_pair ar
                         return 0;
                 if (n == TRIES || !is_worth_a_retry(l, step, failed->err.code))
                         return error_set(err, failed->err.code,
-                                         is_flushed(l) ? "%s; run pvesm lun remove %s again to resume" : "%s",
+                                         is_flushed(l) ? MSG(RUN_LUN_REMOVE_AGAIN_RESUME,
+                                                             "%s; run pvesm lun remove %s again to resume")
+                                                       : "%s",
                                          failed->err.text, l->wwid);
                 job_log(j, "%s; trying again", failed->err.text);
                 answers_deinit(ret);
@@ -305,7 +321,7 @@ static int forget(Job *j, const LunJob *l, bool is_gone, struct storaged_error *
                 return error_set(err, r, "%s", strerror(-r));
         /* Without the journal nothing would ever lift the blocks: do both or neither, without a wait in between. */
         if (job_get_core(j)->is_stopping)
-                return error_set(err, -ECANCELED, "%s: storaged is stopping", job_get_name(j));
+                return error_set(err, -ECANCELED, "%s: " PUBLIC_MSG(STOPPING, "storaged is stopping"), job_get_name(j));
         job_undo(j);
         r = cluster_lock_prove(job_get_lock(j), &fence, err);
         if (r >= 0)
@@ -446,8 +462,9 @@ static int resume(const Job *j, const LunJob *l, enum step *ret, struct storaged
 
         if (!next)
                 return error_set(err, -EINVAL,
-                                 "the journal of LUN %s names a step '%s' that this version does not know", l->wwid,
-                                 name);
+                                 MSG(JOURNAL_LUN_NAMES_STEP_VERSION,
+                                     "the journal of LUN %s names a step '%s' that this version does not know"),
+                                 l->wwid, name);
         *ret = next < &steps[UNMAP] ? BLOCK : PROVE;
         job_log(j, "resumes at: %s", steps[*ret].name);
         return 0;
@@ -513,10 +530,11 @@ static int remove_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
                 if (r < 0)
                         return r;
                 job_reach(j, steps[UNMAP].name);
-                return error_set(err, -EBUSY,
-                                 "the array still shows LUN %s to %s; unmap it there, then run pvesm lun remove "
-                                 "%s again",
-                                 l->wwid, m.seen_by.data, l->wwid);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(ARRAY_STILL_SHOWS_LUN,
+                            "the array still shows LUN %s to %s; unmap it there, then run pvesm lun remove %s again"),
+                        l->wwid, m.seen_by.data, l->wwid);
         }
         if (r >= 0)
                 r = forget(j, l, true, err);

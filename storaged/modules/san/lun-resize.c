@@ -26,14 +26,15 @@ static int find_nodes(json_object *matrix, json_object *lun, StrList *ret, struc
 
                 if (!json_get_bool(node, "online", false))
                         return error_set(err, -EHOSTDOWN,
-                                         "node %s can't be reached: %s; a LUN is resized on all nodes or on none: "
-                                         "start that node, or fence it",
+                                         MSG(NODE_CANNOT_REACHED, "node %s can't be reached: %s; a LUN is resized on "
+                                                                  "all nodes or on none: start that node, or fence it"),
                                          name, json_get_string(node, "error"));
                 if (json_get(node, "doubt"))
-                        return error_set(err, -EAGAIN, "node %s can't tell the state of the LUN: %s", name,
-                                         json_get_string(node, "doubt"));
+                        return error_set(err, -EAGAIN,
+                                         MSG(NODE_CANNOT_TELL_STATE_LUN, "node %s can't tell the state of the LUN: %s"),
+                                         name, json_get_string(node, "doubt"));
                 if (json_get(json_get(lun, "nodes"), name) && strlist_adds(ret, name) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         return 0;
 }
@@ -58,15 +59,16 @@ static int rescan(Job *j, const LunJob *l, const StrList *nodes, uint64_t old, u
                 size = i == 0 ? bytes : size;
                 if (bytes != size)
                         return error_set(err, -EAGAIN,
-                                         "LUN %s has %" PRIu64 " bytes on node %s, but %" PRIu64
-                                         " on node %s; no map was changed: try again when the array reports the same "
-                                         "size to all nodes",
+                                         MSG(LUN_HAS_BYTES_NODE, "LUN %s has %" PRIu64 " bytes on node %s, but %" PRIu64
+                                                                 " on node %s; no map was changed: try again when the "
+                                                                 "array reports the same size to all nodes"),
                                          l->wwid, bytes, answers.items[i].node, size, answers.items[0].node);
         }
         if (size < old)
                 return error_set(err, -EINVAL,
-                                 "LUN %s shrank from %" PRIu64 " to %" PRIu64
-                                 " bytes; no map was changed, because data beyond the new end would be lost",
+                                 MSG(LUN_SHRANK_BYTES,
+                                     "LUN %s shrank from %" PRIu64 " to %" PRIu64
+                                     " bytes; no map was changed, because data beyond the new end would be lost"),
                                  l->wwid, old, size);
         *ret = size;
         return 0;
@@ -159,7 +161,7 @@ static int add_advice(Job *j, json_object *lun, json_object *result)
         json_object *p;
 
         for (size_t i = 0; (p = json_get_row(json_get(lun, "partitions"), i)); i++)
-                strbuf_addf(&b, "%spartition %" PRId64 " (volume group %s)", i ? ", " : "",
+                strbuf_addf(&b, MSG(PARTITION_VG, "%spartition %" PRId64 " (volume group %s)"), i ? ", " : "",
                             json_get_int(p, "number", 0), json_get_string(p, "vg") ?: "");
         if (b.len > 0)
                 strbuf_adds(&b, " did not grow with the LUN: enlarge the partition (parted resizepart), update it on "
@@ -195,9 +197,13 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         if (r < 0)
                 return r;
         if (nodes.n == 0)
-                return error_set(err, -ENOENT, "no node sees LUN %s; find new LUNs with pvesm lun scan", l->wwid);
+                return error_set(err, -ENOENT,
+                                 MSG(NO_NODE_SEES_LUN, "no node sees LUN %s; find new LUNs with pvesm lun scan"),
+                                 l->wwid);
         if (json_get(lun, "held"))
-                return error_set(err, -EBUSY, "LUN %s is being removed; see pvesm lun show %s", l->wwid, l->wwid);
+                return error_set(err, -EBUSY,
+                                 MSG(LUN_REMOVED_SEE_SHOW, "LUN %s is being removed; see pvesm lun show %s"), l->wwid,
+                                 l->wwid);
         old = json_get_uint(lun, "size", 0);
         r = rescan(j, l, &nodes, old, &size, err);
         if (r < 0)
@@ -210,8 +216,9 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         r = resize_pv(j, l, lun, &nodes, &why);
         if (r < 0)
                 return error_set(err, r,
-                                 "LUN %s has %" PRIu64
-                                 " bytes on all nodes now, but its physical volume was not resized: %s",
+                                 MSG(LUN_BYTES_ALL_NODES_NOW,
+                                     "LUN %s has %" PRIu64
+                                     " bytes on all nodes now, but its physical volume was not resized: %s"),
                                  l->wwid, size, why.text);
         *ret = json_object_new_object();
         (void) json_add_string(*ret, "wwid", l->wwid);

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/vec.h"
 #include "core/config/config.h"
 #include "core/job/background-task.h"
@@ -150,7 +151,9 @@ static void on_read(void *userdata, const char *body, size_t len, const struct s
 
         if (!err &&
             (json_parse(body, len, &known) < 0 || !json_object_is_type(json_get(known, "luns"), json_type_array))) {
-                (void) error_set(&why, -EPROTO, "the worker sent an invalid inventory of LUNs");
+                (void) error_set(
+                        &why, -EPROTO,
+                        MSG(WORKER_SENT_INVALID_INVENTORY_LUNS, "the worker sent an invalid inventory of LUNs"));
                 json_object_put(known);
                 err = &why;
         } else if (!err) {
@@ -191,11 +194,13 @@ static int worker_start(Luns *l, struct storaged_error *err)
         if (l->worker)
                 return 0;
         if (!type || !type->has_plugin)
-                return error_set(err, -EOPNOTSUPP, "no plugin for type '%s' is installed on node '%s'", PLUGIN,
-                                 l->core->node);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        PUBLIC_MSG(NO_PLUGIN_ON_NODE, "no plugin for type '%s' is installed on node '%s'", type, node),
+                        PLUGIN, l->core->node);
         start = storage_start_args(l->core, NULL);
         if (!start)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         spec.plugin_path = type->plugin_path;
         spec.start = start;
         return worker_new(l->core->workers, &spec, &l->worker, err);
@@ -235,7 +240,7 @@ static void reading_begin(Luns *l)
         l->is_old = now_usec() < l->event_usec + AFTERMATH_USEC;
         l->n_begun++;
         if (r >= 0 && reading_args(l, &args) < 0)
-                r = error_set(&err, -ENOMEM, "out of memory");
+                r = error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         call.args = args;
         if (r >= 0)
                 r = worker_call(l->worker, &call, &err);
@@ -328,7 +333,8 @@ void luns_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
         Waiter w = { fn, userdata, 0 };
 
         if (!l) {
-                (void) error_set(&err, -EOPNOTSUPP, "only a running storaged knows the LUNs");
+                (void) error_set(&err, -EOPNOTSUPP,
+                                 MSG(ONLY_RUNNING_STORAGED_KNOWS_LUNS, "only a running storaged knows the LUNs"));
                 fn(userdata, NULL, &err);
                 return;
         }
@@ -347,7 +353,7 @@ void luns_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
         }
         w.reading = l->n_begun + 1; /* one under way may have missed the change */
         if (VEC_PUSH(&l->waiters, w) < 0) {
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 fn(userdata, NULL, &err);
         } else if (!l->is_reading) {
                 reading_begin(l);
@@ -444,7 +450,7 @@ Luns *luns_free(Luns *l)
 
         if (!l)
                 return NULL;
-        (void) error_set(&err, -ECANCELED, "storaged stops");
+        (void) error_set(&err, -ECANCELED, MSG(STORAGED_STOPS, "storaged stops"));
         for (size_t i = 0; i < l->waiters.n; i++)
                 l->waiters.items[i].fn(l->waiters.items[i].userdata, NULL, &err);
         VEC_DEINIT(&l->waiters);

@@ -65,9 +65,10 @@ static int check_alias_is_free(const Allow *a, const MultipathEntries *entries, 
         VEC_EACH (entry, &entries->list)
                 if (entry->wwid && str_eq(multipath_entry_get(entry, "alias"), a->alias) &&
                     !wwid_is_same(entry->wwid, a->wwid))
-                        return error_set_param(err, -EEXIST, "alias",
-                                               "alias '%s' is already used by LUN %s: choose another one", a->alias,
-                                               entry->wwid);
+                        return error_set_param(
+                                err, -EEXIST, "alias",
+                                MSG(ALIAS_ALREADY_USED_LUN, "alias '%s' is already used by LUN %s: choose another one"),
+                                a->alias, entry->wwid);
         return 0;
 }
 
@@ -119,8 +120,9 @@ static int edit(Job *j, Allow *a, struct storaged_error *err)
         else
                 r = multipath_text_allow(bytes, len, a->wwid, a->alias, &a->text);
         if (r == -ENOENT)
-                return error_set_param(err, r, "wwid", "LUN %s is not in multipath.cfg", a->wwid);
-        return r < 0 ? error_set(err, r, "can't change %s: %s", a->path, fs_strerror(r)) : r;
+                return error_set_param(err, r, "wwid", MSG(LUN_NOT_MULTIPATH_CFG, "LUN %s is not in multipath.cfg"),
+                                       a->wwid);
+        return r < 0 ? error_set(err, r, MSG(CANNOT_CHANGE, "can't change %s: %s"), a->path, fs_strerror(r)) : r;
 }
 
 static int check(Job *j, const Allow *a, struct storaged_error *err)
@@ -134,7 +136,10 @@ static int check(Job *j, const Allow *a, struct storaged_error *err)
         TRY(multipath_text_read_cfg("multipath.cfg", a->text.data, a->text.len, &text, err));
         arg.value = text;
         r = job_act_here(j, &call, NULL, &why);
-        return r < 0 ? error_set(err, r, "%.800s; correct %s first, nothing was changed", why.text, a->path) : 0;
+        return r < 0 ? error_set(err, r,
+                                 MSG(CORRECT_FIRST_NOTHING_CHANGED, "%.800s; correct %s first, nothing was changed"),
+                                 why.text, a->path)
+                     : 0;
 }
 
 /* Builds a configuration for the plugin with only the cluster's defaults and the new entry. The caller frees *ret. */
@@ -163,8 +168,10 @@ static int prepare_for_pve(Job *j, Allow *a, struct storaged_error *err)
         size_t len = 0;
 
         if (!multipath_is_pve_wwid(a->wwid))
-                return error_set_param(err, -EINVAL, "wwid",
-                                       "Proxmox VE manages multipath, and does not accept the WWID '%s'", a->wwid);
+                return error_set_param(
+                        err, -EINVAL, "wwid",
+                        MSG(PVE_MANAGES_MULTIPATH, "Proxmox VE manages multipath, and does not accept the WWID '%s'"),
+                        a->wwid);
         TRY(describe_entry(j, a, &config, err));
         TRY(job_multipath_read(j, MULTIPATH_OVERRIDES_FILE, &bytes, &len, err));
         TRY(multipath_text_read(MULTIPATH_OVERRIDES_FILE, bytes, len, &overrides, err));
@@ -254,13 +261,17 @@ static void check_applied(Job *j, Allow *a)
         AUTO(answers_deinit) Answers answers = { 0 };
 
         if (job_ask(j, &ask, &answers, &err) < 0 && answers.n == 0)
-                warn(a, "multipath.cfg is changed, but it is not known whether it is applied: %s", err.text);
+                warn(a,
+                     MSG(MULTIPATH_CFG_CHANGED_KNOWN,
+                         "multipath.cfg is changed, but it is not known whether it is applied: %s"),
+                     err.text);
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *answer = &answers.items[i];
                 const char *error = answer->data ? json_get_string(answer->data, "error") : answer->err.text;
 
                 if (error)
-                        warn(a, "multipath.cfg is changed, but not applied on node %s: %s", answer->node, error);
+                        warn(a, MSG(MULTIPATH_CFG_CHANGED, "multipath.cfg is changed, but not applied on node %s: %s"),
+                             answer->node, error);
         }
 }
 
@@ -275,14 +286,16 @@ static json_object *list_nodes_with_lun(Job *j, Allow *a)
         AUTO_JSON *matrix = NULL;
 
         if (job_luns(j, a->wwid, 0, &matrix, &err) < 0) {
-                warn(a, "can't find out which nodes see LUN %s: %s", a->wwid, err.text);
+                warn(a, MSG(CANNOT_FIND_OUT_NODES_SEE_LUN, "can't find out which nodes see LUN %s: %s"), a->wwid,
+                     err.text);
                 return nodes;
         }
         row = luns_find_in(matrix, a->wwid);
         if (!row) {
                 warn(a,
-                     "no node sees a LUN %s now; it is allowed for when it appears. Is the WWID right? See "
-                     "pvesm lun list; after mapping it on the array, pvesm lun scan",
+                     MSG(NO_NODE_SEES_LUN_NOW,
+                         "no node sees a LUN %s now; it is allowed for when it appears. Is the WWID right? See pvesm "
+                         "lun list; after mapping it on the array, pvesm lun scan"),
                      a->wwid);
                 return nodes;
         }

@@ -112,7 +112,7 @@ static void answer_waiters(MultipathConfig *m)
         struct storaged_error err = STORAGED_ERROR_INIT;
         size_t n = m->waiters.n;
 
-        (void) error_set(&err, -ENOMEM, "out of memory");
+        (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         m->timer = sd_event_source_disable_unref(m->timer);
         for (; n > 0; n--) {
                 Waiter w = m->waiters.items[0];
@@ -172,7 +172,7 @@ static int read_text(const MultipathConfig *m, enum file i, char **ret, Multipat
         if (r == -ENOENT)
                 return 0;
         if (r < 0)
-                return error_set(err, r, "can't read %s: %s", m->paths[i], fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), m->paths[i], fs_strerror(r));
         if (i == OVERRIDES)
                 return multipath_text_read(file_names[i], bytes, len, ret, err);
         r = multipath_text_read_cfg(file_names[i], bytes, len, ret, err);
@@ -349,7 +349,7 @@ void multipath_config_query(Core *c, reply_fn fn, void *userdata)
                 return;
         }
         o = multipath_config_to_json(c);
-        (void) error_set(&err, -ENOMEM, "out of memory");
+        (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         fn(userdata, o ? &(Reply) { .data = o } : NULL, o ? NULL : &err);
 }
 
@@ -405,7 +405,7 @@ MultipathConfig *multipath_config_free(MultipathConfig *m)
         if (!m)
                 return NULL;
         (void) sd_event_source_disable_unref(m->timer);
-        (void) error_set(&err, -ECANCELED, "storaged is stopping");
+        (void) error_set(&err, -ECANCELED, PUBLIC_MSG(STOPPING, "storaged is stopping"));
         for (size_t i = 0; i < m->waiters.n; i++)
                 m->waiters.items[i].fn(m->waiters.items[i].userdata, NULL, &err);
         VEC_DEINIT(&m->waiters);

@@ -59,7 +59,7 @@ static int read_file(Core *c, void *data, struct storaged_error *err)
                 call->bytes = strdup("");
                 return call->bytes ? 0 : error_oom(err);
         }
-        return r < 0 ? error_set(err, r, "can't read %s: %s", path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, fs_strerror(r)) : 0;
 }
 
 int job_multipath_read(Job *j, const char *name, char **ret, size_t *ret_len, struct storaged_error *err)
@@ -85,7 +85,8 @@ int job_multipath_read_entries(Job *j, const char *name, const StrList *old_luns
 
         TRY(job_multipath_read(j, name, &bytes, &len, err));
         r = multipath_entries_parse(ret, bytes, len, old_luns);
-        return r < 0 ? error_set(err, r, "can't read %s: %s", name, r == -EINVAL ? "not a text file" : strerror(-r))
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), name,
+                                 r == -EINVAL ? "not a text file" : strerror(-r))
                      : 0;
 }
 
@@ -97,7 +98,7 @@ static int write_file(Core *c, void *data, struct storaged_error *err)
 
         path = xasprintf("%s/%s", c->paths.cluster, call->name);
         r = fs_write_fenced(path, call->text, call->len, 0640, &call->fence);
-        return r < 0 ? error_set(err, r, "can't change %s: %s", path, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_CHANGE, "can't change %s: %s"), path, fs_strerror(r)) : 0;
 }
 
 int job_multipath_write(Job *j, const char *name, const char *text, size_t len, const ClusterLock *lock,
@@ -157,11 +158,11 @@ int job_multipath_check_removal(Job *j, json_object *lun, bool is_unmapped, stru
         const StorageConfig *s = is_unmapped ? NULL : find_mapping_storage(job_get_core(j)->config, lun);
 
         if (s)
-                return error_set(
-                        err, -EBUSY,
-                        "LUN %s would get a new map, because storage '%s' has managed-multipath: unmap the LUN "
-                        "on the array first",
-                        wwid, s->id);
+                return error_set(err, -EBUSY,
+                                 MSG(LUN_GET_NEW_MAP_BECAUSE_STORAGE,
+                                     "LUN %s would get a new map, because storage '%s' has "
+                                     "managed-multipath: unmap the LUN on the array first"),
+                                 wwid, s->id);
         if (!multipath_pve_is_anywhere(job_get_core(j)))
                 return 0;
 
@@ -169,7 +170,7 @@ int job_multipath_check_removal(Job *j, json_object *lun, bool is_unmapped, stru
         if (!multipath_entries_find(&entries, wwid))
                 return 0;
         return error_set(err, -EBUSY,
-                         "LUN %s would get a new map from Proxmox VE, because it is in multipath.cfg: run `pvesm lun "
-                         "disallow %s` first",
+                         MSG(LUN_GET_NEW_MAP_PVE, "LUN %s would get a new map from Proxmox VE, because it is in "
+                                                  "multipath.cfg: run `pvesm lun disallow %s` first"),
                          wwid, wwid);
 }

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdbool.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "wire/config/section-edit.h"
 #include "wire/wwid.h"
@@ -77,14 +78,17 @@ static int open_text(const char *name, const char *bytes, size_t len, TextFile *
         int r = textfile_read(bytes, len, TEXTFILE_TRIM, ret);
 
         if (r < 0)
-                return error_set(err, r, "can't read %s: %s", name, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), name, strerror(-r));
         if (ret->nul_line)
-                return error_set(err, -EINVAL, "%s: line %u has a NUL byte: not a text file", name, ret->nul_line);
+                return error_set(err, -EINVAL, "%s: " MSG(LINE_HAS_NUL_BYTE, "line %u has a NUL byte: not a text file"),
+                                 name, ret->nul_line);
         for (size_t i = 0; i < ret->n_lines; i++)
                 if (!is_readable(&ret->lines[i]))
-                        return error_set(err, -EINVAL,
-                                         "%s: line %zu has characters that are not UTF-8; save the file as UTF-8", name,
-                                         i + 1);
+                        return error_set(
+                                err, -EINVAL,
+                                "%s: " MSG(LINE_CHARACTERS_NOT_UTF,
+                                           "line %zu has characters that are not UTF-8; save the file as UTF-8"),
+                                name, i + 1);
         return 0;
 }
 
@@ -138,7 +142,7 @@ int multipath_text_read_cfg(const char *name, const char *bytes, size_t len, cha
         }
         strbuf_adds(&b, "");
         if (r >= 0 && strbuf_error(&b) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
+                r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r >= 0)
                 *ret = strbuf_take(&b);
         return r;
@@ -164,7 +168,9 @@ int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored)
                 for (size_t k = i; i - k < SECTION_LINES_MAX && k-- > 0 && !is_head(&t.lines[k]);)
                         if (get_key(&t.lines[k], &other) == n && memcmp(key, other, n) == 0) {
                                 r = ignored_add(ignored, (unsigned) i + 1,
-                                                "this key is also set in line %zu, and only one of them counts", k + 1);
+                                                MSG(KEY_ALSO_SET_LINE,
+                                                    "this key is also set in line %zu, and only one of them counts"),
+                                                k + 1);
                                 break;
                         }
         }

@@ -35,7 +35,7 @@ const RecordKind setup_record_kind = {
         .name_key = "storage",
         .required = KEYS("wwid", "vgname", "step"),
         .is_valid = is_setup,
-        .damage = "storage '{name}': the journal of its setup is damaged",
+        .damage = "storage '{name}': " MSG(JOURNAL_SETUP_DAMAGED, "the journal of its setup is damaged"),
         .remedy = "remove {path}",
         WORK("setup", work_of_setup, 90),
         SETTLED(BY_COMMAND, "`pvesm lun resume-setup` or `undo-setup` ends it on any node."),

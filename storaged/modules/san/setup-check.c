@@ -39,7 +39,7 @@ int setup_check_storage(const Core *c, json_object *plan, struct storaged_error 
         AUTO(freep) char *text = NULL;
 
         if (setup_get_pairs(plan, &pairs) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return config_add(c->config, c->schema, "lvm", json_get_string(plan, "storage"), pairs.items, pairs.n, &text,
                           err);
 }
@@ -54,7 +54,7 @@ static int check_fields(Job *j, json_object *plan, json_object *verdict, struct 
         if (setup_get_pairs(plan, &pairs) < 0 ||
             config_check_fields(c->config, schema_find(c->schema, "lvm"), storage, pairs.items, pairs.n,
                                 dry_run_result_refuse_field, verdict) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = job_check_no_setup(j, storage, err);
         if (r != -EEXIST)
                 return r;
@@ -113,7 +113,7 @@ static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_
                 dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
         for (size_t i = 0; (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
                 if (check_node(plan, bystanders, matrix, node, verdict) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 
@@ -129,7 +129,8 @@ static int check_locking(Job *j, json_object *plan, const StrList *bystanders, j
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = job_act(j, &action, &answers, err);
 
-        (void) error_set_param(&exists, -EEXIST, "vgname", "volume group \"%s\" exists already", vg);
+        (void) error_set_param(&exists, -EEXIST, "vgname",
+                               PUBLIC_MSG(VG_EXISTS, "volume group \"%s\" exists already", vg), vg);
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
 
@@ -150,7 +151,7 @@ static int check_run(Job *j, void *plan, json_object **ret, struct storaged_erro
         AUTO_JSON *verdict = dry_run_result_new();
 
         if (json_add_string(verdict, "locking", json_get_string(plan, "locking")) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(check_fields(j, plan, verdict, err));
         TRY(vg_list_bystanders(job_get_core(j), json_get_string(plan, "vgname"), setup_get_nodes(plan), &bystanders,
                                err));

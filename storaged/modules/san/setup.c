@@ -53,7 +53,9 @@ static int read_journal(Job *j, const char *storage, json_object **ret, struct s
         int r = job_record_read(j, &setup_record_kind, storage, ret, err);
 
         return r >= 0 && !*ret
-                       ? error_set_param(err, -ENOENT, "storage", "storage '%s' has no unfinished setup", storage)
+                       ? error_set_param(err, -ENOENT, "storage",
+                                         MSG(STORAGE_NO_UNFINISHED_SETUP, "storage '%s' has no unfinished setup"),
+                                         storage)
                        : r;
 }
 
@@ -74,8 +76,10 @@ int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err)
         TRY(job_record_read(j, &setup_record_kind, storage, &journal, err));
         if (!journal)
                 return 0;
-        return error_set_param(err, -EEXIST, "storage", "storage '%s' has an unfinished setup: resume it or undo it",
-                               storage);
+        return error_set_param(
+                err, -EEXIST, "storage",
+                PUBLIC_MSG(SETUP_UNFINISHED, "storage '%s' has an unfinished setup: resume it or undo it", storage),
+                storage);
 }
 
 static int add_row(json_object *rows, json_object *journal)
@@ -160,7 +164,8 @@ static int find_group(Job *j, json_object *plan, json_object **ret, struct stora
         node = users.items[0];
         lun = json_get(json_get(luns_find_in(matrix, wwid), "nodes"), node);
         if (!lun || str_eq(json_get_string(lun, "content"), "unknown"))
-                return error_set(err, -ENODEV, "node %s can't read LUN %s: check its paths", node, wwid);
+                return error_set(err, -ENODEV, MSG(NODE_CANNOT_READ_LUN, "node %s can't read LUN %s: check its paths"),
+                                 node, wwid);
         return str_eq(json_get_string(lun, "vg"), vg_of(plan)) ? read_group(j, plan, ret, err) : 0;
 }
 
@@ -171,8 +176,10 @@ static int check_own_group(json_object *plan, json_object *group, struct storage
         if (uuid && str_eq(json_get_string(group, "uuid"), uuid))
                 return 0;
         return error_set(err, -EBUSY,
-                         "volume group \"%s\" may not be the one that this setup created, so it is left alone; forget "
-                         "the setup with keep=1",
+                         PUBLIC_MSG(SETUP_FOREIGN_VG,
+                                    "volume group \"%s\" may not be the one that this setup created, so it is left "
+                                    "alone; forget the setup with keep=1",
+                                    vg),
                          vg_of(plan));
 }
 
@@ -246,11 +253,12 @@ static int remove_group(Job *j, void *data, struct storaged_error *err)
                 return 0;
         TRY(check_own_group(plan, group, err));
         if (json_count_rows(json_get(group, "pvs")) != 1)
-                return error_set(
-                        err, -EBUSY,
-                        "volume group \"%s\" was extended to other LUNs, so it is left alone; forget the setup "
-                        "with keep=1",
-                        vg_of(plan));
+                return error_set(err, -EBUSY,
+                                 PUBLIC_MSG(SETUP_VG_EXTENDED,
+                                            "volume group \"%s\" was extended to other LUNs, so it is left alone; "
+                                            "forget the setup with keep=1",
+                                            vg),
+                                 vg_of(plan));
         TRY(job_read_config(j, err));
         job_reach(j, "vg");
         /*
@@ -399,7 +407,8 @@ static int undo_run(Job *j, void *request, json_object **ret, struct storaged_er
 static void task_begin(Core *c, JobSpec spec, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = spec.data ? membership_check_quorum(c->members, &err) : error_set(&err, -ENOMEM, "out of memory");
+        int r = spec.data ? membership_check_quorum(c->members, &err)
+                          : error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         if (r < 0) {
                 json_release(spec.data);

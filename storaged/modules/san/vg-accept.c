@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
@@ -40,13 +41,16 @@ static int find_luns_in_use(Job *j, Accept *a, struct storaged_error *err)
                 json_object *volume, *lun;
 
                 if (!one->data)
-                        return error_set(err, -EAGAIN, "node %s can't tell which volumes of \"%s\" are active: %.700s",
+                        return error_set(err, -EAGAIN,
+                                         MSG(NODE_CANNOT_TELL_VOLUMES_ACTIVE,
+                                             "node %s can't tell which volumes of \"%s\" are active: %.700s"),
                                          one->node, a->call->vg, one->err.text);
                 for (size_t i = 0; (volume = json_get_row(json_get(one->data, "active"), i)); i++) {
                         if (!json_get(volume, "luns") && !json_get(volume, "error"))
                                 return error_set(err, -EBUSY,
-                                                 "node %s can't tell on which LUN its active volume %s is: deactivate "
-                                                 "it, or upgrade storaged there",
+                                                 MSG(NODE_CANNOT_TELL_LUN_ACTIVE_VOLUME,
+                                                     "node %s can't tell on which LUN its active volume %s is: "
+                                                     "deactivate it, or upgrade storaged there"),
                                                  one->node, json_get_string(volume, "lv"));
                         for (size_t k = 0; (lun = json_get_row(json_get(volume, "luns"), k)); k++)
                                 if (!strlist_has(&a->in_use, json_object_get_string(lun) ?: ""))
@@ -68,7 +72,7 @@ static int record(Job *j, const Accept *a, struct storaged_error *err)
         AUTO(answers_deinit) Answers answers = { 0 };
 
         if (!in_use)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(job_act(j, &action, &answers, err));
         job_log(j, "storage '%s' uses the volume group with UUID %s on %s", a->storage,
                 json_get_string(answers.items[0].data, "uuid"), json_get_string(answers.items[0].data, "luns"));
@@ -107,7 +111,7 @@ static int accept_for(Job *j, const VgCall *call, const char *storage, struct st
         a.is_disabled = s->is_disabled;
         r = s->is_shared ? sharing_list_nodes(c, s, &a.nodes) : strlist_adds(&a.nodes, c->node);
         if (r < 0 || !a.type)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(find_luns_in_use(j, &a, err));
         TRY(record(j, &a, err));
         job_undo(j);
@@ -129,7 +133,8 @@ int job_vg_accept(Job *j, const VgCall *call, const StrList *storages, struct st
         }
         return is_done ? 0
                        : error_set_param(err, -ENOENT, "vgname",
-                                         "no storage of node %s uses volume group \"%s\"; to choose its LUN for a new "
-                                         "storage, add that with --disable 1 first",
+                                         MSG(NO_STORAGE_NODE_USES_VG,
+                                             "no storage of node %s uses volume group \"%s\"; to choose its LUN for a "
+                                             "new storage, add that with --disable 1 first"),
                                          job_get_core(j)->node, call->vg);
 }

@@ -3,6 +3,7 @@
  * Whether a volume group may use a LUN: its nodes must see the same WWID and size over enough paths, with nothing on it
  * and nobody using it. All reasons against it are reported at once. Pure: it reads the inventory of all nodes.
  */
+#include "base/message.h"
 #include "base/str.h"
 #include "modules/san/lun.h"
 #include "modules/san/vg.h"
@@ -78,7 +79,9 @@ static void check_missing_map(const Check *c, json_object *member, json_object *
         if (json_get_bool(lun, "held", false))
                 add(c, node, "is removing it: finish that with `pvesm lun remove`");
         else if (json_get(member, "no_multipathd"))
-                add(c, node, "has no multipath map for it: install multipath-tools and start multipathd");
+                add(c, node,
+                    "has no multipath map for it: " PUBLIC_MSG(DO_START_MULTIPATHD,
+                                                               "install multipath-tools and start multipathd"));
         else if (str_eq(json_get_string(lun, "transport"), "nvme"))
                 add(c, node, "does not join its paths: turn on nvme_core.multipath, or run `pvesm lun allow`");
         else if (!c->will_allow)
@@ -150,7 +153,7 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
         if (ret_is_open)
                 *ret_is_open = false;
         if (!by_node) {
-                strbuf_adds(reasons, "no node sees it; see pvesm lun list");
+                strbuf_adds(reasons, PUBLIC_MSG(LUN_UNKNOWN, "no node sees it; see pvesm lun list"));
                 return strbuf_error(reasons);
         }
         find_best(by_node, &c);
@@ -165,7 +168,7 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
                 else if (error)
                         add(&c, name, "can't be checked: %s (start that node, or fence it)", error);
                 else if (!json_get(by_node, name))
-                        add(&c, name, "does not see it");
+                        add(&c, name, MSG(NOT_SEE, "does not see it"));
                 else
                         check_node(&c, node, json_get(by_node, name));
         }

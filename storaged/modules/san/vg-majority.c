@@ -70,9 +70,10 @@ static int check_missing_nodes(const Core *c, const char *group, struct storaged
                 }
                 if (!lone_side_excludes(&node, &side))
                         return error_set(err, -EROFS,
-                                         "this side of the cluster has no majority, and node '%s' may be changing "
-                                         "volume group %s, too: make sure that the missing nodes are off, then run "
-                                         "`pvecm expected %u`",
+                                         MSG(SIDE_CLUSTER_NO_MAJORITY,
+                                             "this side of the cluster has no majority, and node '%s' may be changing "
+                                             "volume group %s, too: make sure that the missing nodes are off, then run "
+                                             "`pvecm expected %u`"),
                                          m->name, group, (unsigned) membership_count_votes(c->members, true));
         }
         return 0;
@@ -84,7 +85,9 @@ int vg_majority_check(void *core, const char *group, struct storaged_error *err)
 
         TRY(membership_check_quorum(c->members, err));
         if (!membership_is_settled(c->members))
-                return error_set(err, -EROFS, "Corosync does not know the members yet: try again");
+                return error_set(
+                        err, -EROFS,
+                        MSG(COROSYNC_NOT_KNOW_MEMBERS_YET, "Corosync does not know the members yet: try again"));
         if (membership_is_majority(c->members))
                 return 0;
         return check_missing_nodes(c, group, err);

@@ -41,11 +41,14 @@ static int check_pve(Job *j, const char *storage, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (r == 0)
-                return error_set(err, -EOPNOTSUPP, "storage '%s' is not managed: run `pvesm manage %s` first", storage,
-                                 storage);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(STORAGE_NOT_MANAGED, "storage '%s' is not managed: run `pvesm manage %s` first"),
+                                 storage, storage);
         older = releases_find_unannounced(job_get_core(j));
         if (older)
-                return error_set(err, -EOPNOTSUPP, "node '%s' does not run this release of storaged: upgrade it first",
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(NODE_NOT_RUN_RELEASE_STORAGED,
+                                     "node '%s' does not run this release of storaged: upgrade it first"),
                                  older);
         return 0;
 }
@@ -60,10 +63,10 @@ int job_vg_check_protectable(Job *j, const char *vg, struct storaged_error *err)
         VEC_EACH (id, &storages)
                 is_shared |= unleased_can_be_active(c, config_find(c->config, *id));
         if (r >= 0 && !is_shared)
-                return error_set(
-                        err, -EOPNOTSUPP,
-                        "volume group \"%s\" needs no protection: it has a lock manager, or no shared storage uses it",
-                        vg);
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(VG_NEEDS_NO_PROTECTION, "volume group \"%s\" needs no protection: it has a lock "
+                                                             "manager, or no shared storage uses it"),
+                                 vg);
         for (size_t i = 0; r >= 0 && i < storages.n; i++)
                 r = check_pve(j, storages.items[i], err);
         return r;
@@ -184,20 +187,25 @@ int job_vg_check_activation(Job *j, const char *storage, struct storaged_error *
         AUTO(freep) char *shared_id = NULL;
 
         if (!vg)
-                return error_set(err, -ENOENT, "storage '%s' does not exist", storage);
+                return error_set(err, -ENOENT, PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                 storage);
         shared = find_shared_storage(c->config, vg);
         group_read_record(c, shared ?: s, &record);
         if (record.has_locks)
                 return error_set(err, -EBUSY,
-                                 "this node would take the locks of other guests' disks in volume group %s", vg);
+                                 MSG(TAKE_LOCKS_OTHER_GUESTS_DISKS_VG,
+                                     "this node would take the locks of other guests' disks in volume group %s"),
+                                 vg);
         if (!shared)
                 return check_group_is_private(j, s, err);
         shared_id = xstrdup(shared->id);
         TRY(job_vg_list_unprotected(j, shared_id, vg, &disks, err));
         if (disks.n > 0)
-                return error_set(err, -EBUSY,
-                                 "this node would activate disks without a lease, until you run `pvesm vg protect %s`",
-                                 vg);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(ACTIVATE_DISKS_WITHOUT_LEASE,
+                            "this node would activate disks without a lease, until you run `pvesm vg protect %s`"),
+                        vg);
         return 0;
 }
 
@@ -237,8 +245,9 @@ static int list_host_volumes(Job *j, const char *vg, StrList *ret, struct storag
         VEC_EACH (one, &answers) {
                 if (one->err.code < 0 && vg_is_used_on(job_get_core(j)->config, vg, one->node))
                         return error_set(err, -EAGAIN,
-                                         "node %s can't tell which volumes of \"%s\" it mounts (%.600s): start or "
-                                         "upgrade that node first",
+                                         MSG(NODE_CANNOT_TELL_VOLUMES_MOUNTS,
+                                             "node %s can't tell which volumes of \"%s\" it mounts (%.600s): start or "
+                                             "upgrade that node first"),
                                          one->node, vg, one->err.text);
                 if (one->err.code < 0)
                         job_log(j,
@@ -333,8 +342,9 @@ int vg_protect_clear_for_unmanage(Job *j, const char *storage, bool is_forced, s
                 return 0;
         if (!is_forced)
                 return error_set(err, r,
-                                 "storage '%s' stays managed, because its disks keep the activation-skip flag "
-                                 "(%.700s): remove the cause, or use --force",
+                                 MSG(STAYS_MANAGED_BECAUSE_DISKS_KEEP,
+                                     "storage '%s' stays managed, because its disks keep the activation-skip flag "
+                                     "(%.700s): remove the cause, or use --force"),
                                  storage, why.text);
         job_log(j, "warning: its guests can't start until you run `pvesm vg protect %s --off 1`: %s", vg, why.text);
         return job_record_remove(j, &activation_skip_record_kind, storage, NULL, err);

@@ -74,7 +74,9 @@ static int remove_own(Core *c, void *data, struct storaged_error *err)
         (void) mkdir(dir, 0700); /* if this fails, the open() below reports an error */
         fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
         if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
-                return errno == EWOULDBLOCK ? 0 : error_set(err, -errno, "can't lock %s: %s", path, strerror(errno));
+                return errno == EWOULDBLOCK
+                               ? 0
+                               : error_set(err, -errno, MSG(CANNOT_LOCK, "can't lock %s: %s"), path, strerror(errno));
         m->was_left = record_exists(&c->paths, &vg_writer_record_kind, m->name) != 0;
         return record_remove(&c->paths, &vg_writer_record_kind, m->name, FENCE_NONE, err);
 }

@@ -72,7 +72,8 @@ static int act(Job *j, const Vg *v, JobAction *a, Answers *ret, struct storaged_
                 const NodeAnswer *answer = &ret->items[i];
 
                 if (answer->err.code < 0 && !str_skip(answer->err.text, "node "))
-                        return error_set(err, r, "node %s: %.900s", answer->node, answer->err.text);
+                        return error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), answer->node,
+                                         answer->err.text);
                 if (answer->err.code < 0)
                         break;
         }
@@ -120,10 +121,12 @@ static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_erro
                 return r;
         luns_drop_nodes(matrix, &v->absent);
         if (vg_check_lun(matrix, v->wwid, &needs, ret_is_open, &reasons) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (reasons.len > 0)
-                return error_set(err, -EBUSY, "can't use LUN %s for volume group \"%s\": %s", v->wwid, v->name,
-                                 reasons.data);
+                return error_set(
+                        err, -EBUSY,
+                        PUBLIC_MSG(LUN_UNUSABLE, "can't use LUN %s for volume group \"%s\": %s", wwid, vg, reason),
+                        v->wwid, v->name, reasons.data);
         if (ret_is_open && *ret_is_open)
                 return 0;
         r = job_lun_check_guests(j, luns_find_in(matrix, v->wwid), v->bystanders.n > 0 ? LUN_TAKEN_BY_SOME : LUN_TAKEN,
@@ -133,9 +136,10 @@ static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_erro
         if (r < 0 || v->lacks_map)
                 return r;
         if (take_devices(v, luns_find_in(matrix, v->wwid)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!v->devices[0])
-                return error_set(err, -ENODEV, "node %s has no device for LUN %s", v->nodes.items[0], v->wwid);
+                return error_set(err, -ENODEV, MSG(NODE_NO_DEVICE_LUN, "node %s has no device for LUN %s"),
+                                 v->nodes.items[0], v->wwid);
         if (v->n_paths == 0)
                 job_log(j, "LUN %s: all %zu nodes see the same unused LUN over all paths", v->wwid, v->nodes.n);
         else
@@ -201,12 +205,16 @@ static int check_rivals(const Vg *v, const NodeAnswer *answer, struct storaged_e
 
         JSON_EACH (group, json_get(answer->data, "rivals"))
                 if (!str_eq(json_object_get_string(group), v->name))
-                        return error_set(err, -EBUSY,
-                                         "node %s: volume group \"%s\" has another lock manager than %s, and LVM can "
-                                         "use only one: convert that group to --locking none first",
-                                         answer->node, json_object_get_string(group), v->locking);
+                        return error_set(
+                                err, -EBUSY,
+                                "node %s: " MSG(VG_ANOTHER_LOCK_MANAGER,
+                                                "volume group \"%s\" has another lock manager than %s, and LVM can use "
+                                                "only one: convert that group to --locking none first"),
+                                answer->node, json_object_get_string(group), v->locking);
         return fixed ? error_set(err, -EBUSY,
-                                 "node %s: lvmlockd runs with --gl-type %s: restart it without that option to use %s",
+                                 "node %s: " MSG(
+                                         LVMLOCKD_RUNS_GL_TYPE,
+                                         "lvmlockd runs with --gl-type %s: restart it without that option to use %s"),
                                  answer->node, fixed, v->locking)
                      : 0;
 }
@@ -221,7 +229,7 @@ static int check_locking(Job *j, void *data, struct storaged_error *err)
         if (!v->locking)
                 v->locking = strdup(vg_get_default_locking(v->core));
         if (!v->locking)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = v->work == VG_START ? 0 : job_pve_require_for_locks(j, v->name, v->locking, err);
         if (r < 0)
                 return r;
@@ -233,8 +241,9 @@ static int check_locking(Job *j, void *data, struct storaged_error *err)
                 const NodeAnswer *answer = &answers.items[i];
 
                 if (v->work == VG_CREATE && json_get_bool(answer->data, "exists", false))
-                        return error_set(err, -EEXIST, "node %s: volume group \"%s\" exists already", answer->node,
-                                         v->name);
+                        return error_set(err, -EEXIST,
+                                         "node %s: " PUBLIC_MSG(VG_EXISTS, "volume group \"%s\" exists already", vg),
+                                         answer->node, v->name);
                 if (v->work != VG_START)
                         r = check_rivals(v, answer, err);
                 for (size_t k = 0; k < v->nodes.n; k++)
@@ -258,7 +267,7 @@ static int see_group(Job *j, Vg *v, Answers *ret, struct storaged_error *err)
                         v->free_bytes = json_get_uint(ret->items[i].data, "free", UINT64_MAX);
                         if (!v->locking)
                                 v->locking = strdup(locking ? locking : "none");
-                        r = v->locking ? 0 : error_set(err, -ENOMEM, "out of memory");
+                        r = v->locking ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 }
         return r;
 }
@@ -274,19 +283,23 @@ static int check_unused(Job *j, Vg *v, bool must_be_empty, struct storaged_error
                 uint64_t n_lvs = json_get_uint(o, "lvs", 0);
 
                 if (json_get_uint(o, "missing", 0) > 0)
-                        return error_set(
-                                err, -ENODEV,
-                                "node %s lacks a LUN of volume group \"%s\"; restore it first (see `pvesm lun list`)",
-                                answers.items[i].node, v->name);
+                        return error_set(err, -ENODEV,
+                                         MSG(NODE_LACKS_LUN_VG, "node %s lacks a LUN of volume group \"%s\"; restore "
+                                                                "it first (see `pvesm lun list`)"),
+                                         answers.items[i].node, v->name);
                 if (must_be_empty && n_lvs > 0)
-                        return error_set(err, -ENOTEMPTY, "volume group \"%s\" has %llu volumes; remove them first",
+                        return error_set(err, -ENOTEMPTY,
+                                         PUBLIC_MSG(VG_NOT_EMPTY,
+                                                    "volume group \"%s\" has %llu volumes; remove them first", vg,
+                                                    count),
                                          v->name, (unsigned long long) n_lvs);
                 if (json_object_is_type(active, json_type_array) && json_object_array_length(active) > 0)
-                        return error_set(err, -EBUSY,
-                                         "volume group \"%s\": volume %s is active on node %s; deactivate it there "
-                                         "first",
-                                         v->name, json_get_string(json_object_array_get_idx(active, 0), "lv"),
-                                         answers.items[i].node);
+                        return error_set(
+                                err, -EBUSY,
+                                MSG(VG_VOLUME_ACTIVE_NODE,
+                                    "volume group \"%s\": volume %s is active on node %s; deactivate it there first"),
+                                v->name, json_get_string(json_object_array_get_idx(active, 0), "lv"),
+                                answers.items[i].node);
         }
         return r;
 }
@@ -297,8 +310,8 @@ static int check_room(const Vg *v, struct storaged_error *err)
             v->free_bytes >> 20 >= SANLOCK_VOLUME_MIB)
                 return 0;
         return error_set(err, -ENOSPC,
-                         "volume group \"%s\" has %u MiB free, and sanlock needs %u MiB for its leases: free a volume, "
-                         "or extend the group",
+                         MSG(VG_HAS_MIB_FREE, "volume group \"%s\" has %u MiB free, and sanlock needs %u MiB for its "
+                                              "leases: free a volume, or extend the group"),
                          v->name, (unsigned) (v->free_bytes >> 20), SANLOCK_VOLUME_MIB);
 }
 
@@ -308,7 +321,10 @@ static int check_storages(const Vg *v, struct storaged_error *err)
         int r = vg_list_storages(v->core->config, v->name, &storages, err);
 
         if (r >= 0 && storages.n > 0)
-                return error_set(err, -EBUSY, "volume group \"%s\" is used by storage '%s'; remove the storage first",
+                return error_set(err, -EBUSY,
+                                 PUBLIC_MSG(VG_IN_USE,
+                                            "volume group \"%s\" is used by storage '%s'; remove the storage first", vg,
+                                            storage),
                                  v->name, storages.items[0]);
         return r;
 }
@@ -324,8 +340,9 @@ static int check_bases(const Vg *v, struct storaged_error *err)
                 if (base &&
                     (wwid_is_same(wwid_in_volid(base), v->wwid) || luns_is_volume(luns_find(v->core, v->wwid), base)))
                         return error_set(err, -EBUSY,
-                                         "LUN %s is the base of storage '%s': remove that storage, which keeps its "
-                                         "volumes, and add it again without a base",
+                                         MSG(LUN_BASE_STORAGE,
+                                             "LUN %s is the base of storage '%s': remove that storage, which "
+                                             "keeps its volumes, and add it again without a base"),
                                          v->wwid, config->storages[i]->id);
         }
         return 0;
@@ -364,7 +381,9 @@ static int find_device(Job *j, Vg *v, struct storaged_error *err)
         if (r < 0)
                 return r;
         v->devices[0] = device ? strdup(device) : NULL;
-        return v->devices[0] ? 0 : error_set(err, -ENODEV, "node %s does not see LUN %s", v->nodes.items[0], v->wwid);
+        return v->devices[0] ? 0
+                             : error_set(err, -ENODEV, MSG(NODE_NOT_SEE_LUN, "node %s does not see LUN %s"),
+                                         v->nodes.items[0], v->wwid);
 }
 
 /* --- changes */
@@ -387,7 +406,7 @@ int job_lock_vg(Job *j, const char *vg, VgLocks *ret, struct storaged_error *err
                 r = job_lock_storage(j, storages.items[i], LOCK_WAIT_LONG_USEC, &lock, err);
                 if (r >= 0 && VEC_PUSH(ret, lock) < 0) {
                         (void) cluster_lock_release(lock);
-                        r = error_set(err, -ENOMEM, "out of memory");
+                        r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 }
         }
         return r;
@@ -531,7 +550,9 @@ static int list_participants(Vg *v, struct storaged_error *err)
                 if (!strlist_has(&v->absent, *node) && strlist_adds(&v->nodes, *node) < 0)
                         return error_oom(err);
         if (v->nodes.n == 0)
-                return error_set(err, -EHOSTDOWN, "none of the nodes of volume group \"%s\" is online", v->name);
+                return error_set(err, -EHOSTDOWN,
+                                 MSG(NONE_NODES_VG_ONLINE, "none of the nodes of volume group \"%s\" is online"),
+                                 v->name);
         v->devices = calloc(v->nodes.n, sizeof(*v->devices));
         v->host_ids = calloc(v->nodes.n, sizeof(*v->host_ids));
         return v->devices && v->host_ids ? 0 : error_oom(err);
@@ -616,8 +637,8 @@ static int extend_fencing(Job *j, const Vg *v, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < storages.n; i++)
                 r = job_cutoff_extend(j, storages.items[i], &why);
         return r < 0 ? error_set(err, r,
-                                 "LUN %s was added to volume group \"%s\", but may not refuse fenced nodes (%.600s): "
-                                 "run `pvesm fence` for them again",
+                                 MSG(LUN_ADDED_VG, "LUN %s was added to volume group \"%s\", but may not refuse fenced "
+                                                   "nodes (%.600s): run `pvesm fence` for them again"),
                                  v->wwid, v->name, why.text)
                      : 0;
 }
@@ -679,13 +700,16 @@ static int check_lun_is_left(Job *j, Vg *v, struct storaged_error *err)
                 const Member *member = membership_find(v->core->members, one->node);
 
                 if (one->err.code < 0 && one->err.code != -ENOENT && member && member->is_online) /* ENOENT: no LVM */
-                        return error_set(err, -EAGAIN, "node %s can't tell which volumes of \"%s\" are active: %.700s",
+                        return error_set(err, -EAGAIN,
+                                         MSG(NODE_CANNOT_TELL_VOLUMES_ACTIVE,
+                                             "node %s can't tell which volumes of \"%s\" are active: %.700s"),
                                          one->node, v->name, one->err.text);
                 JSON_EACH (volume, json_get(one->data, "active"))
                         if (!str_eq(json_get_string(volume, "lv"), "lvmlock") && is_open_on_lun(volume, v->wwid))
                                 return error_set(err, -EBUSY,
-                                                 "node %s uses volume %s on LUN %s; if pvmove has moved it on another "
-                                                 "node, back its guest up before you stop it",
+                                                 MSG(NODE_USES_VOLUME_LUN,
+                                                     "node %s uses volume %s on LUN %s; if pvmove has moved it on "
+                                                     "another node, back its guest up before you stop it"),
                                                  one->node, json_get_string(volume, "lv"), v->wwid);
         }
         return r;
@@ -888,7 +912,7 @@ Vg *vg_new(Core *c, const VgCall *call)
 int job_vg(Job *j, const VgCall *call, struct storaged_error *err)
 {
         Vg *v = vg_new(job_get_core(j), call);
-        int r = v ? vg_run(j, v, NULL, err) : error_set(err, -ENOMEM, "out of memory");
+        int r = v ? vg_run(j, v, NULL, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         vg_free(v);
         return r;
@@ -909,7 +933,7 @@ void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata)
         assert(call->vg && (call->work == VG_ACCEPT || (call->wwid != NULL) == (call->work <= VG_REDUCE)));
         if (membership_check_quorum(c->members, &err) >= 0 && vg_check_node_names(c, call->nodes, &err) >= 0 &&
             !(spec.data = vg_new(c, call)))
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (err.code < 0)
                 fn(userdata, NULL, &err);
         else
@@ -949,7 +973,8 @@ static int query_run(Job *j, void *data, json_object **ret, struct storaged_erro
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO_JSON *o = json_object_new_object();
         bool is_seen = false;
-        int r = data && o ? job_act(j, &a, &answers, err) : error_set(err, -ENOMEM, "out of memory");
+        int r = data && o ? job_act(j, &a, &answers, err)
+                          : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         for (size_t i = 0; i < answers.n; i++)
                 is_seen |= answers.items[i].data != NULL;
@@ -958,7 +983,7 @@ static int query_run(Job *j, void *data, json_object **ret, struct storaged_erro
         if (!is_seen)
                 return r;
         if (merge(&answers, o) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = TAKE(o);
         return 0;
 }

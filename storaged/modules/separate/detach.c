@@ -60,7 +60,8 @@ static int release(Job *j, Separation *s, SeparateStorage *row, struct storaged_
         int r = args ? ask_work(j, s->node, WORK_DEACTIVATE, args, NULL, err) : error_oom(err);
 
         if (r >= 0 && row->vg) {
-                text = row->wwids.n > 0 ? "locks stopped, LUNs removed" : "locks stopped";
+                text = row->wwids.n > 0 ? MSG(LOCKS_STOPPED_LUNS_REMOVED, "locks stopped, LUNs removed")
+                                        : "locks stopped";
                 r = luns_switch_locks(j, s->node, row, false, err);
                 /*
                  * Withdraw the node's reservation key. A failure is only logged, because not every array supports
@@ -86,8 +87,9 @@ static int attach(Job *j, Separation *s, SeparateStorage *row, struct storaged_e
                 r = luns_rescan(j, s->node, row, err);
                 if (r == 0 && row->is_listed)
                         return error_set(err, -ENODEV,
-                                         "node '%s' does not see the LUNs of storage '%s': map them to it again, then "
-                                         "repeat abort",
+                                         MSG(NODE_NOT_SEE_LUNS_STORAGE,
+                                             "node '%s' does not see the LUNs of storage '%s': map "
+                                             "them to it again, then repeat abort"),
                                          s->node, row->id);
                 if (r > 0)
                         r = luns_restore(j, s->node, row, err);
@@ -140,7 +142,8 @@ int detach_release(Job *j, void *separation, struct storaged_error *err)
 
         TRY(each_storage(j, s, release_early, err));
         TRY(each_storage(j, s, log_out, err));
-        return separation_found(s, "node %s has released all shared storages", s->node);
+        return separation_found(s, MSG(NODE_RELEASED_ALL_SHARED_STORAGES, "node %s has released all shared storages"),
+                                s->node);
 }
 
 int detach_attach(Job *j, void *s, struct storaged_error *err)
@@ -192,9 +195,11 @@ static int cut_off(Job *j, Separation *s, SeparateStorage *row, struct storaged_
         if (r == -ECANCELED)
                 return r;
         if (r < 0)
-                (void) separation_found(s, "some storages need the node's access revoked by hand");
+                (void) separation_found(
+                        s, MSG(SOME_STORAGES_NEED_NODE_ACCESS, "some storages need the node's access revoked by hand"));
         free(TAKE(row->cut_off));
-        row->cut_off = xasprintf("%s: %s", r < 0 ? "to do by hand" : proof.method, r < 0 ? err->text : proof.text);
+        row->cut_off = xasprintf("%s: %s", r < 0 ? MSG(TO_DO_BY_HAND, "to do by hand") : proof.method,
+                                 r < 0 ? err->text : proof.text);
         separation_log(j, s, "  %s: %s", row->id, row->cut_off);
         return separation_save(j, s, err);
 }
@@ -209,7 +214,7 @@ static int let_in(Job *j, Separation *s, SeparateStorage *row, struct storaged_e
 
 int detach_cut_off(Job *j, void *s, struct storaged_error *err)
 {
-        (void) separation_found(s, "all shared storages have confirmed it");
+        (void) separation_found(s, MSG(ALL_SHARED_STORAGES_CONFIRMED, "all shared storages have confirmed it"));
         return each_storage(j, s, cut_off, err);
 }
 

@@ -58,7 +58,9 @@ int journal_load(Job *j, const char *node, Separation *ret, struct storaged_erro
         TRY(job_record_read(j, &separation_record_kind, node, &journal, err));
         if (!journal)
                 return error_set(err, -ENOENT,
-                                 "node '%s' is not being separated: begin with pvesm separate plan and prepare", node);
+                                 MSG(NODE_NOT_SEPARATED,
+                                     "node '%s' is not being separated: begin with pvesm separate plan and prepare"),
+                                 node);
         return parse(job_get_core(j), &separation_record_kind, node, journal, ret, err);
 }
 
@@ -72,7 +74,7 @@ int journal_load_copy(const Core *c, Separation *ret, struct storaged_error *err
                 return parse(c, &separation_copy_record_kind, NULL, journal, ret, err);
         if (record_path(&c->paths, &separation_copy_record_kind, NULL, &path) < 0)
                 return error_oom(err);
-        return error_set(err, -ENOENT, "can't read %s: %s", path, fs_strerror(-ENOENT));
+        return error_set(err, -ENOENT, MSG(CANNOT_READ, "can't read %s: %s"), path, fs_strerror(-ENOENT));
 }
 
 void separations_deinit(Separations *list)

@@ -46,15 +46,19 @@ int leave_order(Job *j, void *separation, struct storaged_error *err)
         while (is_online(j, s->node) || !membership_is_quorate(job_get_core(j)->members)) {
                 if (now_usec() > end)
                         return error_set(err, -ETIMEDOUT,
-                                         "node '%s' has not left, or quorum is lost: check pvesm separate status on "
-                                         "that node, then repeat this command",
+                                         MSG(NODE_NOT_LEFT_QUORUM_LOST,
+                                             "node '%s' has not left, or quorum is lost: check pvesm separate status "
+                                             "on that node, then repeat this command"),
                                          s->node);
                 is_told = is_told || journal_send(j, s, WORK_LEAVE, &why) >= 0;
                 TRY(job_sleep(j, (is_told ? 100 : 500) * USEC_PER_MSEC, err));
         }
         if (is_told)
-                return separation_found(s, "node %s has stopped Corosync", s->node);
-        return separation_found(s, "node %s is offline; if it has not left by itself, run isolate there, too", s->node);
+                return separation_found(s, MSG(NODE_HAS_STOPPED_COROSYNC, "node %s has stopped Corosync"), s->node);
+        return separation_found(s,
+                                MSG(OFFLINE_IF_NOT_LEFT_ITSELF_RUN,
+                                    "node %s is offline; if it has not left by itself, run isolate there, too"),
+                                s->node);
 }
 
 /* --- running the last steps on the leaving node */
@@ -80,7 +84,9 @@ static int leave_run(Job *j, void *data, json_object **ret, struct storaged_erro
         r = journal_load_copy(c, &s, err);
         const bool has_no_order = r >= 0 && !separation_is_committed(&s) && !has_missed_order(c, &s);
         if (r == -ENOENT || has_no_order)
-                r = error_set(err, -EINVAL, "node '%s' can't isolate itself: run this command on a node that stays",
+                r = error_set(err, -EINVAL,
+                              MSG(NODE_CANNOT_ISOLATE_ITSELF,
+                                  "node '%s' can't isolate itself: run this command on a node that stays"),
                               c->node);
         if (r >= 0) {
                 s.is_alone = true;
@@ -133,9 +139,11 @@ int leave_work(Job *j, void *journal, json_object **ret, struct storaged_error *
 
         (void) ret;
         if (r < 0)
-                return error_set(err, r, "invalid journal of a separation");
+                return error_set(err, r, MSG(INVALID_JOURNAL_SEPARATION, "invalid journal of a separation"));
         if (!str_eq(given.node, c->node) || !separation_is_committed(&given))
-                return error_set(err, -EINVAL, "this journal does not tell node '%s' to leave", c->node);
+                return error_set(err, -EINVAL,
+                                 MSG(JOURNAL_NOT_TELL_NODE_LEAVE, "this journal does not tell node '%s' to leave"),
+                                 c->node);
         r = journal_load_copy(c, &own, err);
         if (r >= 0 && !separation_is_committed(&own))
                 r = journal_store_copy(j, &given, err);
@@ -204,7 +212,7 @@ int rejoin_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         (void) args, (void) ret;
         TRY(journal_load_copy(job_get_core(j), &s, err));
         if (separation_is_committed(&s) || !s.has_rejoined)
-                return error_set(err, -EBUSY, "node '%s' has not rejoined", s.node);
+                return error_set(err, -EBUSY, MSG(NODE_HAS_NOT_REJOINED, "node '%s' has not rejoined"), s.node);
         return 0;
 }
 

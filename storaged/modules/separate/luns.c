@@ -49,7 +49,8 @@ int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struc
         TRY(job_luns(j, NULL, LUNS_FRESH, &matrix, err));
         JSON_EACH (asked, json_get(matrix, "nodes"))
                 if (json_get(asked, "error") && (json_get(asked, "doubt") || !json_get(asked, "no_multipathd")))
-                        return error_set(err, -EAGAIN, "can't list the LUNs of node '%s': %s",
+                        return error_set(err, -EAGAIN,
+                                         MSG(CANNOT_LIST_LUNS_NODE, "can't list the LUNs of node '%s': %s"),
                                          json_get_string(asked, "node") ?: "", json_get_string(asked, "error") ?: "");
         JSON_EACH (lun, json_get(matrix, "luns"))
                 if (has_group(lun, row->vg, node, is_own))
@@ -94,7 +95,9 @@ static int count(Job *j, const char *node, const SeparateStorage *row, bool is_u
 
         /* Require a valid list, because a count of 0 is taken as the proof that the LUNs are unmapped. */
         if (n >= 0 && !json_object_is_type(json_get(inventory, "luns"), json_type_array))
-                return error_set(err, -EPROTO, "node '%s' sent an invalid list of its LUNs", node);
+                return error_set(err, -EPROTO,
+                                 MSG(NODE_SENT_INVALID_LIST_ITS_LUNS, "node '%s' sent an invalid list of its LUNs"),
+                                 node);
         for (size_t i = 0; n >= 0 && i < row->wwids.n; i++) {
                 json_object *lun = luns_find_in(inventory, row->wwids.items[i]);
 
@@ -110,7 +113,7 @@ int luns_rescan(Job *j, const char *node, const SeparateStorage *row, struct sto
         json_object *failed = json_get_row(json_get(scan, "failed"), 0);
 
         if (failed)
-                return error_set(err, -EAGAIN, "node '%s' can't scan the SAN: %s", node,
+                return error_set(err, -EAGAIN, MSG(NODE_CANNOT_SCAN_SAN, "node '%s' can't scan the SAN: %s"), node,
                                  json_object_get_string(failed));
         if (r < 0)
                 return r;
@@ -125,8 +128,9 @@ int luns_restore(Job *j, const char *node, const SeparateStorage *row, struct st
         while (r >= 0 && (r = count(j, node, row, true, err)) >= 0 && (size_t) r < row->wwids.n) {
                 if (now_usec() > end)
                         return error_set(err, -ENODEV,
-                                         "node '%s' sees only a part of volume group \"%s\": map all of its LUNs to "
-                                         "the node, or none",
+                                         MSG(NODE_SEES_ONLY_PART_VG,
+                                             "node '%s' sees only a part of volume group \"%s\": map "
+                                             "all of its LUNs to the node, or none"),
                                          node, row->vg);
                 r = job_sleep(j, 500 * USEC_PER_MSEC, err);
         }
@@ -145,8 +149,9 @@ int luns_switch_locks(Job *j, const char *node, const SeparateStorage *row, bool
                 return r == -ENOENT ? 0 : r;
         active = json_get_row(json_get(group, "active"), 0);
         if (active && !is_on)
-                return error_set(err, -EBUSY, "volume %s/%s is active on node '%s': deactivate it there", row->vg,
-                                 json_get_string(active, "lv") ?: "", node);
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_ACTIVE_NODE, "volume %s/%s is active on node '%s': deactivate it there"),
+                                 row->vg, json_get_string(active, "lv") ?: "", node);
         a.action = is_on ? "lock-start" : "lock-stop";
         a.is_question = false;
         r = str_eq(json_get_string(group, "locking"), "none") ? 0 : ask_action(j, &a, NULL, err);
@@ -168,7 +173,9 @@ int luns_set_group(Job *j, const char *node, const char *wwid, const char *vg, b
         if (is_in_group(view, vg) == is_wanted)
                 return 0;
         if (!json_get_string(view, "device"))
-                return error_set(err, -ENODEV, "node '%s' does not see LUN %s: check its paths", node, wwid);
+                return error_set(err, -ENODEV,
+                                 MSG(NODE_NOT_SEE_LUN_CHECK, "node '%s' does not see LUN %s: check its paths"), node,
+                                 wwid);
         a.args[1] = (struct storaged_pair) { "device", is_wanted ? json_get_string(view, "device") : NULL };
         return ask_action(j, &a, NULL, err);
 }

@@ -76,7 +76,7 @@ static int add_file(const Core *c, const struct ManagerFile *f, SeparatePlan *pl
 
                 if (!(f->is_by_guest && names_guest(s, plan)) && !names_node(s, plan->node))
                         continue;
-                finding_add(plan, f->code, "%s has the entry '%s: %s'", f->name, s->type, s->id);
+                finding_add(plan, f->code, MSG(HAS_ENTRY, "%s has the entry '%s: %s'"), f->name, s->type, s->id);
                 r = str_printf(&entry, "%s: %s", s->type, s->id);
                 if (r >= 0)
                         r = strlist_adds(f->code == FINDING_HA ? &plan->ha : &plan->replication, entry);
@@ -137,11 +137,14 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
                 return r;
         node = ha_policy_find_node(&store.policy, plan->node);
         if (store.mode == HA_ARMED && node != HA_NONE && ha_node_is_guarded(&store.nodes[node]))
-                finding_add(plan, fencing, "HA would fence node '%s' when it leaves", plan->node);
+                finding_add(plan, fencing, MSG(HA_FENCE_NODE_WHEN_LEAVES, "HA would fence node '%s' when it leaves"),
+                            plan->node);
         r = ha_store_list_owned(&store, plan->node, &owned) < 0 ? error_oom(err) : 0;
         for (size_t i = 0; r >= 0 && i < owned.n; i++) {
-                finding_add(plan, FINDING_HA, "the node has the HA resource %s", owned.items[i]);
-                finding_set_remedy(plan, "move it to a node that stays, or take it out of HA if it is to leave");
+                finding_add(plan, FINDING_HA, MSG(NODE_HAS_HA_RESOURCE, "the node has the HA resource %s"),
+                            owned.items[i]);
+                finding_set_remedy(plan, MSG(MOVE_NODE_STAYS_TAKE_OUT_OF_HA,
+                                             "move it to a node that stays, or take it out of HA if it is to leave"));
                 /*
                  * Report this blocker first, because after a failover the HA resource is the cause of the other
                  * blockers.
@@ -169,16 +172,18 @@ static int check_members(Job *j, SeparatePlan *plan, struct storaged_error *err)
         int r = side_get_others(c, NULL, "", &nodes, err);
 
         if (!membership_is_quorate(c->members))
-                finding_add(plan, FINDING_NO_QUORUM, "the cluster has no quorum");
+                finding_add(plan, FINDING_NO_QUORUM, PUBLIC_MSG(HA_NO_QUORUM, "the cluster has no quorum"));
         for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
                 const Member *m = membership_find(c->members, nodes.items[i]);
                 AUTO_JSON *ready = NULL;
 
                 if (!m || !m->is_online)
-                        finding_add(plan, FINDING_NODE_OFFLINE, "node '%s' is offline", nodes.items[i]);
+                        finding_add(plan, FINDING_NODE_OFFLINE, PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node),
+                                    nodes.items[i]);
                 else if (job_release_check(j, nodes.items[i], err) < 0 ||
                          ask_work(j, nodes.items[i], WORK_READY, NULL, &ready, err) < 0)
-                        finding_add(plan, FINDING_NODE_NOT_READY, "node '%s': %s", nodes.items[i], err->text);
+                        finding_add(plan, FINDING_NODE_NOT_READY, MSG(ON_QUOTED_NODE, "node '%s': %s"), nodes.items[i],
+                                    err->text);
                 r = job_check_stop(j, err);
         }
         return r;
@@ -192,9 +197,12 @@ static int check_others(Job *j, const char *node, enum finding_code fencing, Sep
         TRY(journal_list(j, &all, err));
         VEC_EACH (s, &all)
                 if (!str_eq(s->node, node) && s->state != SEPARATION_DONE)
-                        finding_add(plan, FINDING_OTHER_SEPARATION, "node '%s' is being separated", s->node);
+                        finding_add(plan, FINDING_OTHER_SEPARATION, MSG(NODE_SEPARATED, "node '%s' is being separated"),
+                                    s->node);
         if (fencing_is_automatic(job_get_core(j)))
-                finding_add(plan, fencing, "automatic fencing would reset node '%s' when it leaves", node);
+                finding_add(plan, fencing,
+                            MSG(AUTOMATIC_FENCING_RESET_NODE, "automatic fencing would reset node '%s' when it leaves"),
+                            node);
         return 0;
 }
 
@@ -214,10 +222,11 @@ static int add_votes(const Core *c, const char *node, SeparatePlan *plan)
                 finding_add(plan, FINDING_NODE_NOT_READY, "the cluster has a quorum device");
                 finding_set_remedy(plan, "run pvecm qdevice remove");
         } else if (v.has_device) {
-                finding_add(plan, FINDING_QDEVICE, "the quorum device will be removed");
+                finding_add(plan, FINDING_QDEVICE, MSG(QUORUM_DEVICE_REMOVED, "the quorum device will be removed"));
         }
         if (v.after == 2)
-                finding_add(plan, FINDING_NO_SPARE_VOTE, "2 votes remain, and both are needed");
+                finding_add(plan, FINDING_NO_SPARE_VOTE,
+                            MSG(VOTES_REMAIN_BOTH_NEEDED, "2 votes remain, and both are needed"));
         plan->votes = v;
         plan->has_votes = true;
         return status ? 0 : -ENOMEM;
@@ -226,8 +235,9 @@ static int add_votes(const Core *c, const char *node, SeparatePlan *plan)
 static const char *explain_unprovable(const StorageConfig *s)
 {
         if (s->is_disabled)
-                return "it is disabled";
-        return s->broken ? "its definition is invalid" : "its type has no plugin for that";
+                return MSG(IT_IS_DISABLED, "it is disabled");
+        return s->broken ? MSG(DEFINITION_INVALID, "its definition is invalid")
+                         : MSG(TYPE_HAS_NO_PLUGIN, "its type has no plugin for that");
 }
 
 static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
@@ -242,10 +252,12 @@ static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct sto
                 row->has_shared_with = true;
                 r = side_get_others(c, s, node, &row->shared_with, err);
                 if (!side_is_provable(s))
-                        finding_add(plan,
-                                    storage_config_is_enabled_on(s, node) ? FINDING_STORAGE_UNPROVABLE
-                                                                          : FINDING_NOT_VERIFIED,
-                                    "access to storage '%s' can't be tried, because %s", s->id, explain_unprovable(s));
+                        finding_add(
+                                plan,
+                                storage_config_is_enabled_on(s, node) ? FINDING_STORAGE_UNPROVABLE
+                                                                      : FINDING_NOT_VERIFIED,
+                                MSG(ACCESS_STORAGE_CANNOT_TRIED, "access to storage '%s' can't be tried, because %s"),
+                                s->id, explain_unprovable(s));
         }
         return r;
 }
@@ -286,7 +298,8 @@ static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct stora
         TRY(side_get_others(c, config_find(c->config, id), plan->node, &others, err));
         r = probe_storage(j, plan->node, id, "write", mark, &written, err);
         if (r >= 0 && is_uncertain(c, id, &written) && written.code != EROFS)
-                finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", id, written.reason ?: "");
+                finding_add(plan, FINDING_STORAGE_UNAVAILABLE,
+                            PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), id, written.reason ?: "");
         if (written.mark != PROBE_FILE_WRITTEN)
                 return r;
         for (size_t i = 0; r >= 0 && i < others.n; i++) {
@@ -329,7 +342,9 @@ static int ask_scan(Job *j, const char *node, json_object *target, SeparatePlan 
         TRY(ask_work(j, node, WORK_SCAN, target, &answer, err));
         separate_plan_deinit(plan);
         r = json_struct_read(separate_plan_fields, answer, plan, &why);
-        return r < 0 ? error_set(err, r, "can't read the survey of node '%s': %s", node, why.text) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_SURVEY_NODE, "can't read the survey of node '%s': %s"), node,
+                                 why.text)
+                     : 0;
 }
 
 int plan_scan(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err)
@@ -340,7 +355,9 @@ int plan_scan(Job *j, const char *node, const StorageConfig *target, SeparatePla
         const Core *c = job_get_core(j);
 
         if (!membership_find(c->members, node))
-                return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
+                return error_set_param(err, -ENOENT, "member",
+                                       PUBLIC_MSG(NODE_NOT_MEMBER, "node '%s' is not a member of the cluster", node),
+                                       node);
         if ((target && !args) || str_set(&ret->node, node) < 0)
                 return error_oom(err);
         TRY(check_members(j, ret, err));
@@ -363,7 +380,8 @@ int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, s
         int r;
 
         if (!request->target.storage)
-                return error_set_param(err, -EINVAL, "storage", "name the node's own storage with --storage");
+                return error_set_param(err, -EINVAL, "storage",
+                                       MSG(NAME_NODE_OWN_STORAGE, "name the node's own storage with --storage"));
         r = target_preview(job_get_core(j), request, &config, err); /* target_plan() reports a failure */
         r = plan_scan(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err);
         if (r >= 0 &&
@@ -371,7 +389,8 @@ int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, s
                 r = error_oom(err);
         if (r >= 0 && ret->has_votes && job_isolate_check(j, request->node, err) < 0) {
                 finding_add(ret, FINDING_NODE_NOT_READY, "%s", err->text);
-                finding_set_remedy(ret, "correct that first: isolate would refuse it");
+                finding_set_remedy(ret,
+                                   MSG(CORRECT_FIRST_ISOLATE_REFUSE, "correct that first: isolate would refuse it"));
         }
         if (r >= 0 && ret->has_votes)
                 r = target_plan(j, request, ret, err);

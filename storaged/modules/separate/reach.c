@@ -165,15 +165,17 @@ static void check_need(const Core *c, const Guest *g, const DiskRef *n, const ch
         if (!s || follows_another(plan, g, n))
                 return;
         if (is_listed && g->pinned)
-                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->pinned);
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, MSG(ON_GUEST, "guest %s: %s"), g->id, g->pinned);
         if (*name && (n->volid || !location->volid))
                 finding_add(plan, FINDING_GUEST_FILE,
-                            "guest %s may lose '%s' when the node is cut off from storage '%s'", g->id,
-                            n->volid ?: n->path, s->id);
+                            MSG(MAY_LOSE_WHEN_NODE_CUT_OFF,
+                                "guest %s may lose '%s' when the node is cut off from storage '%s'"),
+                            g->id, n->volid ?: n->path, s->id);
         else if (!is_listed || !can_be_switched(g, n))
                 finding_add(plan, FINDING_GUEST_FILE,
-                            "guest %s needs '%s' (%s) from storage '%s', and it can't be taken along%s%s", g->id,
-                            n->volid ?: n->path, *n->slot ? n->slot : disk_ref_role_to_string(n->role), s->id,
+                            MSG(GUEST_NEEDS_STORAGE,
+                                "guest %s needs '%s' (%s) from storage '%s', and it can't be taken along%s%s"),
+                            g->id, n->volid ?: n->path, *n->slot ? n->slot : disk_ref_role_to_string(n->role), s->id,
                             n->pinned ? ": " : "", n->pinned ?: "");
 }
 

@@ -31,7 +31,7 @@ static int work_of_separation(json_object *record, Work w, WorkList *list)
 #define SEPARATION                                                        \
         .version = 1, .required = KEYS("node", "storage"),                \
         .damage = "the journal {path} is damaged, or of a newer release", \
-        .remedy = "restore it from the other side's copy"
+        .remedy = MSG(RESTORE_OTHER_SIDE_COPY, "restore it from the other side's copy")
 
 const RecordKind separation_record_kind = {
         .path = OURS "separate/*.json",

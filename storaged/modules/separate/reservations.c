@@ -57,7 +57,9 @@ static int release_run(Job *j, void *request, json_object **ret, struct storaged
 
         (void) ret;
         if (r >= 0 && (!membership_is_settled(c->members) || membership_find(c->members, node)))
-                return error_set(err, -EBUSY, "node '%s' has not left the cluster: finish its separation, or abort it",
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_NOT_LEFT_CLUSTER,
+                                     "node '%s' has not left the cluster: finish its separation, or abort it"),
                                  node);
         if (r >= 0)
                 r = reservations_list(j, node, &storages, err);

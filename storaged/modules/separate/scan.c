@@ -127,7 +127,9 @@ static int add_relatives(Scan *v, SeparateVolume *row)
                 str_assign(&row->base, other->volid);
                 if (row->action == ACTION_MOVE && (row->is_live || !find_user(v, other)))
                         finding_add(&v->plan, FINDING_FULL_CLONE,
-                                    "linked clone '%s' takes a copy of its base's data along", row->volid);
+                                    MSG(LINKED_CLONE_TAKES_COPY_BASE_DATA,
+                                        "linked clone '%s' takes a copy of its base's data along"),
+                                    row->volid);
         }
         INVENTORY_EACH (g, &v->moves.guests)
                 if (g->vmid > 0 && stays_with(v, g, row->volid) &&
@@ -142,16 +144,20 @@ static void add_obstacle(Scan *v, const char *volid, const MovePlan *move)
 
         INVENTORY_EACH (g, &v->moves.guests)
                 if (!move->is_possible && stays_with(v, g, volid)) {
-                        finding_add(plan, FINDING_VOLUME_SHARED, "volume '%s' is also used by guest %s on node '%s'",
-                                    volid, g->id, g->node);
+                        finding_add(
+                                plan, FINDING_VOLUME_SHARED,
+                                MSG(VOLUME_ALSO_USED_GUEST_NODE, "volume '%s' is also used by guest %s on node '%s'"),
+                                volid, g->id, g->node);
                         return;
                 }
         if (move->obstacle == OBSTACLE_SNAPSHOTS) {
-                finding_add(plan, FINDING_SNAPSHOTS, "volume '%s': %s", volid, move->reason);
+                finding_add(plan, FINDING_SNAPSHOTS, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), volid, move->reason);
         } else if (move->obstacle == OBSTACLE_CONTENT) {
-                finding_add(plan, FINDING_TARGET_CONTENT, "volume '%s': %s", volid, move->reason);
+                finding_add(plan, FINDING_TARGET_CONTENT, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), volid,
+                            move->reason);
         } else if (!move->is_possible) {
-                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "volume '%s': %s", volid, move->reason);
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), volid,
+                            move->reason);
                 finding_set_remedy(plan, move->remedy);
         }
 }
@@ -189,7 +195,8 @@ static bool check_users(Scan *v, const SeparateVolume *volume)
                         continue;
                 is_live = true;
                 if (!is_disk(volume))
-                        finding_add(&v->plan, FINDING_MEDIA, "running guest %s has '%s' in its drive", g->id,
+                        finding_add(&v->plan, FINDING_MEDIA,
+                                    MSG(RUNNING_GUEST_HAS_DRIVE, "running guest %s has '%s' in its drive"), g->id,
                                     volume->volid);
         }
         return is_live;
@@ -231,8 +238,9 @@ static void check_references(Scan *v)
                                 continue;
                         if (!volid_is_overlay(n->volid) && !find_volume(&v->content, n->volid))
                                 finding_add(&v->plan, FINDING_VOLUME_MISSING,
-                                            "guest %s refers to '%s', which node '%s' can't find", g->id, n->volid,
-                                            v->core->node);
+                                            MSG(GUEST_REFERS_NODE_CANNOT_FIND,
+                                                "guest %s refers to '%s', which node '%s' can't find"),
+                                            g->id, n->volid, v->core->node);
                 }
 }
 
@@ -243,8 +251,9 @@ static int check_lease(void *scan, const char *node, const char *volid)
 
         if (str_eq(node, v->core->node) && !(row && row->action == ACTION_MOVE))
                 finding_add(&v->plan, FINDING_VOLUME_HELD,
-                            "volume '%s' is active on node '%s', but is not a disk of its guests", volid,
-                            v->core->node);
+                            MSG(VOLUME_ACTIVE_NODE_DISK,
+                                "volume '%s' is active on node '%s', but is not a disk of its guests"),
+                            volid, v->core->node);
         return 0;
 }
 
@@ -295,7 +304,9 @@ static int add_storage(Job *j, Scan *v, struct storaged_error *err)
         }
         if (n_left > 0)
                 finding_add(&v->plan, FINDING_LEFT_BEHIND,
-                            "backups, bases and unused disks that stay on storage '%s': %zu", v->storage, n_left);
+                            MSG(BACKUPS_BASES_UNUSED_DISKS_STAY,
+                                "backups, bases and unused disks that stay on storage '%s': %zu"),
+                            v->storage, n_left);
         if (r < 0)
                 return r;
         return job_in_io_thread(j, check_leases, v, err);
@@ -309,7 +320,7 @@ static int check_tickets(Core *c, void *plan, struct storaged_error *err)
         int r = ticket_list(&c->paths, &volumes);
 
         if (r < 0)
-                return error_set(err, r, "can't list the migrations: %s", fs_strerror(r));
+                return error_set(err, r, MSG(CANNOT_LIST_MIGRATIONS, "can't list the migrations: %s"), fs_strerror(r));
         for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
                 AUTO(freep) char *path = NULL;
                 Ticket t = TICKET_INIT;
@@ -317,7 +328,8 @@ static int check_tickets(Core *c, void *plan, struct storaged_error *err)
                 r = ticket_path(&c->paths, volumes.items[i], &path) < 0 ? error_oom(err)
                                                                         : ticket_load(path, volumes.items[i], &t, err);
                 if (str_eq(t.source, c->node) || str_eq(t.target, c->node))
-                        finding_add(plan, FINDING_MIGRATION, "volume '%s' is migrating from node '%s' to '%s'",
+                        finding_add(plan, FINDING_MIGRATION,
+                                    MSG(VOLUME_MIGRATING_NODE, "volume '%s' is migrating from node '%s' to '%s'"),
                                     t.volume, t.source, t.target);
         }
         return r;
@@ -333,15 +345,17 @@ static int add_guest(SeparatePlan *plan, const Guest *g)
         str_assign(&row->name, g->name);
         str_assign(&row->type, g->is_container ? "lxc" : "qemu");
         if (g->lock)
-                finding_add(plan, FINDING_GUEST_LOCKED, "guest %s is locked (%s)", g->id, g->lock);
+                finding_add(plan, FINDING_GUEST_LOCKED, MSG(GUEST_LOCKED, "guest %s is locked (%s)"), g->id, g->lock);
         if (g->problem)
-                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->problem);
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, MSG(ON_GUEST, "guest %s: %s"), g->id, g->problem);
         GUEST_EACH_DISK_REF (n, g) {
                 bool is_foreign_file = !n->volid && n->path;
 
                 if (disk_ref_is_drive(n) && is_foreign_file && !n->is_readonly)
                         finding_add(plan, FINDING_FOREIGN_DISK,
-                                    "guest %s uses %s, which is not on a storage and is not moved", g->id, n->path);
+                                    MSG(GUEST_USES_NOT_STORAGE_MOVED,
+                                        "guest %s uses %s, which is not on a storage and is not moved"),
+                                    g->id, n->path);
         }
         return 0;
 }
@@ -356,11 +370,13 @@ static int check_ceph_daemons(Job *j, Scan *v, const SeparateStorages *storages,
 
         VEC_EACH (s, storages)
                 if (job_ceph_daemons_ask(j, s->id, &daemons, err) < 0)
-                        finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", s->id, err->text);
+                        finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE,
+                                    PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), s->id, err->text);
         if (daemons.n == 0 && ceph_daemons_find_installed(v->core->paths.root, &daemons) < 0)
                 return error_oom(err);
         VEC_EACH (name, &daemons)
-                finding_add(&v->plan, FINDING_CEPH_DAEMON, "node '%s' has the Ceph daemon %s", v->core->node, *name);
+                finding_add(&v->plan, FINDING_CEPH_DAEMON,
+                            MSG(NODE_HAS_CEPH_DAEMON, "node '%s' has the Ceph daemon %s"), v->core->node, *name);
         return job_check_stop(j, err);
 }
 
@@ -372,9 +388,11 @@ static int add_node(Scan *v)
                 if (add_guest(&v->plan, g) < 0)
                         return -ENOMEM;
                 if (s && side_is_cluster(s, v->core->node)) {
-                        finding_add(&v->plan, FINDING_GUEST_FILE, "guest %s saves its memory on storage '%s'", g->id,
+                        finding_add(&v->plan, FINDING_GUEST_FILE,
+                                    MSG(GUEST_SAVES_MEMORY_STORAGE, "guest %s saves its memory on storage '%s'"), g->id,
                                     s->id);
-                        finding_set_remedy(&v->plan, "remove vmstatestorage from its configuration");
+                        finding_set_remedy(&v->plan, MSG(REMOVE_VMSTATESTORAGE_CONFIG,
+                                                         "remove vmstatestorage from its configuration"));
                 }
         }
         return str_set(&v->plan.node, v->core->node);

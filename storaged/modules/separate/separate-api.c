@@ -2,6 +2,7 @@
 /* /cluster/separate: a node leaves the cluster, with its guests and a storage of its own. */
 #include <errno.h>
 
+#include "base/message.h"
 #include "api/request.h"
 #include "core/config/schema.h"
 #include "core/config/traits.h"
@@ -30,10 +31,12 @@ static int add_properties(const Request *r, json_object *o, struct storaged_erro
                         continue;
                 if (!request_get(r, "type"))
                         return error_set_param(err, -EINVAL, p->name,
-                                               "only a new storage takes properties: add --type");
+                                               MSG(ONLY_NEW_STORAGE_TAKES_PROPERTIES,
+                                                   "only a new storage takes properties: add --type"));
                 if (str_eq(p->name, "nodes"))
                         return error_set_param(err, -EINVAL, p->name,
-                                               "the storage is always restricted to the node that leaves");
+                                               MSG(ALWAYS_RESTRICTED_NODE_LEAVES,
+                                                   "the storage is always restricted to the node that leaves"));
                 n = json_add_string(property && (property->flags & STORAGED_PROPERTY_SECRET) ? secrets : plain, p->name,
                                     p->value);
         }
@@ -47,7 +50,8 @@ static int decode(const Request *r, json_object *o, struct storaged_error *err)
 
         if ((r->route->op == SEPARATE_ISOLATE || r->route->op == OP_RELEASE) &&
             !str_eq(request_get(r, "confirm"), node))
-                return error_set_param(err, -EINVAL, "confirm", "expected the node's name, '%s'; nothing was changed",
+                return error_set_param(err, -EINVAL, "confirm",
+                                       MSG(EXPECTED_NODE_NAME, "expected the node's name, '%s'; nothing was changed"),
                                        node);
         if (request_get(r, "wwid") && !str_eq(request_get(r, "type"), VOLUME_GROUP_PLUGIN))
                 return error_set_param(err, -EINVAL, "wwid", "a LUN needs --type " VOLUME_GROUP_PLUGIN);
@@ -68,7 +72,8 @@ static int pass_on(Request *r, struct storaged_error *err)
 
         if (!runner || r->from_node)
                 return error_set(err, -EHOSTDOWN,
-                                 "node '%s' sees no other member of a cluster: check pvesm cluster status",
+                                 MSG(NODE_SEES_NO_OTHER_MEMBER_CLUSTER,
+                                     "node '%s' sees no other member of a cluster: check pvesm cluster status"),
                                  r->core->node);
         for (size_t i = r->params.n_path; i < r->params.n; i++)
                 everywhere_add_param(&form, r->params.items[i].name, r->params.items[i].value);

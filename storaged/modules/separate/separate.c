@@ -170,6 +170,7 @@ void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, vo
                                   fn, userdata);
                         return;
                 }
-        (void) error_set_param(&err, -EINVAL, "work", "unknown part of a separation: '%s'", work);
+        (void) error_set_param(&err, -EINVAL, "work",
+                               MSG(UNKNOWN_PART_SEPARATION, "unknown part of a separation: '%s'"), work);
         fn(userdata, NULL, &err);
 }

@@ -179,8 +179,9 @@ static int check_listed(Job *j, void *listing, struct storaged_error *err)
                 job_log(j, "  waiting for node %s to read the definition of storage '%s'", l->node, l->id);
         l->is_logged = true;
         return error_set(err, -ETIMEDOUT,
-                         "node '%s' has not read the new definition of storage '%s': check its cluster file system, "
-                         "then repeat the command",
+                         MSG(NOT_READ_NEW_DEFINITION_STORAGE,
+                             "node '%s' has not read the new definition of storage '%s': check "
+                             "its cluster file system, then repeat the command"),
                          l->node, l->id);
 }
 
@@ -208,7 +209,8 @@ int sides_split(Job *j, void *separation, struct storaged_error *err)
                  */
                 if (!side_has_sessions(j, &s->storages.items[i]))
                         TRY(side_set_listed(j, s, s->storages.items[i].id, false, err));
-        return separation_found(s, "no shared storage lists node %s any more", s->node);
+        return separation_found(s, MSG(NO_SHARED_STORAGE_LISTS_NODE, "no shared storage lists node %s any more"),
+                                s->node);
 }
 
 int sides_join(Job *j, void *separation, struct storaged_error *err)
@@ -279,5 +281,6 @@ int sides_clean(Job *j, void *separation, struct storaged_error *err)
         }
         if (r < 0)
                 return r;
-        return separation_found(s, "removed from storage.cfg:%s", removed.data ? removed.data : " none");
+        return separation_found(s, MSG(REMOVED_STORAGE_CFG, "removed from storage.cfg:%s"),
+                                removed.data ? removed.data : " none");
 }

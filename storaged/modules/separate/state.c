@@ -69,24 +69,30 @@ int separation_check_request(const Separation *s, const SeparateRequest *request
         enum separate_step next = separation_find_next(s);
 
         if (separation_is_committed(s) && request->phase != SEPARATE_ISOLATE)
-                return error_set(err, -EBUSY, "node '%s' was told to leave, which can't be undone: %s", s->node,
-                                 s->state == SEPARATION_DONE ? "it has to join as a new node"
-                                                             : "finish with pvesm separate isolate");
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_TOLD_LEAVE, "node '%s' was told to leave, which can't be undone: %s"),
+                                 s->node,
+                                 s->state == SEPARATION_DONE
+                                         ? MSG(HAS_JOIN_NEW_NODE, "it has to join as a new node")
+                                         : MSG(FINISH_SEPARATE_ISOLATE, "finish with pvesm separate isolate"));
         if (request->phase == SEPARATE_ABORT)
                 return 0;
         if (s->phase == SEPARATE_ABORT)
                 return error_set(err, -EBUSY,
-                                 "the separation of node '%s' is partly undone: run pvesm separate abort %s", s->node,
-                                 s->node);
+                                 MSG(SEPARATION_NODE_PARTLY_UNDONE,
+                                     "the separation of node '%s' is partly undone: run pvesm separate abort %s"),
+                                 s->node, s->node);
         if (next < STEP_MAX && separate_step_get_phase(next) < request->phase)
-                return error_set(err, -EBUSY, "node '%s': step '%s' has not succeeded: run pvesm separate %s %s first",
+                return error_set(err, -EBUSY,
+                                 "node '%s': " MSG(STEP_HAS_NOT_SUCCEEDED,
+                                                   "step '%s' has not succeeded: run pvesm separate %s %s first"),
                                  s->node, separate_step_get(next)->name, separate_phases[separate_step_get_phase(next)],
                                  s->node);
         if (request->target.storage &&
             !(str_eq(request->node, s->node) && is_same_target(&request->target, &s->target)))
                 return error_set(err, -EEXIST,
-                                 "node '%s' is being separated onto storage '%s', with other options: repeat those, "
-                                 "or abort first",
+                                 MSG(SEPARATED_ONTO_STORAGE, "node '%s' is being separated onto storage '%s', with "
+                                                             "other options: repeat those, or abort first"),
                                  s->node, s->target.storage);
         return 0;
 }
@@ -111,7 +117,7 @@ void separation_repeat_step(Separation *s, enum separate_step step)
                 return;
         s->steps[step].state = STEP_FAILED;
         /* Ignore a failure to set the text, because it is only for display. */
-        (void) str_set(&s->steps[step].found, "it has to be repeated");
+        (void) str_set(&s->steps[step].found, MSG(HAS_REPEATED, "it has to be repeated"));
 }
 
 void separation_withdraw_commit(Separation *s)

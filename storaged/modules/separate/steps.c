@@ -17,8 +17,8 @@ static int note_plan(Job *j, void *separation, struct storaged_error *err)
         Separation *s = separation;
 
         (void) j, (void) err;
-        return separation_found(s, "no blockers; guests: %u, to move: %llu MiB", (unsigned) s->n_guests,
-                                (unsigned long long) s->bytes >> 20);
+        return separation_found(s, MSG(NO_BLOCKERS_GUESTS, "no blockers; guests: %u, to move: %llu MiB"),
+                                (unsigned) s->n_guests, (unsigned long long) s->bytes >> 20);
 }
 
 /*
@@ -64,38 +64,50 @@ ISOLATION(clean_cluster)
 
 static const Step steps[STEP_MAX + 1] = {
         [STEP_CHECK] = { "check", "Check the plan", note_plan, ONCE(PREPARE) },
-        [STEP_STORAGE] = { "storage", "Create the node's own storage", target_define, target_undefine, ONCE(PREPARE) },
-        [STEP_EXCLUSIVE] = { "exclusive", "Prove that nothing else reaches it", verify_own, ONCE(PREPARE) },
+        [STEP_STORAGE] = { "storage", MSG(CREATE_NODE_OWN_STORAGE, "Create the node's own storage"), target_define,
+                           target_undefine, ONCE(PREPARE) },
+        [STEP_EXCLUSIVE] = { "exclusive", MSG(PROVE_NOTHING_ELSE_REACHES, "Prove that nothing else reaches it"),
+                             verify_own, ONCE(PREPARE) },
 
-        [STEP_MOVE] = { "move", "Move the guests' volumes", volumes_move, volumes_return, REPEATED(MOVE) },
+        [STEP_MOVE] = { "move", MSG(MOVE_GUESTS_VOLUMES, "Move the guests' volumes"), volumes_move, volumes_return,
+                        REPEATED(MOVE) },
 
-        [STEP_UNUSED] = { "unused", "Check that the node uses no shared volume", volumes_check_moved,
-                          REPEATED(DETACH) },
-        [STEP_NODES] = { "nodes", "Take the node out of the shared storages", sides_split, sides_join,
-                         REPEATED(DETACH) },
-        [STEP_RELEASE] = { "release", "Unmount, stop locks, remove LUNs", detach_release, detach_attach,
-                           REPEATED(DETACH) },
-        [STEP_CUT_OFF] = { "cut-off", "Make the storages refuse the node", detach_cut_off, detach_let_in,
-                           REPEATED(DETACH) },
+        [STEP_UNUSED] = { "unused", MSG(CHECK_NODE_USES_NO_SHARED_VOLUME, "Check that the node uses no shared volume"),
+                          volumes_check_moved, REPEATED(DETACH) },
+        [STEP_NODES] = { "nodes", MSG(TAKE_NODE_OUT_OF_SHARED_STORAGES, "Take the node out of the shared storages"),
+                         sides_split, sides_join, REPEATED(DETACH) },
+        [STEP_RELEASE] = { "release", MSG(UNMOUNT_STOP_LOCKS_REMOVE_LUNS, "Unmount, stop locks, remove LUNs"),
+                           detach_release, detach_attach, REPEATED(DETACH) },
+        [STEP_CUT_OFF] = { "cut-off", MSG(MAKE_STORAGES_REFUSE_NODE, "Make the storages refuse the node"),
+                           detach_cut_off, detach_let_in, REPEATED(DETACH) },
 
-        [STEP_VERIFY] = { "verify", "Try every storage from both sides", verify_all, REPEATED(VERIFY) },
+        [STEP_VERIFY] = { "verify", MSG(TRY_EVERY_STORAGE_BOTH_SIDES, "Try every storage from both sides"), verify_all,
+                          REPEATED(VERIFY) },
 
-        [STEP_REVERIFY] = { "reverify", "Try every storage once more", verify_all, REPEATED(ISOLATE) },
-        [STEP_MEMBERS] = { "members", "Check quorum and members", check, ONCE(ISOLATE) },
-        [STEP_QDEVICE] = { "qdevice", "Remove the quorum device, if there is one", remove_device, restore_device,
-                           ONCE(ISOLATE) },
-        [STEP_VOTE] = { "vote", "Take the node's vote", take_vote, return_vote, ONCE(ISOLATE) },
-        [STEP_LEAVE] = { "leave", "Tell the node to leave", leave_order, FINAL },
+        [STEP_REVERIFY] = { "reverify", MSG(TRY_EVERY_STORAGE_ONCE, "Try every storage once more"), verify_all,
+                            REPEATED(ISOLATE) },
+        [STEP_MEMBERS] = { "members", MSG(CHECK_QUORUM_MEMBERS, "Check quorum and members"), check, ONCE(ISOLATE) },
+        [STEP_QDEVICE] = { "qdevice", MSG(REMOVE_QUORUM_DEVICE_IF_ONE, "Remove the quorum device, if there is one"),
+                           remove_device, restore_device, ONCE(ISOLATE) },
+        [STEP_VOTE] = { "vote", MSG(TAKE_NODE_VOTE, "Take the node's vote"), take_vote, return_vote, ONCE(ISOLATE) },
+        [STEP_LEAVE] = { "leave", MSG(TELL_NODE_LEAVE, "Tell the node to leave"), leave_order, FINAL },
 
-        [STEP_LOCAL] = { "local", "Stop Corosync, and run clusterfs alone", leave, FINAL_ON_NODE },
-        [STEP_NODE_TREE] = { "node-tree", "Drop the cluster's files, identity and keys", clean_node, FINAL_ON_NODE },
-        [STEP_NODE_STORAGES] = { "node-storages", "Forget the cluster's storages", sides_clean, FINAL_ON_NODE },
+        [STEP_LOCAL] = { "local", MSG(STOP_COROSYNC_RUN_CLUSTERFS_ALONE, "Stop Corosync, and run clusterfs alone"),
+                         leave, FINAL_ON_NODE },
+        [STEP_NODE_TREE] = { "node-tree",
+                             MSG(DROP_CLUSTER_FILES_IDENTITY_KEYS, "Drop the cluster's files, identity and keys"),
+                             clean_node, FINAL_ON_NODE },
+        [STEP_NODE_STORAGES] = { "node-storages", MSG(FORGET_CLUSTER_STORAGES, "Forget the cluster's storages"),
+                                 sides_clean, FINAL_ON_NODE },
 
-        [STEP_DELNODE] = { "delnode", "Remove the node from corosync.conf", remove_node, FINAL },
-        [STEP_KEYS] = { "keys", "Replace the cluster's keys", renew_keys, FINAL },
-        [STEP_TREE] = { "tree", "Drop the node's files", clean_cluster, FINAL },
-        [STEP_STORAGES] = { "storages", "Forget the node's storages", forget_storages, FINAL },
-        [STEP_OLD_VOLUMES] = { "old-volumes", "Delete the old volumes", volumes_delete_old, FINAL },
+        [STEP_DELNODE] = { "delnode", MSG(REMOVE_NODE_COROSYNC_CONF, "Remove the node from corosync.conf"), remove_node,
+                           FINAL },
+        [STEP_KEYS] = { "keys", MSG(REPLACE_CLUSTER_KEYS, "Replace the cluster's keys"), renew_keys, FINAL },
+        [STEP_TREE] = { "tree", MSG(DROP_NODE_FILES, "Drop the node's files"), clean_cluster, FINAL },
+        [STEP_STORAGES] = { "storages", MSG(FORGET_NODE_STORAGES, "Forget the node's storages"), forget_storages,
+                            FINAL },
+        [STEP_OLD_VOLUMES] = { "old-volumes", MSG(DELETE_OLD_VOLUMES, "Delete the old volumes"), volumes_delete_old,
+                               FINAL },
 };
 
 /* --- running one step and recording its result */

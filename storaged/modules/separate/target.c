@@ -83,9 +83,11 @@ int target_preview(const Core *c, const SeparateRequest *request, Config **ret, 
         if (config_parse(c->schema, all ? all : "", all ? strlen(all) : 0, ret) < 0)
                 return error_oom(err);
         if (!config_find(*ret, id))
-                return error_set(err, -ENOENT, "storage '%s' does not exist", id);
+                return error_set(err, -ENOENT, PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                 id);
         if (!side_is_provable(config_find(*ret, id)) || !side_lists(config_find(*ret, id), request->node))
-                return error_set(err, -EINVAL, "storage '%s' can't be used on node '%s'", id, request->node);
+                return error_set(err, -EINVAL, MSG(STORAGE_CANNOT_USED_NODE, "storage '%s' can't be used on node '%s'"),
+                                 id, request->node);
         return 0;
 }
 
@@ -96,18 +98,21 @@ int target_preview(const Core *c, const SeparateRequest *request, Config **ret, 
 static void check_definition(const Config *config, const StorageConfig *target, SeparatePlan *plan)
 {
         if (side_is_cluster(target, plan->node))
-                finding_add(plan, FINDING_TARGET_SHARED, "storage '%s' is shared with other nodes", target->id);
+                finding_add(plan, FINDING_TARGET_SHARED,
+                            MSG(STORAGE_SHARED_OTHER_NODES, "storage '%s' is shared with other nodes"), target->id);
         for (size_t i = 0; i < config->n_storages; i++)
                 if (config->storages[i] != target && storage_overlaps(target, config->storages[i]))
-                        finding_add(plan, FINDING_TARGET_SHARED, "storage '%s' overlaps with storage '%s'", target->id,
+                        finding_add(plan, FINDING_TARGET_SHARED,
+                                    MSG(STORAGE_OVERLAPS, "storage '%s' overlaps with storage '%s'"), target->id,
                                     config->storages[i]->id);
         VEC_EACH (v, &plan->volumes) {
                 const char *content = v->content ?: "";
 
                 if (v->action == ACTION_COPY && !(target->contents & content_from_string(content)))
-                        finding_add(plan, str_eq(content, "iso") ? FINDING_MEDIA : FINDING_GUEST_FILE,
-                                    "storage '%s' does not take content '%s', such as '%s'", target->id, content,
-                                    v->volid);
+                        finding_add(
+                                plan, str_eq(content, "iso") ? FINDING_MEDIA : FINDING_GUEST_FILE,
+                                MSG(STORAGE_NOT_TAKE_CONTENT, "storage '%s' does not take content '%s', such as '%s'"),
+                                target->id, content, v->volid);
         }
         VEC_EACH (row, &plan->storages)
                 if (storage_get_traits(target)->cluster_id_length > 0 && str_eq(row->type, target->type_name))
@@ -128,7 +133,8 @@ static int try_lun(Job *j, const SeparateRequest *request, SeparatePlan *plan, s
         views = json_get(luns_find_in(matrix, wwid), "nodes");
         nodes = json_get(matrix, "nodes");
         if (!json_get(views, node)) {
-                finding_add(plan, FINDING_TARGET_UNREACHABLE, "node '%s' does not see LUN %s", node, wwid);
+                finding_add(plan, FINDING_TARGET_UNREACHABLE,
+                            MSG(NODE_DOES_NOT_SEE_LUN, "node '%s' does not see LUN %s"), node, wwid);
                 return 0;
         }
         for (size_t i = json_count_rows(nodes); i-- > 0;) {
@@ -137,13 +143,15 @@ static int try_lun(Job *j, const SeparateRequest *request, SeparatePlan *plan, s
                 if (str_eq(name, node))
                         continue;
                 if (json_get(views, name))
-                        finding_add(plan, FINDING_TARGET_SHARED, "node '%s' sees LUN %s, too", name, wwid);
+                        finding_add(plan, FINDING_TARGET_SHARED, MSG(NODE_SEES_LUN_TOO, "node '%s' sees LUN %s, too"),
+                                    name, wwid);
                 (void) json_object_array_del_idx(nodes, i, 1);
         }
         if (vg_check_lun(matrix, wwid, &(VgLunNeeds) { 0 }, &is_open, &reasons) < 0)
                 return error_oom(err);
         if (reasons.len > 0)
-                finding_add(plan, FINDING_TARGET_INVALID, "can't use LUN %s: %s", wwid, reasons.data);
+                finding_add(plan, FINDING_TARGET_INVALID, MSG(CANNOT_USE_LUN, "can't use LUN %s: %s"), wwid,
+                            reasons.data);
         plan->has_avail = true;
         plan->avail = json_get_uint(json_get(views, node), "size", 0);
         return 0;
@@ -180,7 +188,8 @@ static int try_storage(Job *j, const SeparateRequest *request, SeparatePlan *pla
         if (!probe.reason && plan->has_domains && str_skip(probe.warning ?: "", TRIAL_QEMU_DENIED))
                 probe.reason = TAKE(probe.warning);
         if (probe.reason)
-                finding_add(plan, FINDING_TARGET_UNREACHABLE, "node '%s' can't use storage '%s': %s", node, id,
+                finding_add(plan, FINDING_TARGET_UNREACHABLE,
+                            MSG(NODE_CANNOT_USE_STORAGE, "node '%s' can't use storage '%s': %s"), node, id,
                             probe.reason);
         plan->has_avail = probe.has_avail;
         plan->avail = probe.avail;
@@ -198,8 +207,8 @@ static void check_names(Job *j, const char *storage, SeparatePlan *plan)
                     job_node_call(j, &(NodeCall) { plan->node, "GET", { "storage", storage, "content", copy } }, NULL,
                                   &why) < 0)
                         continue;
-                finding_add(plan, FINDING_GUEST_FILE, "volume '%s' exists already", copy);
-                finding_set_remedy(plan, "let the guests use it, or delete it");
+                finding_add(plan, FINDING_GUEST_FILE, MSG(VOLUME_EXISTS_ALREADY, "volume '%s' exists already"), copy);
+                finding_set_remedy(plan, MSG(LET_GUESTS_USE_DELETE, "let the guests use it, or delete it"));
         }
 }
 
@@ -221,7 +230,8 @@ int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, stru
         if (!request->target.type)
                 check_names(j, target->id, plan);
         if (plan->has_avail && plan->avail < needed)
-                finding_add(plan, FINDING_TARGET_FULL, "storage '%s' has %llu MiB free, and the volumes have %llu MiB",
+                finding_add(plan, FINDING_TARGET_FULL,
+                            MSG(STORAGE_HAS_MIB_FREE, "storage '%s' has %llu MiB free, and the volumes have %llu MiB"),
                             target->id, (unsigned long long) plan->avail >> 20, (unsigned long long) needed >> 20);
         return r;
 }
@@ -252,8 +262,9 @@ int target_define(Job *j, void *separation, struct storaged_error *err)
         if (s->target.type && !config_find(job_get_core(j)->config, s->target.storage)) {
                 if (s->has_secrets && json_object_object_length(s->request->secrets) == 0)
                         return error_set(err, -EINVAL,
-                                         "the journal does not keep the secret of storage '%s': repeat prepare with "
-                                         "all its options",
+                                         MSG(JOURNAL_NOT_KEEP_SECRET_STORAGE,
+                                             "the journal does not keep the secret of storage "
+                                             "'%s': repeat prepare with all its options"),
                                          s->target.storage);
                 TRY(set_group(j, s, true, err));
                 TRY(define(j, definition_add, &s->target, s->request, NULL, err));
@@ -261,7 +272,8 @@ int target_define(Job *j, void *separation, struct storaged_error *err)
         TRY(side_wait_listed(j, s->node, s->target.storage, err));
         /* Listing the content activates the storage. */
         TRY(list_content(j, s, NULL, err));
-        return separation_found(s, "storage '%s' is active on node %s", s->target.storage, s->node);
+        return separation_found(s, MSG(STORAGE_ACTIVE_NODE, "storage '%s' is active on node %s"), s->target.storage,
+                                s->node);
 }
 
 int target_undefine(Job *j, void *separation, struct storaged_error *err)

@@ -35,10 +35,11 @@ static void trial_deinit(Trial *t)
 static const char *remedy_of(const Trial *t, bool is_owner)
 {
         if (is_owner)
-                return "restore that node's access to the storage, or disable it with pvesm set --disable 1 if nobody "
-                       "uses it";
+                return MSG(RESTORE_NODE_ACCESS_STORAGE, "restore that node's access to the storage, or disable it with "
+                                                        "pvesm set --disable 1 if nobody uses it");
         return t->traits->revoke_remedy
-                       ?: "unmount it on that node, for good, and revoke the node's access on the server";
+                       ?: MSG(UNMOUNT_NODE_GOOD,
+                              "unmount it on that node, for good, and revoke the node's access on the server");
 }
 
 /*
@@ -68,7 +69,9 @@ static int note(const Trial *t, const char *node, const char *tried, const char 
 static int note_uncertainty(const Trial *t, const char *node, const char *tried, const char *reason,
                             struct storaged_error *err)
 {
-        return note(t, node, tried, reason, false, "this proves nothing: make the storage answer that node", err);
+        return note(t, node, tried, reason, false,
+                    MSG(PROVES_NOTHING_MAKE_STORAGE_ANSWER, "this proves nothing: make the storage answer that node"),
+                    err);
 }
 
 /*
@@ -91,7 +94,7 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
         if (r < 0)
                 return r == -ECANCELED ? r : note_uncertainty(t, node, "write", err->text, err);
         if (is_owner && proof.can_read && is_read_enough(j, t))
-                return note(t, node, "read", "the storage is read-only", true, NULL, err);
+                return note(t, node, "read", MSG(STORAGE_READ, "the storage is read-only"), true, NULL, err);
         /*
          * Fail the test if a node that should be locked out can still read. Only root may be refused, as with
          * root_squash.
@@ -103,7 +106,8 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
 
 static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, struct storaged_error *err)
 {
-        const char *tried = t->written.mark == PROBE_FILE_WRITTEN ? "read a test file" : "read its identity";
+        const char *tried = t->written.mark == PROBE_FILE_WRITTEN ? MSG(READ_TEST_FILE, "read a test file")
+                                                                  : MSG(READ_IDENTITY, "read its identity");
         AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
         int r = probe_storage(j, node, t->storage->id, "look", t->mark, &seen, err);
         bool is_same = probe_is_same(&t->written, &seen);
@@ -132,14 +136,15 @@ static int try_luns(Job *j, const Trial *t, const char *node, struct storaged_er
         if (r <= 0 || t->is_own) {
                 if (r < 0)
                         return r;
-                return note(t, node, "scan the SAN", r > 0 ? "the LUN is mapped" : PROOF_UNMAPPED, r == 0, NULL, err);
+                return note(t, node, "scan the SAN", r > 0 ? MSG(LUN_MAPPED, "the LUN is mapped") : PROOF_UNMAPPED,
+                            r == 0, NULL, err);
         }
         r = luns_restore(j, node, t->storage, err);
         if (r >= 0)
                 r = probe_storage(j, node, t->storage->id, "look", NULL, &seen, err);
         /* Fail the test if the LUN can't be read, because a failed test write would then be mistaken for a refusal. */
         if (r >= 0 && seen.reason)
-                r = note(t, node, "read the mapped LUN", seen.reason, false, NULL, err);
+                r = note(t, node, MSG(READ_MAPPED_LUN, "read the mapped LUN"), seen.reason, false, NULL, err);
         else if (r >= 0)
                 r = try_write(j, t, node, false, err);
         if (r >= 0)
@@ -182,11 +187,13 @@ static int try_definitions(Job *j, const Trial *t, const char *node, struct stor
                         continue;
                 if (!side_lists(other, node) || own->type->naming != other->type->naming)
                         continue;
-                (void) snprintf(tried, sizeof(tried), "reach it as storage '%s'", other->id);
+                (void) snprintf(tried, sizeof(tried), MSG(REACH_STORAGE, "reach it as storage '%s'"), other->id);
                 TRY(probe_storage(j, node, rows.items[i].id, "look", t->mark, &seen, err));
                 if (probe_is_same(&t->written, &seen))
                         TRY(note(t, node, tried, "found", false,
-                                 "remove that definition, or abort and use another storage", err));
+                                 MSG(REMOVE_DEFINITION_ABORT_USE,
+                                     "remove that definition, or abort and use another storage"),
+                                 err));
         }
         return 0;
 }
@@ -231,8 +238,9 @@ static int try_storage(Job *j, Separation *s, SeparateStorage *row, bool with_sh
                 return 0;
         if (!t.is_own && side_lists(storage, s->node)) {
                 separation_repeat_step(s, STEP_UNUSED);
-                return note(&t, s->node, "read storage.cfg", "the storage is defined for this node", false,
-                            "run pvesm separate detach again", err);
+                return note(&t, s->node, "read storage.cfg",
+                            MSG(STORAGE_DEFINED_NODE, "the storage is defined for this node"), false,
+                            MSG(RUN_SEPARATE_DETACH_AGAIN, "run pvesm separate detach again"), err);
         }
         if (!side_is_provable(storage)) {
                 separation_log(j, s, "  %s: not tried, because it is disabled or has no plugin", row->id);
@@ -254,8 +262,10 @@ static int verify(Job *j, Separation *s, bool with_shared, struct storaged_error
 
         TRY(side_collect(j, NULL, s->node, &storages, err));
         if (!side_is_provable(config_find(job_get_core(j)->config, s->target.storage)))
-                return error_set(err, -ENOENT, "storage '%s' was removed or disabled: restore it, or abort",
-                                 s->target.storage);
+                return error_set(
+                        err, -ENOENT,
+                        MSG(STORAGE_REMOVED_DISABLED, "storage '%s' was removed or disabled: restore it, or abort"),
+                        s->target.storage);
         VEC_EACH (p, &s->proof)
                 separate_proof_deinit(p);
         VEC_DEINIT(&s->proof);
@@ -264,8 +274,9 @@ static int verify(Job *j, Separation *s, bool with_shared, struct storaged_error
         failed = separation_find_failed_proof(s);
         if (!failed)
                 return 0;
-        return error_set(err, -EBUSY, "storage '%s' failed the check on node '%s' (%s: %.300s): %s", failed->storage,
-                         failed->node, failed->tried, failed->result, failed->remedy);
+        return error_set(err, -EBUSY,
+                         MSG(STORAGE_FAILED_CHECK_NODE, "storage '%s' failed the check on node '%s' (%s: %.300s): %s"),
+                         failed->storage, failed->node, failed->tried, failed->result, failed->remedy);
 }
 
 int verify_own(Job *j, void *separation, struct storaged_error *err)
@@ -274,14 +285,17 @@ int verify_own(Job *j, void *separation, struct storaged_error *err)
 
         TRY(verify(j, s, false, err));
         s->notes.is_exclusive = true;
-        return separation_found(s, "no other node and no other definition reaches storage '%s'", s->target.storage);
+        return separation_found(
+                s, MSG(NO_OTHER_NODE_DEFINITION_REACHES, "no other node and no other definition reaches storage '%s'"),
+                s->target.storage);
 }
 
 int verify_all(Job *j, void *s, struct storaged_error *err)
 {
         TRY(volumes_check_moved(j, s, err));
         TRY(verify(j, s, true, err));
-        return separation_found(s, "neither side can write to the other's enabled storages");
+        return separation_found(s,
+                                MSG(NEITHER_SIDE_CAN_WRITE, "neither side can write to the other's enabled storages"));
 }
 
 /* --- probing which data this node reaches through a storage's definition, even if the definition excludes this node */
@@ -298,7 +312,9 @@ int probe_work(Job *j, void *given, json_object **ret, struct storaged_error *er
         TRY(job_read_config(j, err));
         s = config_find(c->config, id);
         if (!side_is_provable(s))
-                return error_set(err, -EINVAL, "node '%s' can't try storage '%s': it is missing, disabled or invalid",
+                return error_set(err, -EINVAL,
+                                 MSG(NODE_CANNOT_TRY_STORAGE,
+                                     "node '%s' can't try storage '%s': it is missing, disabled or invalid"),
                                  c->node, id);
         args = storage_start_args(c, s);
         if (json_copy_members(args, given, (const char *const[]) { "mark", "name", NULL }) < 0)

@@ -120,7 +120,10 @@ static int move_disk(Job *j, Separation *s, SeparateVolume *v, struct storaged_e
         TRY(transfer(j, s, v, v->target ?: v->volid, params, &result, err));
         to = json_get_string(json_get_row(result, 0), "to");
         if (!to)
-                return error_set(err, -EPROTO, "node '%s' did not say where volume '%s' has moved", s->node, v->volid);
+                return error_set(
+                        err, -EPROTO,
+                        MSG(NODE_NOT_SAY_WHERE_VOLUME_MOVED, "node '%s' did not say where volume '%s' has moved"),
+                        s->node, v->volid);
         str_assign(is_back ? &v->returned : &v->target, to);
         return separation_save(j, s, err);
 }
@@ -235,8 +238,10 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
                 const Guest *g = &here.guests.items[i];
 
                 if (g->is_running && guest_find_drive(g, pair.from))
-                        return error_set(err, -EBUSY, "running guest %s has '%s' in its drive: eject the image", g->id,
-                                         pair.from);
+                        return error_set(err, -EBUSY,
+                                         MSG(RUNNING_GUEST_HAS_DRIVE_EJECT,
+                                             "running guest %s has '%s' in its drive: eject the image"),
+                                         g->id, pair.from);
                 if (scan_guest_has(g, pair.from))
                         r = job_guest_switch(j, g, &pair, 1, err);
         }
@@ -253,8 +258,10 @@ static int copy_media(Job *j, Separation *s, SeparateVolume *v, struct storaged_
         int r = ask_volume(j, s, "GET", target, NULL, err);
 
         if (r >= 0 && !v->target)
-                return error_set(err, -EEXIST, "'%s' exists already: let the guests use it instead of '%s'", target,
-                                 v->volid);
+                return error_set(err, -EEXIST,
+                                 MSG(EXISTS_LET_GUESTS_USE_INSTEAD,
+                                     "'%s' exists already: let the guests use it instead of '%s'"),
+                                 target, v->volid);
         if (r == -ENOENT) {
                 str_assign(&v->target, target);
                 TRY(separation_save(j, s, err));
@@ -287,7 +294,7 @@ static int open_copy(Job *j, const Guest *g, const DiskRef *n, const char *volid
         char id[STORAGE_ID_MAX];
         TRY(move_stat(j, volid, &stat, err));
         if (!g->is_running && str_eq(stat.format, "invalid"))
-                return error_set(err, -EBADMSG, "its header can't be read");
+                return error_set(err, -EBADMSG, MSG(HEADER_CANNOT_READ, "its header can't be read"));
         if (g->owner != GUEST_LIBVIRT || !disk_ref_is_drive(n) || str_skip(volid_get_file_name(volid), "base-"))
                 return 0;
         get_storage(volid, id);
@@ -304,8 +311,10 @@ static void check_copy(Job *j, const Inventory *guests, const char *volid, Separ
 
                 if (!n || open_copy(j, g, n, volid, &why) >= 0)
                         continue;
-                finding_add(plan, FINDING_VOLUME_MISSING, "guest %s can't open '%s' (%s)", g->id, volid, why.text);
-                finding_set_remedy(plan, "repair that, or remove it from the guest's configuration");
+                finding_add(plan, FINDING_VOLUME_MISSING, MSG(GUEST_CANNOT_OPEN, "guest %s can't open '%s' (%s)"),
+                            g->id, volid, why.text);
+                finding_set_remedy(plan, MSG(REPAIR_REMOVE_GUEST_CONFIG,
+                                             "repair that, or remove it from the guest's configuration"));
         }
 }
 
@@ -366,7 +375,9 @@ int volumes_move(Job *j, void *separation, struct storaged_error *err)
                 return error_oom(err);
         TRY(separation_save(j, s, err));
         TRY(each_volume(j, s, BASES_FIRST, move_one, err));
-        return separation_found(s, "volumes moved: %zu; the old ones are kept until the end", s->volumes.n);
+        return separation_found(
+                s, MSG(VOLUMES_MOVED_OLD_ONES_KEPT, "volumes moved: %zu; the old ones are kept until the end"),
+                s->volumes.n);
 }
 
 int volumes_check_moved(Job *j, void *separation, struct storaged_error *err)
@@ -379,11 +390,14 @@ int volumes_check_moved(Job *j, void *separation, struct storaged_error *err)
                 if (v->action != ACTION_STAY) {
                         separation_repeat_step(s, STEP_MOVE);
                         return error_set(err, -EBUSY,
-                                         "a guest of node '%s' uses '%s': run pvesm separate move %s again", s->node,
-                                         v->volid, s->node);
+                                         MSG(GUEST_NODE_USES,
+                                             "a guest of node '%s' uses '%s': run pvesm separate move %s again"),
+                                         s->node, v->volid, s->node);
                 }
         TRY(each_volume(j, s, BASES_FIRST, note_lost_copy, err));
-        return separation_found(s, "node %s has no disk, lease or migration on a shared storage", s->node);
+        return separation_found(
+                s, MSG(NO_DISK_LEASE_MIGRATION_SHARED, "node %s has no disk, lease or migration on a shared storage"),
+                s->node);
 }
 
 int delete_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
@@ -515,5 +529,5 @@ int volumes_delete_old(Job *j, void *separation, struct storaged_error *err)
         }
         if (r < 0)
                 return r;
-        return separation_found(s, "%zu of %zu deleted", n - n_kept, n);
+        return separation_found(s, MSG(OF_DELETED, "%zu of %zu deleted"), n - n_kept, n);
 }

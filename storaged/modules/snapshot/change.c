@@ -92,7 +92,7 @@ int change_from_json(json_object *journal, Change **ret, struct storaged_error *
 
         TRY(json_struct_read(fields, journal, c, err));
         if (c->disks.n == 0)
-                return error_set(err, -EBADMSG, "it has no disks");
+                return error_set(err, -EBADMSG, MSG(HAS_NO_DISKS, "it has no disks"));
         if (guest_from_json(c->process, &c->guest) < 0)
                 return error_oom(err);
         c->control = (GuestControl) { &c->guest, PAUSE_SNAPSHOT };
@@ -148,8 +148,9 @@ int change_check_no_journal(Job *j, const Change *c, struct storaged_error *err)
         TRY(job_record_read(j, &snapshot_record_kind, name, &journal, err));
         if (journal)
                 return error_set(err, -EBUSY,
-                                 "guest %s: its snapshot '%s' is still being changed: see `pvesm work list`", c->id,
-                                 json_get_string(journal, "snapshot"));
+                                 MSG(GUEST_SNAPSHOT_STILL_CHANGED,
+                                     "guest %s: its snapshot '%s' is still being changed: see `pvesm work list`"),
+                                 c->id, json_get_string(journal, "snapshot"));
         return 0;
 }
 
@@ -341,8 +342,9 @@ int change_pause(Job *j, Change *c, struct storaged_error *err)
                 return note_pause(j, c, err);
         if (state != RUN_PAUSED)
                 return error_set(err, -EBUSY,
-                                 "guest %s can't be paused in its present state: see `pvesm guest list`, and try again "
-                                 "when it runs",
+                                 MSG(GUEST_CANNOT_PAUSED_PRESENT_STATE,
+                                     "guest %s can't be paused in its present state: see "
+                                     "`pvesm guest list`, and try again when it runs"),
                                  c->id);
         return 0;
 }

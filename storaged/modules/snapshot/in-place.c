@@ -58,7 +58,9 @@ int in_place_check(Job *j, const ChangeDisk *d, struct storaged_error *err)
 
         TRY(job_guest_volume_state(j, volid, &state, err));
         if (state.is_moving || state.is_migrating)
-                return error_set(err, -EBUSY, "volume '%s' is being moved or migrated: wait for that", volid);
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_MOVED_MIGRATED, "volume '%s' is being moved or migrated: wait for that"),
+                                 volid);
         return 0;
 }
 
@@ -80,8 +82,9 @@ static int check_pause(Job *j, Change *c, struct storaged_error *err)
         }
         if (bytes > FILES_BYTES_MAX)
                 return error_set(err, -EBUSY,
-                                 "its qcow2 files are too large for a short pause: stop the guest, "
-                                 "or move it to LVM or RBD");
+                                 MSG(QCOW2_FILES_TOO_LARGE_SHORT_PAUSE,
+                                     "its qcow2 files are too large for a short pause: stop "
+                                     "the guest, or move it to LVM or RBD"));
         return 0;
 }
 

@@ -182,8 +182,12 @@ static int run_block_job(Commit *m)
         TRY(change_fault("merge.pending", m->err));
         TRY(change_read_open(m->job, c, m->disk, m->err));
         if (strlist_has(&m->disk->layers.open, m->child->link))
-                return error_set(m->err, -EIO, "guest %s: the merge of snapshot '%s' failed: %s", c->id, c->name,
-                                 m->status.error ?: "it was cancelled, or the storage has failed");
+                return error_set(
+                        m->err, -EIO,
+                        MSG(GUEST_MERGE_SNAPSHOT_FAILED, "guest %s: the merge of snapshot '%s' failed: %s"), c->id,
+                        c->name,
+                        m->status.error
+                                ?: MSG(CANCELLED_STORAGE_HAS_FAILED, "it was cancelled, or the storage has failed"));
         return 0;
 }
 
@@ -210,7 +214,9 @@ int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err)
 
         assert(c->disks.n == 1 && d->op_lock);
         if (m.base == d->layers.stored.items)
-                return error_set_param(err, -EINVAL, "snapname", "'%s' is the volume itself, not a snapshot", c->name);
+                return error_set_param(err, -EINVAL, "snapname",
+                                       MSG(VOLUME_ITSELF_NOT_SNAPSHOT, "'%s' is the volume itself, not a snapshot"),
+                                       c->name);
         if (m.base) {
                 m.child = m.base - 1;
                 m.is_of_top = m.child == d->layers.stored.items;

@@ -18,7 +18,7 @@ const RecordKind snapshot_record_kind = {
         .flags = RECORD_NEWLINE,
         .version = 1,
         .required = KEYS("guest", "state", "snapshot"),
-        .remedy = "stop its guest without resuming it, then remove it",
+        .remedy = MSG(STOP_GUEST_WITHOUT_RESUMING_REMOVE, "stop its guest without resuming it, then remove it"),
         WORK("snapshot", work_of_snapshot, 30),
         SETTLED(ON_RETURN, "The node cleans up. A guest that is recovered meanwhile starts on its newest images."),
 };

@@ -243,7 +243,9 @@ static int check_stopped(Job *j, const char *volid, struct storaged_error *err)
         TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = volid }, &running, err));
         INVENTORY_EACH (g, &running)
                 if (g->is_running && guest_find_disk_ref(g, volid))
-                        return error_set(err, -EBUSY, "guest %s still runs on volume '%s'", g->id, volid);
+                        return error_set(err, -EBUSY,
+                                         MSG(GUEST_STILL_RUNS_VOLUME, "guest %s still runs on volume '%s'"), g->id,
+                                         volid);
         return 0;
 }
 

@@ -91,22 +91,28 @@ static int check_guest(const Job *j, const Command *c, struct storaged_error *er
         const Guest *g = c->found;
 
         if (!g && c->volid)
-                return error_set(err, -EBUSY, "the guest of volume '%s' has just stopped: try again", c->volid);
+                return error_set(err, -EBUSY,
+                                 MSG(GUEST_VOLUME_JUST_STOPPED, "the guest of volume '%s' has just stopped: try again"),
+                                 c->volid);
         if (!g)
-                return error_set(err, -ENOENT, "node %s has no guest '%s': see `pvesm guest list`",
+                return error_set(err, -ENOENT,
+                                 MSG(NODE_HAS_NO_GUEST_SEE, "node %s has no guest '%s': see `pvesm guest list`"),
                                  job_get_core(j)->node, c->guest);
         if (g->owner == GUEST_PVE)
-                return error_set(err, -EBUSY, "guest %s belongs to Proxmox VE: use `%s %s %s`", g->id,
-                                 g->is_container ? "pct" : "qm", verbs[action], g->id);
+                return error_set(err, -EBUSY, MSG(GUEST_BELONGS_PVE, "guest %s belongs to Proxmox VE: use `%s %s %s`"),
+                                 g->id, g->is_container ? "pct" : "qm", verbs[action], g->id);
         if (g->is_running && action == SNAPSHOT_ROLLBACK)
-                return error_set(err, -EBUSY, "guest %s is running: stop it before a rollback", g->id);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(GUEST_RUNNING_STOP_BEFORE_ROLLBACK, "guest %s is running: stop it before a rollback"),
+                        g->id);
         if (g->problem)
-                return error_set(err, -EBUSY, "guest %s: %s", g->id, g->problem);
+                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), g->id, g->problem);
         if (!g->is_running || action == SNAPSHOT_LIST)
                 return 0;
         if (is_pinned(j, c) || g->pid == 0)
-                return error_set(err, -EBUSY, "guest %s: %s", g->id,
-                                 g->pinned ?: "its process was not found: try again");
+                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), g->id,
+                                 g->pinned ?: MSG(PROCESS_NOT_FOUND, "its process was not found: try again"));
         return 0;
 }
 
@@ -122,26 +128,33 @@ static const char *find_disk_problem(const Job *j, const Command *c, const DiskR
         bool is_new_while_running = is_new && c->found->is_running;
 
         if (!n->volid && c->request.action == SNAPSHOT_ROLLBACK)
-                return "is on none of the storages, and would keep its newer data: detach it first";
+                return MSG(NONE_STORAGES_KEEP_NEWER_DATA,
+                           "is on none of the storages, and would keep its newer data: detach it first");
         if (!n->volid)
-                return is_new ? "is on none of the storages: take snapshots of the other volumes one by one" : NULL;
+                return is_new ? MSG(NONE_STORAGES_TAKE_SNAPSHOTS,
+                                    "is on none of the storages: take snapshots of the other volumes one by one")
+                              : NULL;
         if (volid_is_overlay(n->volid) && !strstr(n->volid, ":" VOLNAME_LOOSE))
-                return "is an overlay: wait for the end of the backup, or merge it";
+                return MSG(OVERLAY_WAIT_END_BACKUP_MERGE, "is an overlay: wait for the end of the backup, or merge it");
         if (is_new_while_running && !n->is_attached)
-                return "is attached only at the next start: plug it in, or stop the guest";
+                return MSG(ATTACHED_ONLY_NEXT_START,
+                           "is attached only at the next start: plug it in, or stop the guest");
         if (is_new_while_running && !is_live(j, n) && !in_place_is_possible(job_get_core(j), c->found, n))
                 return str_eq(n->format, "raw")
-                               ? "is raw, which has no snapshots on its storage: move the disk"
-                               : "can't have a snapshot while the guest runs: stop the guest, or move the disk";
+                               ? MSG(RAW_NO_SNAPSHOTS_STORAGE,
+                                     "is raw, which has no snapshots on its storage: move the disk")
+                               : MSG(CANNOT_SNAPSHOT_WHILE_GUEST_RUNS,
+                                     "can't have a snapshot while the guest runs: stop the guest, or move the disk");
         if (is_new && c->disk_refs.n > 0 && is_live(j, n) != is_live(j, c->disk_refs.items[0]))
-                return "and its other disks can't have a snapshot at one instant: stop the guest, or move all to one "
-                       "storage";
+                return MSG(OTHER_DISKS_CANNOT_SNAPSHOT_ONE, "and its other disks can't have a snapshot at one instant: "
+                                                            "stop the guest, or move all to one storage");
         if (c->request.action == SNAPSHOT_LIST || !is_live(j, n))
                 return NULL;
         INVENTORY_EACH (other, &c->inventory)
                 if (other != c->found && other->is_running && guest_find_disk_ref(other, n->volid))
-                        return "is also used by another guest: stop that first";
-        return n->pinned ? "is encrypted, sliced, attached twice or configured by its path: stop the guest first"
+                        return MSG(ALSO_USED_ANOTHER_GUEST, "is also used by another guest: stop that first");
+        return n->pinned ? MSG(ENCRYPTED_SLICED_ATTACHED_TWICE,
+                               "is encrypted, sliced, attached twice or configured by its path: stop the guest first")
                          : NULL;
 }
 
@@ -172,9 +185,11 @@ static int check_other_guests(Job *j, const Command *c, struct storaged_error *e
         TRY(job_guests_recorded(j, &recorded, err));
         VEC_EACH (n, &c->disk_refs)
                 if (concerns_another_guest(c, &recorded, *n) || concerns_another_guest(c, &c->inventory, *n))
-                        return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, (*n)->slot,
-                                         (*n)->volid,
-                                         "is also a disk of another guest: use the snapshots of its volumes instead");
+                        return error_set(
+                                err, -EBUSY, MSG(GUEST_DISK, "guest %s: its disk %s (%s) %s"), c->found->id, (*n)->slot,
+                                (*n)->volid,
+                                MSG(ALSO_DISK_ANOTHER_GUEST,
+                                    "is also a disk of another guest: use the snapshots of its volumes instead"));
         return 0;
 }
 
@@ -183,7 +198,8 @@ static int add_disk(Job *j, Command *c, const DiskRef *n, struct storaged_error 
         const char *why = find_disk_problem(j, c, n), *name = n->volid ?: n->path;
 
         if (why)
-                return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, n->slot, name ?: "?", why);
+                return error_set(err, -EBUSY, MSG(GUEST_DISK, "guest %s: its disk %s (%s) %s"), c->found->id, n->slot,
+                                 name ?: "?", why);
         if (!n->volid)
                 return 0;
         VEC_APPEND(&c->disk_refs, n);
@@ -203,10 +219,13 @@ static int choose_disks(Job *j, Command *c, struct storaged_error *err)
         if (c->disk_refs.n == 0 && c->volid)
                 return error_set(
                         err, -EBUSY,
-                        "guest %s uses volume '%s', but not as a writable disk of its own: stop the guest first",
+                        MSG(GUEST_USES_VOLUME,
+                            "guest %s uses volume '%s', but not as a writable disk of its own: stop the guest first"),
                         c->found->id, c->volid);
         if (c->disk_refs.n == 0 && c->request.action != SNAPSHOT_LIST)
-                return error_set(err, -ENOENT, "guest %s has no writable disk on any storage", c->found->id);
+                return error_set(err, -ENOENT,
+                                 MSG(GUEST_NO_WRITABLE_DISK_STORAGE, "guest %s has no writable disk on any storage"),
+                                 c->found->id);
         return check_other_guests(j, c, err);
 }
 
@@ -262,8 +281,9 @@ static int check_name(const Command *c, struct storaged_error *err)
                 return error_set_param(err, -ENOENT, "snapname", "%s %s has no snapshot '%s'", kind, id, c->name);
         if (c->request.action == SNAPSHOT_ROLLBACK && !json_get_bool(row, "complete", false))
                 return error_set(err, -EBUSY,
-                                 "guest %s: not all its disks have the snapshot '%s': roll single volumes back with "
-                                 "`pvesm snapshot rollback`",
+                                 "guest %s: " MSG(NOT_ALL_DISKS_SNAPSHOT,
+                                                  "not all its disks have the snapshot '%s': roll "
+                                                  "single volumes back with `pvesm snapshot rollback`"),
                                  id, c->name);
         return 0;
 }
@@ -526,12 +546,14 @@ static int refuse_unseen(Job *j, const char *name, struct storaged_error *err)
                 job_stranded_collect(j, &stranded, &ignored) < 0 ? NULL : inventory_find_named(&stranded, name);
 
         if (!g)
-                return error_set(err, -ENOENT, "no node that answers has a guest '%s': see `pvesm guest list --all`",
+                return error_set(err, -ENOENT,
+                                 MSG(NO_NODE_ANSWERS_GUEST,
+                                     "no node that answers has a guest '%s': see `pvesm guest list --all`"),
                                  name);
-        return error_set(
-                err, -ENOENT,
-                "guest '%s' is on the offline node '%s': to start it on another node, run `pvesm guest recover %s`",
-                name, g->node, command_name_argument(name, "GUEST"));
+        return error_set(err, -ENOENT,
+                         MSG(GUEST_OFFLINE_NODE, "guest '%s' is on the offline node '%s': to start it on another node, "
+                                                 "run `pvesm guest recover %s`"),
+                         name, g->node, command_name_argument(name, "GUEST"));
 }
 
 static int run_locate(Job *j, void *data, json_object **ret, struct storaged_error *err)

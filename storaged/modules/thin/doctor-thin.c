@@ -40,8 +40,8 @@ static void check_fencing(Doctor *d, const char *id)
                                       (fencing_state.options.is_automatic && !membership_needs_all(d->core->members));
         if (fencing_state.is_cluster && fencing_state.nodes.n > 1 && !fences_by_itself)
                 doctor_row(d, "info", "THIN_FENCING_MANUAL", id, advise_on_fencing(d->core, &fencing_state),
-                           "if a node is lost while it changes the volume group, no thin disk can grow until you "
-                           "fence that node");
+                           MSG(IF_NODE_LOST_WHILE_CHANGES_VG, "if a node is lost while it changes the volume group, no "
+                                                              "thin disk can grow until you fence that node"));
 }
 
 static void check_storage(Doctor *d, const char *id)
@@ -55,11 +55,12 @@ static void check_storage(Doctor *d, const char *id)
                 doctor_row(d, "warning", "THIN_TOO_FEW_VOTES", id, THIN_VOTE_REMEDY, "%s", risk);
         /* Other checks report a node that does not answer. */
         if (s && job_thin_check_nodes(d->job, s, &why) == -EOPNOTSUPP)
-                doctor_row(d, "error", "THIN_NODE_TOO_OLD", id, "upgrade that node", "%s", why.text);
-        (void) snprintf(action, sizeof(action), "run `pvesm manage %s`", id);
+                doctor_row(d, "error", "THIN_NODE_TOO_OLD", id, MSG(UPGRADE_NODE, "upgrade that node"), "%s", why.text);
+        (void) snprintf(action, sizeof(action), PUBLIC_MSG(DO_MANAGE, "run `pvesm manage %s`", storage), id);
         if (pve_is_host(d->core) && job_managed_get(d->job, id, &why) == 0)
                 doctor_row(d, "error", "THIN_NOT_MANAGED", id, action,
-                           "it is not managed, so Proxmox VE can't start guests on its thin disks");
+                           MSG(NOT_MANAGED_PVE_CANNOT_START,
+                               "it is not managed, so Proxmox VE can't start guests on its thin disks"));
         check_fencing(d, id);
 }
 

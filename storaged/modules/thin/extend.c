@@ -67,7 +67,10 @@ static int start_worker(Core *c, const ThinCall *call, struct storaged_error *er
         AUTO_JSON *start = s ? storage_start_args(c, s) : NULL;
 
         if (!start)
-                return s ? error_oom(err) : error_set(err, -ENOENT, "storage '%s' does not exist", call->storage);
+                return s ? error_oom(err)
+                         : error_set(err, -ENOENT,
+                                     PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                     call->storage);
         *call->worker = worker_free(*call->worker);
         return worker_new(c->workers,
                           &(WorkerSpec) { .plugin_path = s->type->plugin_path,
@@ -184,7 +187,9 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
         else
                 TRY(job_act(j, &action, &answers, err));
         e->bytes = json_get_uint(answers.n > 0 ? answers.items[0].data : own, "size", 0);
-        return e->bytes > 0 ? 0 : error_set(err, -EPROTO, "node %s did not report the new size", node);
+        return e->bytes > 0 ? 0
+                            : error_set(err, -EPROTO,
+                                        MSG(NODE_NOT_REPORT_NEW_SIZE, "node %s did not report the new size"), node);
 }
 
 /*

@@ -26,38 +26,49 @@ static void check_disk(Problems *list, const ThinDisk *d)
         if (d->is_raw) {
                 p.code = "THIN_DISK_UNSAFE";
                 p.severity = SEVERITY_ERROR;
-                p.remedy = "detach it before the guest writes to it, and attach it as qcow2";
+                p.remedy = MSG(DETACH_BEFORE_GUEST_WRITES,
+                               "detach it before the guest writes to it, and attach it as qcow2");
                 problem_add(list, &p,
-                            "guest %s has thin disk %s:%s as a raw disk, so its first write can destroy the image",
+                            MSG(GUEST_THIN_DISK_RAW,
+                                "guest %s has thin disk %s:%s as a raw disk, so its first write can destroy the image"),
                             guest, p.storage, d->volname);
         } else if (thin_disk_is_unsafe(d)) {
                 p.code = "THIN_DISK_UNSAFE";
                 p.severity = SEVERITY_ERROR;
-                p.remedy = "start the guest without werror or error_policy, or move the disk to a raw volume";
+                p.remedy = MSG(START_GUEST_WITHOUT_WERROR,
+                               "start the guest without werror or error_policy, or move the disk to a raw volume");
                 problem_add(list, &p,
-                            "guest %s can't wait for thin disk %s:%s, so its writes fail if that grows too late", guest,
-                            p.storage, d->volname);
+                            MSG(GUEST_CANNOT_WAIT_THIN_DISK,
+                                "guest %s can't wait for thin disk %s:%s, so its writes fail if that grows too late"),
+                            guest, p.storage, d->volname);
         }
         if (d->wanted_usec > 0 && d->failure && !thin_disk_is_for_guest(d)) {
                 p.code = "THIN_DISK_STUCK";
                 p.severity = SEVERITY_WARNING;
                 p.remedy = NULL;
-                problem_add(list, &p, "thin disk %s:%s can't grow, so a merge or copy into it may fail: %s", p.storage,
-                            d->volname, d->failure);
+                problem_add(list, &p,
+                            MSG(THIN_DISK_CANNOT_GROW,
+                                "thin disk %s:%s can't grow, so a merge or copy into it may fail: %s"),
+                            p.storage, d->volname, d->failure);
         } else if (d->wanted_usec > 0 && (d->failure || now_usec() - d->wanted_usec > OVERDUE_USEC)) {
                 p.code = "THIN_DISK_STUCK";
                 p.severity = SEVERITY_ERROR;
-                p.remedy = "remove that cause; the disk then grows, and its guest continues by itself";
-                problem_add(list, &p,
+                p.remedy = MSG(REMOVE_CAUSE_DISK_GROWS,
+                               "remove that cause; the disk then grows, and its guest continues by itself");
+                problem_add(
+                        list, &p,
+                        MSG(THIN_DISK_CANNOT_GROW_GUEST,
                             "thin disk %s:%s can't grow, so guest %s is paused when it has used the remaining %" PRIu64
-                            " MiB: %s",
-                            p.storage, d->volname, guest, (d->fill.size - MIN(d->fill.size, d->fill.end)) >> 20,
-                            d->failure ?: "LVM does not answer");
+                            " MiB: %s"),
+                        p.storage, d->volname, guest, (d->fill.size - MIN(d->fill.size, d->fill.end)) >> 20,
+                        d->failure ?: MSG(LVM_NOT_ANSWER, "LVM does not answer"));
         } else if (d->guest->failure && d->fill.size < d->fill.limit) {
                 p.code = "THIN_DISK_UNWATCHED";
-                p.remedy = "give storaged access to the guest's monitor, or move the disk to a raw volume";
+                p.remedy = MSG(GIVE_STORAGED_ACCESS_GUEST_MONITOR,
+                               "give storaged access to the guest's monitor, or move the disk to a raw volume");
                 problem_add(list, &p,
-                            "thin disk %s:%s grows, but its guest can't be resumed if that comes too late: %s",
+                            MSG(THIN_DISK_GROWS,
+                                "thin disk %s:%s grows, but its guest can't be resumed if that comes too late: %s"),
                             p.storage, d->volname, d->guest->failure);
         }
 }
@@ -125,8 +136,8 @@ static void check_writer_lock(Problems *list, const ThinStorage *s, const char *
                                 "off; or power it off and remove " VG_WRITERS_CLUSTER "/%s",
                                 node, lock_name);
         problem_add(list, &p,
-                    "node '%s' has not finished a change of volume group %s, so these guests are paused when their "
-                    "thin disks need room: %s",
+                    MSG(NODE_NOT_FINISHED_CHANGE_VG, "node '%s' has not finished a change of volume group %s, so these "
+                                                     "guests are paused when their thin disks need room: %s"),
                     node, vg, names.data);
 }
 

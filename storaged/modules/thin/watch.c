@@ -147,7 +147,7 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
         AUTO(fclosep) FILE *f = fopen(DISKSTATS, "re");
 
         if (!f)
-                return error_set(err, -errno, "can't read " DISKSTATS ": %s", strerror(errno));
+                return error_set(err, -errno, MSG(CANNOT_READ, "can't read " DISKSTATS ": %s"), strerror(errno));
         (void) setvbuf(f, buffer, _IOFBF, sizeof(buffer)); /* the default would take four times the system calls */
         while (fgets(line, sizeof(line), f)) {
                 char *at = line;

@@ -3,6 +3,7 @@
 #include "modules/top/problems.h"
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "modules/top/module-state.h"
 
 #define ALARM "path-slow"
@@ -15,15 +16,16 @@ static void report_path(Problems *list, const MeteredLun *lun, const MeteredPath
         const Problem problem = { .code = "PATH_SLOW",
                                   .severity = SEVERITY_WARNING,
                                   .lun = lun->wwid,
-                                  .remedy = "check the cables, transceivers and switches between these ports",
+                                  .remedy = MSG(CHECK_CABLES_TRANSCEIVERS_SWITCHES,
+                                                "check the cables, transceivers and switches between these ports"),
                                   .alarm = { ALARM, .detail = ports, .is_of_node = true } };
 
         if (strlist_has(reported, ports))
                 return;
         strlist_append(reported, ports);
         problem_add(list, &problem,
-                    "the path from port %s of node '%s' to array port %s is slow: a request to LUN %s takes %.1f ms, "
-                    "but %.1f ms on the other paths",
+                    MSG(PATH_PORT_NODE_ARRAY_SLOW, "the path from port %s of node '%s' to array port %s is slow: a "
+                                                   "request to LUN %s takes %.1f ms, but %.1f ms on the other paths"),
                     node_port, list->core->node, array_port, lun->wwid, path->slow.lag.msec,
                     path->slow.lag.others_msec);
 }

@@ -49,7 +49,7 @@ static int read_counters(void *data, atomic_bool *is_ending, struct storaged_err
 
         (void) is_ending;
         if (r < 0)
-                return error_set(err, r, "can't read %s: %s", reading->path, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), reading->path, strerror(-r));
         reading->usec = now_usec();
         return disk_stats_parse(text, reading->stats) < 0 ? error_oom(err) : 0;
 }

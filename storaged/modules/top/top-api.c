@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The routes for the current I/O figures, and for a LUN's history. */
+#include "base/message.h"
 #include "api/request.h"
 #include "core/config/config.h"
 #include "core/nodes/nodes.h"
@@ -33,7 +34,8 @@ static int get_cluster_io(Job *j, Request *r, json_object **ret, struct storaged
                         q.node = r->core->node; /* the caller may have written "localhost" */
         }
         if (q.storage && (!config_find(r->core->config, q.storage) || !top_may_see_storage(r->core, q.user, q.storage)))
-                return error_set(err, -ENOENT, "storage '%s' does not exist", q.storage);
+                return error_set(err, -ENOENT, PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),
+                                 q.storage);
         return job_cluster_report(j, &q, ret, err);
 }
 

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/message.h"
 #include "base/parse.h"
 #include "base/try.h"
 
@@ -111,23 +112,25 @@ int coroconf_parse(const char *text, json_object **ret, struct storaged_error *e
         char *rest = copy;
 
         if (!copy || !conf)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (unsigned number = 1; rest; number++) {
                 int r = parse_line(&rest, open, &depth);
 
                 if (r == -ENOMEM)
-                        return error_set(err, r, "out of memory");
+                        return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
                 if (r < 0)
                         return error_set_param(err, r, "error0",
-                                               "corosync.conf, line %u: expected 'KEY: VALUE', 'SECTION {', or the '}' "
-                                               "of an open section",
+                                               MSG(COROSYNC_CONF_LINE, "corosync.conf, line %u: expected 'KEY: VALUE', "
+                                                                       "'SECTION {', or the '}' of an open section"),
                                                number);
         }
         if (depth > 0)
-                return error_set_param(err, -EINVAL, "error0", "corosync.conf: a closing '}' is missing");
+                return error_set_param(err, -EINVAL, "error0",
+                                       MSG(COROSYNC_CONF_CLOSING_MISSING, "corosync.conf: a closing '}' is missing"));
         if (!is_section(json_get(conf, "totem")) || coroconf_count_nodes(conf) == 0)
                 return error_set_param(err, -EINVAL, "error0",
-                                       "corosync.conf needs one totem section and one nodelist with nodes");
+                                       MSG(COROSYNC_CONF_NEEDS_ONE_TOTEM,
+                                           "corosync.conf needs one totem section and one nodelist with nodes"));
         *ret = TAKE(conf);
         return 0;
 }

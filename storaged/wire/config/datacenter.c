@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "base/message.h"
 #include "base/parse.h"
 #include "base/textfile.h"
 #include "base/try.h"
@@ -14,7 +15,8 @@
 #include "wire/config/ha-config.h"
 #include "wire/network.h"
 
-#define USE_POLICY "use shutdown_policy= with conditional, freeze, failover or migrate"
+#define USE_POLICY \
+        MSG(USE_SHUTDOWN_POLICY_CONDITIONAL, "use shutdown_policy= with conditional, freeze, failover or migrate")
 
 /* Returns whether the key's value has the form "a=1,b=2". */
 static bool is_object(const char *key)
@@ -78,10 +80,12 @@ static int note_option(const Reader *p, unsigned number, const char *key, const 
         unsigned earlier = (unsigned) json_get_uint(p->lines, key, 0);
 
         if (reason) {
-                TRY(ignored_add(p->ignored, number, "'%.64s' is ignored: %s", key, reason));
+                TRY(ignored_add(p->ignored, number, MSG(IS_IGNORED, "'%.64s' is ignored: %s"), key, reason));
                 return json_add_uint(p->lines, key, number);
         }
-        if (earlier > 0 && ignored_add(p->ignored, earlier, "'%.64s' is ignored: line %u replaces it", key, number) < 0)
+        if (earlier > 0 &&
+            ignored_add(p->ignored, earlier, MSG(IGNORED_LINE_REPLACES, "'%.64s' is ignored: line %u replaces it"), key,
+                        number) < 0)
                 return -ENOMEM;
         return json_add_uint(p->lines, key, number);
 }
@@ -100,12 +104,13 @@ static int add_line(const Reader *p, const TextLine *line, unsigned number)
         value = key + strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789_-");
         if (value == key || *value != ':')
                 return ignored_add(p->ignored, number,
-                                   "this line is ignored: write 'key: value', with the key in lower case and no blank "
-                                   "before the colon");
+                                   MSG(LINE_IGNORED_WRITE_KEY, "this line is ignored: write 'key: value', with the key "
+                                                               "in lower case and no blank before the colon"));
         *value++ = '\0';
         value += strspn(value, " \t");
         if (key != copy && !p->format->allows_indent)
-                return ignored_add(p->ignored, number, "'%.64s' is ignored: remove the blanks before it", key);
+                return ignored_add(p->ignored, number,
+                                   MSG(IGNORED_REMOVE_BLANKS, "'%.64s' is ignored: remove the blanks before it"), key);
         TRY(note_option(p, number, key, value));
         return is_object(key) ? add_object(p->options, key, value) : add_value(p->options, key, value);
 }
@@ -149,13 +154,14 @@ static const char *check_datacenter(const char *key, const char *value)
         if (str_eq(key, "ha") && ha_shutdown_policy_parse(value, &policy) < 0)
                 return USE_POLICY;
         if (str_eq(key, "bwlimit") && !bwlimit_is_valid(value))
-                return "use a list like default=10240,move=5120, of clone, default, migration, move and restore";
+                return MSG(USE_LIST_LIKE_DEFAULT_MOVE_CLONE,
+                           "use a list like default=10240,move=5120, of clone, default, migration, move and restore");
         if (str_eq(key, "fencing") && (str_eq(value, "auto") || str_eq(value, "manual")))
-                return "storaged's fencing is set in cluster.cfg";
+                return MSG(STORAGED_FENCING_SET_CLUSTER_CFG, "storaged's fencing is set in cluster.cfg");
         for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
                 if (str_eq(key, keys[i]))
                         return NULL;
-        return is_object(key) ? NULL : "there is no such key";
+        return is_object(key) ? NULL : MSG(NO_SUCH_KEY, "there is no such key");
 }
 
 /* Proxmox VE reads indented lines, too. */
@@ -196,9 +202,10 @@ static bool is_ha(const char *value)
 const char *datacenter_check_option(const char *key, const char *value)
 {
         if (str_has_control(value))
-                return "remove its control characters";
+                return MSG(REMOVE_CONTROL_CHARACTERS, "remove its control characters");
         if (str_eq(key, "migration") && !is_migration(value))
-                return "use secure or insecure, and optionally a network: secure,network=10.0.0.0/24";
+                return MSG(USE_SECURE_INSECURE,
+                           "use secure or insecure, and optionally a network: secure,network=10.0.0.0/24");
         if (str_eq(key, "ha") && !is_ha(value))
                 return USE_POLICY;
         return check_datacenter(key, value);

@@ -26,8 +26,8 @@
 #define RULES (BIT(HA_TYPE_NODE_AFFINITY) | BIT(HA_TYPE_RESOURCE_AFFINITY))
 #define WITH_NODES (BIT(HA_TYPE_GROUP) | BIT(HA_TYPE_NODE_AFFINITY))
 
-#define USE_NAME "use letters, digits, '-' and '_', and begin with a letter"
-#define USE_RESOURCE "use vm:ID or unit:NAME, with letters, digits and - _ . + @ :"
+#define USE_NAME MSG(USE_LETTERS_DIGITS_BEGIN, "use letters, digits, '-' and '_', and begin with a letter")
+#define USE_RESOURCE MSG(USE_VM_ID_UNIT_NAME_LETTERS, "use vm:ID or unit:NAME, with letters, digits and - _ . + @ :")
 
 const char *const ha_file_names[HA_FILE_MAX] = { "ha/resources.cfg", "ha/groups.cfg", "ha/rules.cfg" };
 const char *const ha_type_names[HA_TYPE_MAX] = { "vm", "unit", "group", "node-affinity", "resource-affinity" };
@@ -37,9 +37,10 @@ static const struct {
         unsigned types;
         const char *advice;
 } files[HA_FILE_MAX] = {
-        [HA_FILE_RESOURCES] = { RESOURCES, "use vm for a libvirt guest, or unit for a systemd unit" },
-        [HA_FILE_GROUPS] = { BIT(HA_TYPE_GROUP), "use group" },
-        [HA_FILE_RULES] = { RULES, "use node-affinity or resource-affinity" },
+        [HA_FILE_RESOURCES] = { RESOURCES, MSG(USE_VM_LIBVIRT_GUEST_UNIT_SYSTEMD,
+                                               "use vm for a libvirt guest, or unit for a systemd unit") },
+        [HA_FILE_GROUPS] = { BIT(HA_TYPE_GROUP), MSG(USE_GROUP, "use group") },
+        [HA_FILE_RULES] = { RULES, MSG(USE_NODE_AFFINITY_RESOURCE, "use node-affinity or resource-affinity") },
 };
 
 static int find_name(const char *const *names, size_t n, const char *name)
@@ -80,7 +81,8 @@ int ha_resource_id_parse(const char *text, char **ret, struct storaged_error *er
         if (parse_vmid(text, strlen(text), &vmid) == 0)
                 return str_printf(ret, "vm:%s", text) < 0 ? error_oom(err) : 0;
         if (!name || !is_resource_name(name))
-                return error_set_param(err, -EINVAL, "sid", "invalid resource '%s': " USE_RESOURCE,
+                return error_set_param(err, -EINVAL, "sid",
+                                       MSG(INVALID_RESOURCE, "invalid resource '%s': " USE_RESOURCE),
                                        str_show(text, strlen(text), shown, sizeof(shown)));
         return str_printf(ret, "%s", text) < 0 ? error_oom(err) : 0;
 }
@@ -357,23 +359,26 @@ typedef struct Key {
 } Key;
 
 static const Key keys[] = {
-        { "comment", RESOURCES | RULES | BIT(HA_TYPE_GROUP), 0, read_comment, "use plain text" },
-        { "state", RESOURCES, 0, read_state, "use started, stopped, disabled or ignored" },
+        { "comment", RESOURCES | RULES | BIT(HA_TYPE_GROUP), 0, read_comment, MSG(USE_PLAIN_TEXT, "use plain text") },
+        { "state", RESOURCES, 0, read_state,
+          MSG(USE_STARTED_STOPPED_DISABLED, "use started, stopped, disabled or ignored") },
         { "group", RESOURCES, 0, read_group, USE_NAME },
         { "failback", RESOURCES, 0, read_failback, "use 0 or 1" },
-        { "max_restart", RESOURCES, 0, read_max_restart, "use a number from 0 to 1000" },
-        { "max_relocate", RESOURCES, 0, read_max_relocate, "use a number from 0 to 1000" },
+        { "max_restart", RESOURCES, 0, read_max_restart, MSG(USE_NUMBER, "use a number from 0 to 1000") },
+        { "max_relocate", RESOURCES, 0, read_max_relocate, MSG(USE_NUMBER, "use a number from 0 to 1000") },
         { "auto-rebalance", RESOURCES, 0, read_unused_flag, "use 0 or 1" }, /* for Proxmox VE's load balancer */
-        { "domain", BIT(HA_TYPE_VM), 0, read_domain, "use the name of a libvirt domain" },
-        { "volumes", BIT(HA_TYPE_UNIT), 0, read_volumes, "use a list of STORAGE:NAME" },
+        { "domain", BIT(HA_TYPE_VM), 0, read_domain, MSG(USE_NAME_LIBVIRT_DOMAIN, "use the name of a libvirt domain") },
+        { "volumes", BIT(HA_TYPE_UNIT), 0, read_volumes, MSG(USE_LIST_STORAGE_NAME, "use a list of STORAGE:NAME") },
         { "nodes", WITH_NODES, WITH_NODES, read_nodes,
-          "use a list like n1:2,n2, with each node once and priorities up to 1000", LOSES_SECTION },
+          MSG(USE_LIST_LIKE_N1_N2, "use a list like n1:2,n2, with each node once and priorities up to 1000"),
+          LOSES_SECTION },
         { "restricted", BIT(HA_TYPE_GROUP), 0, read_strict, "use 0 or 1", STAYS_STRICT },
         { "nofailback", BIT(HA_TYPE_GROUP), 0, read_nofailback, "use 0 or 1" },
-        { "resources", RULES, RULES, read_resources, "use a list like vm:100,unit:web, with each resource once",
-          LOSES_SECTION },
+        { "resources", RULES, RULES, read_resources,
+          MSG(USE_LIST_LIKE_VM_UNIT_WEB, "use a list like vm:100,unit:web, with each resource once"), LOSES_SECTION },
         { "strict", BIT(HA_TYPE_NODE_AFFINITY), 0, read_strict, "use 0 or 1", STAYS_STRICT },
-        { "affinity", RULES, BIT(HA_TYPE_RESOURCE_AFFINITY), read_affinity, "use positive or negative", LOSES_SECTION },
+        { "affinity", RULES, BIT(HA_TYPE_RESOURCE_AFFINITY), read_affinity,
+          MSG(USE_POSITIVE_NEGATIVE, "use positive or negative"), LOSES_SECTION },
         { "disable", RULES, 0, read_disable, "use 0 or 1" },
 };
 
@@ -403,10 +408,10 @@ __attribute__((format(printf, 5, 6))) static int complain(Reader *p, unsigned li
                                                           const char *format, ...)
 {
         static const char *const losses[] = {
-                [LOSES_LINE] = "this line is ignored",
-                [LOSES_CONTROL] = "the resource is ignored",
-                [LOSES_SECTION] = "the section is ignored",
-                [STAYS_STRICT] = "it counts as 1",
+                [LOSES_LINE] = MSG(LINE_IGNORED, "this line is ignored"),
+                [LOSES_CONTROL] = MSG(RESOURCE_IGNORED, "the resource is ignored"),
+                [LOSES_SECTION] = MSG(SECTION_IGNORED, "the section is ignored"),
+                [STAYS_STRICT] = MSG(IT_COUNTS_AS, "it counts as 1"),
         };
         char type[SHOWN_SIZE], id[SHOWN_SIZE], text[256];
         va_list ap;
@@ -434,16 +439,16 @@ static int read_pair(Reader *p, const SectionPair *pair)
         while (i < ELEMENTSOF(keys) && !(str_eq(keys[i].name, pair->key) && keys[i].types & BIT(p->to.type)))
                 i++;
         if (i == ELEMENTSOF(keys))
-                return complain(p, pair->line, pair->key, LOSES_LINE, "unknown key '%s'",
+                return complain(p, pair->line, pair->key, LOSES_LINE, MSG(UNKNOWN_KEY, "unknown key '%s'"),
                                 str_show(pair->key, strlen(pair->key), shown, sizeof(shown)));
         if (p->lines[i] > 0)
-                return complain(p, pair->line, pair->key, LOSES_LINE, "'%s' is set twice", pair->key);
+                return complain(p, pair->line, pair->key, LOSES_LINE, MSG(SET_TWICE, "'%s' is set twice"), pair->key);
         p->lines[i] = pair->line ?: 1;
         r = strcspn(pair->value, "\r\n") == pair->value_len ? keys[i].read(&p->to, pair->value) : -EINVAL;
         if (r != -EINVAL)
                 return r;
         p->to.is_strict |= keys[i].loss == STAYS_STRICT;
-        return complain(p, pair->line, pair->key, keys[i].loss, "invalid %s '%s': %s", pair->key,
+        return complain(p, pair->line, pair->key, keys[i].loss, MSG(INVALID_THING, "invalid %s '%s': %s"), pair->key,
                         str_show(pair->value, pair->value_len, shown, sizeof(shown)), keys[i].advice);
 }
 
@@ -453,14 +458,16 @@ static int check_whole(Reader *p)
 
         for (size_t i = 0; i < ELEMENTSOF(keys); i++)
                 if (keys[i].required & BIT(s->type) && p->lines[i] == 0)
-                        return complain(p, s->line, keys[i].name, LOSES_SECTION, "'%s' is missing: %s", keys[i].name,
-                                        keys[i].advice);
+                        return complain(p, s->line, keys[i].name, LOSES_SECTION,
+                                        MSG(MISSING_WITH_REASON, "'%s' is missing: %s"), keys[i].name, keys[i].advice);
         if (s->type == HA_TYPE_RESOURCE_AFFINITY && s->resources.n < 2)
-                return complain(p, s->line, "resources", LOSES_SECTION, "it has one resource: name at least two");
+                return complain(p, s->line, "resources", LOSES_SECTION,
+                                MSG(HAS_ONE_RESOURCE, "it has one resource: name at least two"));
         VEC_EACH (node, &s->nodes)
                 if (s->is_negative && node->priority > 0)
-                        return complain(p, s->line, "nodes", LOSES_SECTION,
-                                        "nodes to avoid have no priorities: remove them");
+                        return complain(
+                                p, s->line, "nodes", LOSES_SECTION,
+                                MSG(NODES_AVOID_NO_PRIORITIES, "nodes to avoid have no priorities: remove them"));
         return 0;
 }
 
@@ -471,9 +478,10 @@ static int read_section(Reader *p, enum ha_file file)
         bool is_resource = file == HA_FILE_RESOURCES;
 
         if (type < 0 || !(files[file].types & BIT(type)))
-                return complain(p, s->line, "type", LOSES_SECTION, "unsupported type: %s", files[file].advice);
+                return complain(p, s->line, "type", LOSES_SECTION, MSG(UNSUPPORTED_TYPE, "unsupported type: %s"),
+                                files[file].advice);
         if (!(is_resource ? is_resource_name(s->id) : is_name(s->id)))
-                return complain(p, s->line, NULL, LOSES_SECTION, "invalid id: %s",
+                return complain(p, s->line, NULL, LOSES_SECTION, MSG(INVALID_ID, "invalid id: %s"),
                                 is_resource ? USE_RESOURCE : USE_NAME);
         p->to = (HaSection) {
                 .type = (enum ha_type) type, .line = s->line, .max_restart = 1, .max_relocate = 1, .has_failback = true
@@ -527,8 +535,10 @@ static int drop_duplicates(HaSections *list, IgnoredLines *ignored)
                         continue;
                 }
                 if (r == 0)
-                        r = ignored_add(ignored, s->line, "'%s' is already defined in line %u; the section is ignored",
-                                        s->id, list->items[n - 1].line);
+                        r = ignored_add(
+                                ignored, s->line,
+                                MSG(ALREADY_DEFINED_LINE, "'%s' is already defined in line %u; the section is ignored"),
+                                s->id, list->items[n - 1].line);
                 section_deinit(s);
         }
         list->n = n;

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "base/vec.h"
 
@@ -195,16 +196,23 @@ static void read_header(Parser *p, Text line, size_t type_len)
         char buf[SHOWN_SIZE];
 
         if (p->state != STATE_OUTSIDE)
-                warn(p, "an empty line is missing in front of '%s'", shown(line, buf));
+                warn(p, MSG(EMPTY_LINE_MISSING_FRONT, "an empty line is missing in front of '%s'"), shown(line, buf));
         close_section(p);
         p->state = STATE_SKIPPING;
         if (id.len == 0)
-                warn(p, "section header '%s' has no id: it and the lines under it are ignored", shown(line, buf));
+                warn(p,
+                     MSG(SECTION_HEADER_NO_ID, "section header '%s' has no id: it and the lines under it are ignored"),
+                     shown(line, buf));
         else if (id.len != rest.len)
-                warn(p, "section header '%s' has a second word: it and the lines under it are ignored",
+                warn(p,
+                     MSG(SECTION_HEADER_SECOND_WORD,
+                         "section header '%s' has a second word: it and the lines under it are ignored"),
                      shown(line, buf));
         else if (memchr(id.s, '\0', id.len))
-                warn(p, "section header '%s' has a NUL byte: it and the lines under it are ignored", shown(line, buf));
+                warn(p,
+                     MSG(SECTION_HEADER_NUL_BYTE,
+                         "section header '%s' has a NUL byte: it and the lines under it are ignored"),
+                     shown(line, buf));
         else
                 open_section(p, type, id);
 }
@@ -218,7 +226,7 @@ static void read_pair(Parser *p, Text line)
         char buf[SHOWN_SIZE];
 
         if (memchr(key.s, '\0', key.len)) {
-                warn(p, "line '%s' has a NUL byte in its key: it is ignored", shown(line, buf));
+                warn(p, MSG(LINE_NUL_BYTE_KEY, "line '%s' has a NUL byte in its key: it is ignored"), shown(line, buf));
                 return;
         }
         pair.key = text_dup(key);
@@ -242,7 +250,8 @@ static void read_line(Parser *p, Text line)
         trimmed = text_trim(line);
         if (trimmed.len == 0) {
                 if (p->state == STATE_SECTION)
-                        warn(p, "a line of blanks does not end a section: remove the blanks or the line");
+                        warn(p, MSG(LINE_BLANKS_NOT_END_SECTION,
+                                    "a line of blanks does not end a section: remove the blanks or the line"));
                 return;
         }
         if (trimmed.s[0] == '#')
@@ -251,7 +260,7 @@ static void read_line(Parser *p, Text line)
                 if (p->state == STATE_SECTION)
                         read_pair(p, trimmed);
                 else if (p->state == STATE_OUTSIDE)
-                        warn(p, "line '%s' is in no section: it is ignored", shown(trimmed, buf));
+                        warn(p, MSG(LINE_NO_SECTION, "line '%s' is in no section: it is ignored"), shown(trimmed, buf));
                 return;
         }
         while (n < line.len && line.s[n] != '\0' && is_type_char(line.s[n]))
@@ -259,7 +268,9 @@ static void read_line(Parser *p, Text line)
         if (n > 0 && n < line.len && line.s[n] == ':')
                 read_header(p, line, n);
         else
-                warn(p, "line '%s' is neither a section header (type: id) nor indented: it is ignored",
+                warn(p,
+                     MSG(LINE_NEITHER_SECTION_HEADER,
+                         "line '%s' is neither a section header (type: id) nor indented: it is ignored"),
                      shown(trimmed, buf));
 }
 

@@ -89,7 +89,7 @@ static int read_struct(const char *path, const JsonField *fields, void *ret, str
                 r = json_parse(text, len, &o);
         if (r >= 0)
                 r = json_struct_read(fields, o, ret, NULL);
-        return r < 0 ? error_set(err, r, "can't read %s: %s", path, strerror(-r)) : 1;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, strerror(-r)) : 1;
 }
 
 int guard_state_read(const char *root, GuardState *ret, struct storaged_error *err)

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <nettle/base64.h>
 
+#include "base/message.h"
 #include "wire/config/coroconf.h"
 
 char *join_encode_base64(const void *data, size_t len)
@@ -46,7 +47,8 @@ int join_parse_token(const char *text, json_object **ret, struct storaged_error 
         if (join_decode_base64(text, &bytes) < 0 || json_parse(bytes.data, bytes.len, &token) < 0 ||
             !is_complete_token(token))
                 return error_set_param(err, -EINVAL, "token",
-                                       "invalid token: copy the whole line that pvecm token prints on a member");
+                                       MSG(INVALID_TOKEN_COPY_WHOLE_LINE,
+                                           "invalid token: copy the whole line that pvecm token prints on a member"));
         *ret = TAKE(token);
         return 0;
 }

@@ -11,11 +11,7 @@ TOKEN = re.compile(rf"/\*.*?\*/|'\\?.'|(?P<text>(?:{LITERAL}[\s\\]*)+)|(?P<call>
 
 def sources():
     paths = [*TOP.glob("storaged/**/*.[ch]"), *TOP.glob("plugins/**/*.[ch]")]
-    return {str(path.relative_to(TOP)): path.read_text("utf-8") for path in sorted(paths) if path.name != "message-codes-list.c"}
-
-
-def join_formats(source):
-    return re.sub(r'"\s*PRI[ud]\d+(\s*")?', lambda found: "u" if found[1] else 'u"', source)
+    return {str(path.relative_to(TOP)): path.read_text("utf-8") for path in sorted(paths)}
 
 
 @functools.cache

@@ -27,7 +27,8 @@ class Style(DaemonTest):
 
     def test_plain_code_passes(self):
         for statement in ("TRY(first());", 'name = get_name() ?: "";', "g(a ? 1 : 2, b ? 3 : 4);", "if (a && b && c) g();",
-                          "bool is_ready = a && b && c && d;", 'g("a ? b : c ? d : e"); /* first() ?: second() */', "x" * 119 + ";"):
+                          "bool is_ready = a && b && c && d;", 'g("a ? b : c ? d : e"); /* first() ?: second() */', "x" * 119 + ";",
+                          'g(why() ?: MSG(NO_REASON, "no reason"));'):
             with self.subTest(statement):
                 result = self.check(statement)
                 self.assertEqual((result.returncode, result.stdout), (0, ""))

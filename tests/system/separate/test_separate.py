@@ -69,7 +69,8 @@ class Plan(SeparateTest):
                 wait_until(lambda: not self.plan()["blockers"], "the plan has no blockers", 60, 0.2)
                 case()
         table = pathlib.Path(REPO, "storaged/modules/separate/findings.c").read_text()
-        self.assertEqual(self.seen, set(re.findall(r'{ "([A-Z_]+)",(?:\s+"[^"]*")+ }', table)))
+        blockers = re.findall(r'{ "([A-Z_]+)",(?:\s+(?:\w*MSG\(\w+,|"[^"]*"\)?))+ }', table)
+        self.assertEqual(self.seen, set(blockers))
 
     def blocks(self, code, text, **params):
         def found():

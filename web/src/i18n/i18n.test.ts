@@ -1,14 +1,16 @@
 import { afterEach, expect, test } from 'vitest';
 import { catalogue, type Language, language, LANGUAGES, matchLanguage, type Translations } from '.';
-import { translationFiles } from '../../tools/translations';
+import { type BookEntry, phrasesOf, readBook, translationFiles } from '../../tools/translations';
 import { duration, size, sizeOf } from './format';
-import { phrases } from './phrases';
 import { loadReasons, reasonText } from './reasons';
 import { shardsFor, splitPhrases } from './shards';
 
 afterEach(() => language.set('en'));
 
-const files = translationFiles();
+const book = readBook();
+const files = translationFiles(book);
+const unpublished = book.filter(({ macro }) => macro !== 'PUBLIC_MSG');
+const phrases = phrasesOf(unpublished);
 
 async function speak(tag: Language, from = files) {
   await loadReasons(tag, (name) => Promise.resolve(from[name]));
@@ -114,13 +116,32 @@ test.each([
   expect(await translated(english)).toBe(german);
 });
 
+test('a message stays in English where it has no translation', async () => {
+  const partial: BookEntry[] = [
+    {
+      code: 'NEW',
+      macro: 'PUBLIC_MSG',
+      texts: { en: 'the node {node} is new', de: 'Knoten {node} ist neu' },
+    },
+    { code: 'TO_POLISH', macro: 'ACTION_MSG', texts: { en: 'polish the disk', de: 'Disk polieren' } },
+  ];
+  const isNew = () => reasonText('the node n1 is new', { code: 'NEW', values: { node: 'n1' } });
+  await speak('de', translationFiles(partial));
+  expect(isNew()).toBe('Knoten n1 ist neu');
+  expect(await translated("can't polish the disk: EIO")).toBe('„Disk polieren“ schlug fehl: EIO');
+  await speak('uk', translationFiles(partial));
+  expect(await translated("can't polish the disk: EIO")).toBe("can't polish the disk: EIO");
+  expect(await translated('the node n1 is new')).toBe('the node n1 is new');
+  expect(isNew()).toBe('the node n1 is new');
+});
+
 test('each phrase is found, and keeps its values', async () => {
-  const uncoded = translationFiles(phrases);
+  const uncoded = translationFiles(unpublished);
   const filled = (text = '') => text.replace(/\{(\d+)\}/g, '<$1>');
   for (const [position, tag] of LANGUAGES.entries()) {
     if (tag !== 'en') await speak(tag, uncoded);
     await translated(phrases.map(([english]) => english).join(' ')); // loads all shards
-    for (const row of phrases) {
+    for (const row of phrases.filter((texts) => texts[position])) {
       expect.soft(reasonText(filled(row[0]))).toBe(filled(row[position]));
       expect.soft(row[position]?.match(/\{\d+\}/g)?.sort()).toEqual(row[0]?.match(/\{\d+\}/g)?.sort());
     }

@@ -9,8 +9,6 @@ export interface Message {
   values?: Record<string, unknown>;
 }
 
-export type ReasonTexts = Record<string, readonly [de: string, zh: string, uk: string]>;
-
 /** Reads one of the files of tools/translations.ts. */
 type Reader = (name: string) => Promise<unknown>;
 

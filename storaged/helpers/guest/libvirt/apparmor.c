@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/try.h"
 
 #define RULES_DIRECTORY "/etc/apparmor.d/libvirt"
@@ -22,7 +23,8 @@ static void rules_deinit(Rules *rules)
 static int refuse(const Rules *rules, int r, struct storaged_error *err)
 {
         return error_set(err, r,
-                         "can't change its AppArmor rules in %s: %s. Make that file writable, or stop the guest",
+                         MSG(CANNOT_CHANGE_APPARMOR_RULES,
+                             "can't change its AppArmor rules in %s: %s. Make that file writable, or stop the guest"),
                          rules->file, strerror(-r));
 }
 
@@ -32,7 +34,7 @@ static int read_rules(virDomain *domain, const char *root, Rules *rules, struct 
         int r;
 
         if (virDomainGetUUIDString(domain, uuid) < 0)
-                return domain_fail("read the state", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
         rules->file = xasprintf("%s" RULES_DIRECTORY "/libvirt-%s.files", root, uuid);
         r = fs_read_file(rules->file, RULES_MAX, &rules->text, NULL);
         if (r < 0 && r != -ENOENT)

@@ -63,11 +63,11 @@ static int read_status(virDomain *domain, json_object *args, bool with_end, json
         const xmlNode *node, *mirror;
         bool is_thin_device;
         int r = virDomainGetBlockJobInfo(domain, disk, &job, VIR_DOMAIN_BLOCK_JOB_INFO_BANDWIDTH_BYTES) < 0
-                        ? domain_fail("read the disk's job", err)
+                        ? domain_fail(ACTION_MSG(TO_READ_DISK_JOB, "read the disk's job"), err)
                         : 0;
 
         if (r < 0 && virDomainIsActive(domain) == 0)
-                return error_set(err, -ESRCH, "it is no longer running");
+                return error_set(err, -ESRCH, MSG(NO_LONGER_RUNNING, "it is no longer running"));
         if (domain_read_xml(domain, 0, &doc, err) < 0)
                 return err->code;
         node = disk_xml_find(doc, disk);
@@ -136,5 +136,5 @@ int block_job_finish_in_domain(virDomain *domain, const char *disk, const char *
                 if (str_eq(json_get_string(status, "state"), "none"))
                         return 0;
         }
-        return error_set(err, -ETIMEDOUT, "libvirt's job on %s hangs: check the storage", disk);
+        return error_set(err, -ETIMEDOUT, MSG(LIBVIRT_JOB_HANGS, "libvirt's job on %s hangs: check the storage"), disk);
 }

@@ -42,24 +42,28 @@ int ceph_check_storage(virConnect *connection, json_object *args, struct storage
         uid = json_get_uint(qemu, "uid", 0);
         if (strchr(name, '/') != strrchr(name, '/'))
                 return error_set(err, -EOPNOTSUPP,
-                                 "libvirt can open images in the namespace of storage '%s' only with --krbd 1", id);
+                                 MSG(LIBVIRT_CAN_OPEN_IMAGES_NAMESPACE,
+                                     "libvirt can open images in the namespace of storage '%s' only with --krbd 1"),
+                                 id);
         if (conf && !is_readable(conf, uid, json_get_uint(qemu, "gid", 0)))
                 return error_set(err, -EOPNOTSUPP,
-                                 "libvirt's QEMU may not read %s, so storage '%s' needs --monhost and --keyring "
-                                 "instead of that file",
+                                 MSG(LIBVIRT_QEMU_MAY_NOT_READ, "libvirt's QEMU may not read %s, so storage '%s' needs "
+                                                                "--monhost and --keyring instead of that file"),
                                  conf, id);
         if (json_get(options, "keyfile"))
-                return error_set(err, -EOPNOTSUPP,
-                                 "storage '%s' has a bare key: pass %s as --keyring, which converts it for libvirt", id,
-                                 json_get_string(options, "keyfile"));
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(STORAGE_HAS_BARE_KEY,
+                            "storage '%s' has a bare key: pass %s as --keyring, which converts it for libvirt"),
+                        id, json_get_string(options, "keyfile"));
         /*
          * Check for a login that can't work without a key of the storage's own. libvirt passes a Ceph user to QEMU only
          * together with a secret, and without a secret QEMU looks for the key of client.admin.
          */
         if (!has_own_login && (uid != 0 || !str_eq(user, "admin")))
                 return error_set(err, -EOPNOTSUPP,
-                                 "libvirt gets the key of client.%s only if storage '%s' has a --keyring of its own "
-                                 "(without cephx: --monhost)",
+                                 MSG(LIBVIRT_GETS_KEY_CLIENT, "libvirt gets the key of client.%s only if storage '%s' "
+                                                              "has a --keyring of its own (without cephx: --monhost)"),
                                  user, id);
         return 0;
 }
@@ -145,7 +149,7 @@ int ceph_renew_storage(virConnect *connection, json_object *args, json_object **
                 if (result < 0)
                         r = result;
         }
-        return n < 0 ? domain_fail("list its guests", err) : r;
+        return n < 0 ? domain_fail(ACTION_MSG(TO_LIST_GUESTS, "list its guests"), err) : r;
 }
 
 int ceph_provide_secret(virConnect *connection, json_object *args, struct storaged_error *err)

@@ -3,6 +3,7 @@
 
 #include <libvirt/virterror.h>
 
+#include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "wire/json-build.h"
@@ -20,7 +21,7 @@ static int await_suspension(virDomain *domain, struct storaged_error *err)
         if (virDomainGetState(domain, &state, NULL, 0) < 0 || state != VIR_DOMAIN_RUNNING)
                 return 0;
         return virDomainMemoryStats(domain, &unused, 1, 0) < 0 && virGetLastErrorCode() == VIR_ERR_OPERATION_TIMEOUT
-                       ? domain_fail("read the state", err)
+                       ? domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err)
                        : 0;
 }
 
@@ -30,7 +31,7 @@ static int add_disk_use(virDomain *domain, json_object *o, struct storaged_error
         virDomainBlockStatsStruct total;
 
         if (virDomainBlockStats(domain, "", &total, sizeof(total)) < 0)
-                return domain_fail("read the state", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
         return json_add_bool01(o, "used-disks", total.rd_req > 0 || total.wr_req > 0);
 }
 
@@ -43,7 +44,7 @@ static int read_progress(virDomain *domain, const char *slot, json_object **ret,
 
         if (virDomainBlockStatsFlags(domain, slot, stats, &n, 0) < 0 ||
             virDomainGetState(domain, &state, &reason, 0) < 0)
-                return domain_fail("read the state", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
         (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_READ_REQ, &reads);
         (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_WRITE_REQ, &writes);
         (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_FLUSH_REQ, &flushes);
@@ -62,11 +63,11 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
         if (str_eq(op, "progress"))
                 return read_progress(domain, json_get_string(args, "slot") ?: "", ret, err);
         if (str_eq(op, "suspend"))
-                return virDomainSuspend(domain) < 0 ? domain_fail("pause it", err) : 0;
+                return virDomainSuspend(domain) < 0 ? domain_fail(ACTION_MSG(TO_PAUSE_IT, "pause it"), err) : 0;
         if (str_eq(op, "resume") && await_suspension(domain, err) < 0)
                 return err->code;
         if (virDomainGetState(domain, &state, &reason, 0) < 0)
-                return domain_fail("read the state", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
         status = domain_state_to_string(state, reason);
         is_waiting = state == VIR_DOMAIN_PAUSED &&
                      (reason == VIR_DOMAIN_PAUSED_MIGRATION || reason == VIR_DOMAIN_PAUSED_STARTING_UP);

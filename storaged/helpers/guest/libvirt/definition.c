@@ -68,13 +68,17 @@ int definition_check(virConnect *connection, const char *xml, struct storaged_er
         if (defined) {
                 const unsigned flags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM;
 
-                return virDomainUndefineFlags(defined, flags) < 0 ? domain_fail("remove the definition", err) : 0;
+                return virDomainUndefineFlags(defined, flags) < 0
+                               ? domain_fail(ACTION_MSG(TO_REMOVE_DEFINITION, "remove the definition"), err)
+                               : 0;
         }
         if (virGetLastErrorCode() == VIR_ERR_XML_DETAIL && strchr(virGetLastErrorMessage(), '\n'))
                 return 0;
         if (virGetLastErrorDomain() == VIR_FROM_RPC)
-                return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
-        return error_set(err, -ENOEXEC, "its libvirt rejects the definition: %s", virGetLastErrorMessage());
+                return error_set(err, -ECONNREFUSED, MSG(CANNOT_CONNECT_LIBVIRT, "can't connect to libvirt: %s"),
+                                 virGetLastErrorMessage());
+        return error_set(err, -ENOEXEC, MSG(LIBVIRT_REJECTS_DEFINITION, "its libvirt rejects the definition: %s"),
+                         virGetLastErrorMessage());
 }
 
 /* Each check leaves an error in libvirtd's log, which is why a periodic caller should not repeat it. */

@@ -163,14 +163,15 @@ static int add_snapshot(Walk w, virDomainSnapshot *snapshot, struct storaged_err
         AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
 
         w.snapshot = virDomainSnapshotGetName(snapshot);
-        return doc ? walk(w, xmlDocGetRootElement(doc)) : domain_fail("read a snapshot", err);
+        return doc ? walk(w, xmlDocGetRootElement(doc))
+                   : domain_fail(ACTION_MSG(TO_READ_SNAPSHOT, "read a snapshot"), err);
 }
 
 static int add_snapshots(const Walk *w, virDomain *domain, struct storaged_error *err)
 {
         AUTO(freep) virDomainSnapshot **snapshots = NULL;
         int n = virDomainListAllSnapshots(domain, &snapshots, 0),
-            r = n < 0 ? domain_fail("list the snapshots", err) : 0;
+            r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_SNAPSHOTS, "list the snapshots"), err) : 0;
 
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainSnapshotFreep) virDomainSnapshot *snapshot = snapshots[i];

@@ -5,6 +5,7 @@
 #include <libxml/parser.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/lookup.h"
@@ -218,7 +219,10 @@ int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *targ
         if (!driver)
                 driver = xml_add(disk, "driver");
         if (!is_rbd && !path_is_local(path))
-                return error_set(err, -EOPNOTSUPP, "can't describe '%s' to libvirt: move it to another storage", path);
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(CANNOT_DESCRIBE_LIBVIRT, "can't describe '%s' to libvirt: move it to another storage"),
+                        path);
         if (!source || !xml_set(disk, "type", is_rbd ? "network" : local_type))
                 return -ENOMEM;
         if (format && !xml_set(driver, "type", str_eq(format, "iso") ? "raw" : format))

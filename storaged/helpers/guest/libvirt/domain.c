@@ -24,14 +24,17 @@ int domain_fail(const char *action, struct storaged_error *err)
 int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err)
 {
         *ret = xmlReadDoc(BAD_CAST xml, NULL, "UTF-8", XML_PARSE_NONET);
-        return *ret ? 0 : error_set(err, -EBADMSG, "libvirt's definition is not valid XML");
+        return *ret ? 0
+                    : error_set(err, -EBADMSG,
+                                MSG(LIBVIRT_DEFINITION_NOT_VALID_XML, "libvirt's definition is not valid XML"));
 }
 
 int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = virDomainGetXMLDesc(domain, flags);
 
-        return text ? domain_parse(text, ret, err) : domain_fail("read the definition", err);
+        return text ? domain_parse(text, ret, err)
+                    : domain_fail(ACTION_MSG(TO_READ_DEFINITION, "read the definition"), err);
 }
 
 static const xmlNode *get_slice(const xmlNode *disk)
@@ -54,15 +57,16 @@ static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
 
         for (const xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore"))
                 if (xml_child(layer, "encryption") || xml_child(xml_child(layer, "source"), "encryption"))
-                        return "libvirt encrypts the disk: move it with virsh blockcopy";
+                        return MSG(LIBVIRT_ENCRYPTS_DISK, "libvirt encrypts the disk: move it with virsh blockcopy");
         if (str_eq(xml_get(disk, "device"), "lun") || (slice && !may_be_our_slice))
-                return "the disk is passed through or sliced: detach it first";
+                return MSG(DISK_PASSED_THROUGH_SLICED, "the disk is passed through or sliced: detach it first");
         if (is_live &&
             /* QEMU's copy-on-read filter does not follow a pivot to the new image. */
             str_eq(xml_get(xml_child(disk, "driver"), "copy_on_read"), "on"))
-                return "libvirt can't safely switch a disk with copy_on_read: stop the guest first";
+                return MSG(LIBVIRT_CANNOT_SAFELY_SWITCH_DISK,
+                           "libvirt can't safely switch a disk with copy_on_read: stop the guest first");
         if (is_live && xml_child(disk, "transient"))
-                return "the disk is transient: stop the guest first";
+                return MSG(DISK_TRANSIENT_STOP_GUEST_FIRST, "the disk is transient: stop the guest first");
         return NULL;
 }
 
@@ -74,7 +78,8 @@ static const char *why_domain_is_pinned(virDomain *domain)
 {
         if (virDomainHasManagedSaveImage(domain, 0) > 0)
                 return GUEST_SAVED;
-        return virDomainSnapshotNum(domain, 0) > 0 ? "libvirt's snapshots refer to the volume: delete them first"
+        return virDomainSnapshotNum(domain, 0) > 0 ? MSG(LIBVIRT_SNAPSHOTS_REFER_VOLUME,
+                                                         "libvirt's snapshots refer to the volume: delete them first")
                                                    : NULL;
 }
 
@@ -187,10 +192,10 @@ int domain_run_qmp(virDomain *domain, const char *command, json_object *args, js
         if (!request)
                 return -ENOMEM;
         if (virDomainQemuMonitorCommand(domain, json_text(request), &text, 0) < 0)
-                return domain_fail("use its monitor", err);
+                return domain_fail(ACTION_MSG(TO_USE_MONITOR, "use its monitor"), err);
         if (json_parse(text, strlen(text), &answer) < 0 || !json_get(answer, "return") ||
             json_object_get_string_len(json_get(answer, "return")) > 0)
-                return error_set(err, -EIO, "QEMU refused '%s': %s", command, text);
+                return error_set(err, -EIO, MSG(QEMU_REFUSED, "QEMU refused '%s': %s"), command, text);
         if (ret)
                 *ret = json_object_get(json_get(answer, "return"));
         return 0;
@@ -232,7 +237,7 @@ int domain_resume(virDomain *domain, struct storaged_error *err)
         free(first.disk);
         if (r < 0)
                 return r;
-        return virDomainResume(domain) < 0 ? domain_fail("resume it", err) : 0;
+        return virDomainResume(domain) < 0 ? domain_fail(ACTION_MSG(TO_RESUME_IT, "resume it"), err) : 0;
 }
 
 const char *domain_state_to_string(int state, int reason)
@@ -255,7 +260,7 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
 
         if (is_persistent < 0 || virDomainGetState(domain, &state, &reason, 0) < 0 ||
             virDomainGetUUIDString(domain, uuid) < 0)
-                return domain_fail("read the state", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
         TRY(domain_read_xml(domain, 0, &live, err));
         if (is_persistent)
                 TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err));
@@ -346,7 +351,10 @@ static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *place
                         is_found = true;
                 }
         }
-        return is_found ? 0 : error_set(err, -ESTALE, "its definition names neither '%s' nor '%s'", from, to);
+        return is_found ? 0
+                        : error_set(err, -ESTALE,
+                                    MSG(DEFINITION_NAMES_NEITHER_NOR, "its definition names neither '%s' nor '%s'"),
+                                    from, to);
 }
 
 int domain_store(virConnect *connection, xmlDoc *doc, struct storaged_error *err)
@@ -356,7 +364,7 @@ int domain_store(virConnect *connection, xmlDoc *doc, struct storaged_error *err
 
         if (!text)
                 return -ENOMEM;
-        return defined ? 0 : domain_fail("store the definition", err);
+        return defined ? 0 : domain_fail(ACTION_MSG(TO_STORE_DEFINITION, "store the definition"), err);
 }
 
 int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err)
@@ -399,7 +407,8 @@ int domain_check_nbd(virConnect *connection, const xmlNode *disk, struct storage
         if (virConnectGetVersion(connection, &version) >= 0 && version >= 9000000)
                 return 0;
         return error_set(err, -EOPNOTSUPP,
-                         "disk %s has an I/O thread, with which QEMU before 9.0 crashes when it is copied over NBD: "
-                         "upgrade QEMU, or restart the guest without iothread",
+                         MSG(DISK_I_O_THREAD_QEMU,
+                             "disk %s has an I/O thread, with which QEMU before 9.0 crashes when it is "
+                             "copied over NBD: upgrade QEMU, or restart the guest without iothread"),
                          xml_get(xml_child(disk, "target"), "dev"));
 }

@@ -51,7 +51,7 @@ static int add_file(const Export *x, const char *name, const char *data, size_t 
         if (fd >= 0)
                 errno = ENOSPC; /* reported for a short write, which sets no errno */
         if (fd < 0 || write(fd, data, len) != (ssize_t) len || fsync(fd) < 0)
-                return error_set(x->err, -errno, "can't write %s: %m", path);
+                return error_set(x->err, -errno, MSG(CANNOT_WRITE, "can't write %s: %m"), path);
         return 0;
 }
 
@@ -61,7 +61,8 @@ static int add_copy(const Export *x, const char *from, const char *name)
         size_t len = 0;
         int r = fs_read_file(from, STATE_MAX, &data, &len);
 
-        return r < 0 ? error_set(x->err, r, "can't read %s: %s", from, strerror(-r)) : add_file(x, name, data, len);
+        return r < 0 ? error_set(x->err, r, MSG(CANNOT_READ, "can't read %s: %s"), from, strerror(-r))
+                     : add_file(x, name, data, len);
 }
 
 static int add_firmware(const Export *x, xmlDoc *doc)
@@ -95,9 +96,11 @@ static int add_disk(const Export *x, xmlNode *disk)
 
         TRY(json_push_unique(json_ensure(*x->ret, "disks", json_object_new_array), target));
         if (str_eq(xml_get(disk, "device"), "lun") || xml_child(disk, "shareable") || is_encrypted)
-                return error_set(x->err, -EOPNOTSUPP,
-                                 "its disk %s is encrypted, shared or passed through: back it up from inside the guest",
-                                 target);
+                return error_set(
+                        x->err, -EOPNOTSUPP,
+                        MSG(DISK_ENCRYPTED_SHARED_PASSED,
+                            "its disk %s is encrypted, shared or passed through: back it up from inside the guest"),
+                        target);
         if (domain_check_nbd(virDomainGetConnect(x->domain), disk, x->err) < 0)
                 return x->err->code;
         TRY(disk_xml_set_source(NULL, disk, copy, x->err));
@@ -144,9 +147,11 @@ static int op_prepare(const Export *x)
         int r = mkdir(x->directory, 0755) < 0 && errno != EEXIST ? -errno : fs_list_dir(x->directory, &names);
 
         if (r < 0)
-                return error_set(x->err, r, "can't write %s: %s", x->directory, strerror(-r));
+                return error_set(x->err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), x->directory, strerror(-r));
         if (names.n > 0)
-                return error_set(x->err, -ENOTEMPTY, "%s is not empty: choose a new directory", x->directory);
+                return error_set(x->err, -ENOTEMPTY,
+                                 MSG(NOT_EMPTY_CHOOSE_NEW_DIRECTORY, "%s is not empty: choose a new directory"),
+                                 x->directory);
         *x->ret = TEXTS("stamp", x->stamp);
         r = create_files(x);
         if (r < 0 && r != -EEXIST) /* with -EEXIST, the files belong to another export */
@@ -187,7 +192,7 @@ static int op_commit(const Export *x)
                         is_done = publish(dir, *name);
         return is_done && publish(dir, EXPORT_DEFINITION PARTIAL)
                        ? 0
-                       : error_set(x->err, -EIO, "can't write %s: %m", x->directory);
+                       : error_set(x->err, -EIO, MSG(CANNOT_WRITE, "can't write %s: %m"), x->directory);
 }
 
 /* --- starting and ending libvirt's backup job */
@@ -199,12 +204,14 @@ static int op_check(const Export *x)
 
         (void) snprintf(path, sizeof(path), "%s" SCRATCH, x->root);
         if (statvfs(path, &space) < 0)
-                return error_set(x->err, -errno, "can't read %s: %m", path);
+                return error_set(x->err, -errno, MSG(CANNOT_READ, "can't read %s: %m"), path);
         if ((uint64_t) space.f_bavail * space.f_frsize >= RESERVE_BYTES)
                 return 0;
-        return error_set(x->err, -ENOSPC,
-                         "%s has less than 1 GiB left for what the guest overwrites during the export: make room there",
-                         path);
+        return error_set(
+                x->err, -ENOSPC,
+                MSG(LESS_GIB_LEFT_WHAT_GUEST,
+                    "%s has less than 1 GiB left for what the guest overwrites during the export: make room there"),
+                path);
 }
 
 static int op_drop(const Export *x)
@@ -257,7 +264,7 @@ static int name_socket(const Export *x, char **ret)
         (void) snprintf(pattern, sizeof(pattern), "%s/var/lib/libvirt/qemu/domain-%u-*", x->root,
                         virDomainGetID(x->domain));
         if (glob(pattern, 0, NULL, &found) != 0)
-                return error_set(x->err, -ENOENT, "can't read %s: %s", pattern, strerror(ENOENT));
+                return error_set(x->err, -ENOENT, MSG(CANNOT_READ, "can't read %s: %s"), pattern, strerror(ENOENT));
         /*
          * Take the newest directory, because a crash of the host leaves behind the directories of other guests that had
          * the same domain id.
@@ -291,7 +298,9 @@ static int op_begin(const Export *x)
         if (!xml_set(xml_child(backup, "server"), "socket", socket + strlen(x->root)) || !(text = xml_to_text(doc)))
                 return -ENOMEM;
         is_frozen = control_freeze(x->domain);
-        r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0 ? domain_fail("start the copy", x->err) : 0;
+        r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0
+                    ? domain_fail(ACTION_MSG(TO_START_COPY, "start the copy"), x->err)
+                    : 0;
         if (is_frozen && control_thaw(x->domain, true, x->err) < 0)
                 r = x->err->code;
         *x->ret = TEXTS("socket", socket, "frozen", is_frozen ? "1" : NULL);
@@ -303,7 +312,7 @@ static int op_end(const Export *x)
         AUTO(freep) char *backup = virDomainBackupGetXMLDesc(x->domain, 0);
 
         if (backup && strstr(backup, "/" OURS "-") && virDomainAbortJob(x->domain) < 0)
-                return domain_fail("end it", x->err);
+                return domain_fail(ACTION_MSG(TO_END_IT, "end it"), x->err);
         return json_get(x->args, "thaw") ? control_thaw(x->domain, false, x->err) : 0;
 }
 
@@ -322,9 +331,10 @@ int export_run_in_domain(virDomain *domain, const char *root, const char *op, js
 
         (void) strftime(x.stamp, sizeof(x.stamp), "%Y%m%d-%H%M%S", localtime_r(&now, &(struct tm) { 0 }));
         if (virDomainGetUUIDString(domain, x.uuid) < 0)
-                return domain_fail("read the state", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
         for (size_t i = 0; i < ELEMENTSOF(ops); i++)
                 if (str_eq(ops[i].name, op))
                         return ops[i].run(&x);
-        return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation '%s'", op);
+        return error_set(err, -EOPNOTSUPP, MSG(STORAGED_LIBVIRT_NO_OPERATION, "storaged-libvirt has no operation '%s'"),
+                         op);
 }

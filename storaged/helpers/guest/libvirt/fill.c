@@ -9,6 +9,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "helpers/guest/fill.h"
 #include "helpers/guest/libvirt/stack.h"
@@ -160,11 +161,11 @@ int fill_ask_domain(virDomain *domain, json_object *disks, json_object **ret, st
         unsigned n = 0;
 
         if (virDomainGetState(domain, &state, &reason, 0) < 0)
-                return domain_fail("read the state", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
         if (state == VIR_DOMAIN_SHUTOFF)
-                return error_set(err, -ESRCH, "it is no longer running");
+                return error_set(err, -ESRCH, MSG(NO_LONGER_RUNNING, "it is no longer running"));
         if (virDomainListGetStats(domains, VIR_DOMAIN_STATS_BLOCK, &stats, flags) < 1)
-                return domain_fail("read the statistics of its disks", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATISTICS_DISKS, "read the statistics of its disks"), err);
         (void) virTypedParamsGetUInt(stats[0]->params, stats[0]->nparams, "block.count", &n);
         r = json_add_string(answer, "state", name_state(state, reason));
         for (unsigned i = 0; r >= 0 && i < n; i++)
@@ -227,10 +228,10 @@ int fill_listen_to_libvirt(virConnect *(*connect)(const char *root), const char 
         int timer;
 
         if (!connection && !start_listening(connect, root))
-                return domain_fail("subscribe to events", err);
+                return domain_fail(ACTION_MSG(TO_SUBSCRIBE_EVENTS, "subscribe to events"), err);
         timer = virEventAddTimeout(FILL_LISTEN_MS, on_timeout, &is_over, NULL);
         if (timer < 0)
-                return domain_fail("set a timer", err);
+                return domain_fail(ACTION_MSG(TO_SET_TIMER, "set a timer"), err);
         events = json_ensure(answer, "events", json_object_new_array);
         while (!is_over && json_count_rows(events) == 0)
                 if (virEventRunDefaultImpl() < 0)
@@ -238,7 +239,8 @@ int fill_listen_to_libvirt(virConnect *(*connect)(const char *root), const char 
         events = NULL;
         (void) virEventRemoveTimeout(timer);
         if (virConnectIsAlive(connection) != 1)
-                return error_set(err, -ECONNRESET, "libvirt has closed the connection");
+                return error_set(err, -ECONNRESET,
+                                 MSG(LIBVIRT_HAS_CLOSED_CONNECTION, "libvirt has closed the connection"));
         *ret = TAKE(answer);
         return 0;
 }

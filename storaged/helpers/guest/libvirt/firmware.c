@@ -180,7 +180,7 @@ int firmware_read(const char *root, json_object *args, json_object **ret, struct
                         continue;
                 r = pack(files.paths[i], &text);
                 if (r < 0 && r != -ENOENT)
-                        return error_set(err, r, "can't read %s: %s", files.paths[i], strerror(-r));
+                        return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), files.paths[i], strerror(-r));
                 if (before && json_get_bool(args, "may-reset", false))
                         before = "";
                 TRY(json_add_string(json_ensure(answer, "firmware", json_object_new_object), kinds[i], text ?: before));
@@ -239,7 +239,7 @@ int firmware_write(const char *root, json_object *args, struct storaged_error *e
 
                 r = files.paths[i] && text ? unpack(files.paths[i], text, json_get_bool(args, "replace", false)) : 0;
                 if (r < 0)
-                        return error_set(err, r, "can't write %s: %s", files.paths[i], strerror(-r));
+                        return error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), files.paths[i], strerror(-r));
         }
         return r;
 }
@@ -257,12 +257,12 @@ int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, 
         int r = fs_read_file(from, FILE_MAX, &data, &len);
 
         if (r < 0)
-                return r == -ENOENT ? 0 : error_set(err, r, "can't read %s: %s", from, strerror(-r));
+                return r == -ENOENT ? 0 : error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), from, strerror(-r));
         to = xasprintf("%s" NVRAM_DIRECTORY "%s_VARS-%lld.fd", root, virDomainGetName(domain), (long long) time(NULL));
         if (virDomainIsActive(domain) != 0)
-                return error_set(err, -EBUSY, "it has just been started");
+                return error_set(err, -EBUSY, MSG(HAS_JUST_STARTED, "it has just been started"));
         r = store(to, data, len);
         if (r < 0)
-                return error_set(err, r, "can't write %s: %s", to, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), to, strerror(-r));
         return (*ret = TEXTS("path", to + strlen(root))) ? 0 : -ENOMEM;
 }

@@ -72,7 +72,8 @@ static int add_host_cpu(virConnect *connection, const xmlNode *root, json_object
         AUTO(machine_deinit) Machine m = machine_of(root);
         AUTO(freep) char *text = virConnectGetDomainCapabilities(connection, m.emulator, m.arch, m.machine, m.type, 0);
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        int r = text ? domain_parse(text, &doc, err) : domain_fail("describe the processor", err);
+        int r = text ? domain_parse(text, &doc, err)
+                     : domain_fail(ACTION_MSG(TO_DESCRIBE_PROCESSOR, "describe the processor"), err);
         xmlNode *mode = r < 0 ? NULL : xml_child(xml_child(xmlDocGetRootElement(doc), "cpu"), "mode");
 
         while (mode && !str_eq(xml_get(mode, "name"), "host-model"))
@@ -91,7 +92,8 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
 {
         AUTO(freep) char *text = virDomainGetXMLDesc(domain, 0);
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        int r = text ? domain_parse(text, &doc, err) : domain_fail("read the definition", err);
+        int r = text ? domain_parse(text, &doc, err)
+                     : domain_fail(ACTION_MSG(TO_READ_DEFINITION, "read the definition"), err);
         xmlNode *root = r < 0 ? NULL : xmlDocGetRootElement(doc), *cpu = xml_child(root, "cpu");
         AUTO(freep) char *kib = get_text(root, "currentMemory");
 
@@ -125,7 +127,8 @@ static int check_uuid(virConnect *connection, const xmlNode *root, struct storag
         AUTO(virDomainFreep) virDomain *by_uuid = virDomainLookupByUUIDString(connection, uuid);
 
         if (by_uuid && !str_eq(virDomainGetName(by_uuid), name))
-                return error_set(err, -EEXIST, "guest %s has the same UUID: undefine it", virDomainGetName(by_uuid));
+                return error_set(err, -EEXIST, MSG(GUEST_HAS_SAME_UUID, "guest %s has the same UUID: undefine it"),
+                                 virDomainGetName(by_uuid));
         return by_uuid != NULL;
 }
 
@@ -141,11 +144,14 @@ static int check_names(virConnect *connection, const xmlNode *root, struct stora
         if (r < 0)
                 return r;
         if (by_name && r == 0)
-                return error_set(err, -EEXIST, "another guest has the same name: rename one of them");
+                return error_set(err, -EEXIST,
+                                 MSG(ANOTHER_GUEST_SAME_NAME, "another guest has the same name: rename one of them"));
         if (by_name && virDomainIsActive(by_name) != 0)
-                return error_set(err, -EEXIST, "a copy of it is active there");
+                return error_set(err, -EEXIST, MSG(COPY_ACTIVE, "a copy of it is active there"));
         if (by_name && virDomainHasManagedSaveImage(by_name, 0) > 0)
-                return error_set(err, -EEXIST, "it has old saved memory there: run 'virsh managedsave-remove'");
+                return error_set(
+                        err, -EEXIST,
+                        MSG(HAS_OLD_SAVED_MEMORY, "it has old saved memory there: run 'virsh managedsave-remove'"));
         return 0;
 }
 
@@ -169,15 +175,18 @@ static int check_cpu(virConnect *connection, const xmlNode *root, json_object *n
         const char *cpu = json_get_string(needs, "cpu");
 
         if (!offer)
-                return error_set(err, -ENOEXEC, "its hypervisor can't run it: %s", virGetLastErrorMessage());
+                return error_set(err, -ENOEXEC, MSG(HYPERVISOR_CANNOT_RUN, "its hypervisor can't run it: %s"),
+                                 virGetLastErrorMessage());
         if (!xml_get(root, "id") && find_missing_package(root, offer))
-                return error_set(err, -ENOEXEC, "libvirt does not find %s: install it",
+                return error_set(err, -ENOEXEC, MSG(LIBVIRT_NOT_FIND, "libvirt does not find %s: install it"),
                                  find_missing_package(root, offer));
         if (cpu &&
             virConnectCompareHypervisorCPU(connection, m.emulator, m.arch, m.machine, m.type, cpu,
                                            VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE) < 0 &&
             virGetLastErrorCode() == VIR_ERR_CPU_INCOMPATIBLE)
-                return error_set(err, -ENOEXEC, "its processor lacks features of the guest's: migrate it offline (%s)",
+                return error_set(err, -ENOEXEC,
+                                 MSG(PROCESSOR_LACKS_FEATURES_GUEST,
+                                     "its processor lacks features of the guest's: migrate it offline (%s)"),
                                  virGetLastErrorMessage());
         return 0;
 }
@@ -188,8 +197,9 @@ static int check_bridge_of(virNetwork *network, struct storaged_error *err)
         AUTO(freep) char *bridge = virNetworkGetBridgeName(network);
 
         if (bridge && if_nametoindex(bridge) == 0)
-                return error_set(err, -ENODEV, "there is no bridge '%s' for the network '%s': create it", bridge,
-                                 virNetworkGetName(network));
+                return error_set(err, -ENODEV,
+                                 MSG(NO_BRIDGE_NETWORK, "there is no bridge '%s' for the network '%s': create it"),
+                                 bridge, virNetworkGetName(network));
         return 0;
 }
 
@@ -204,13 +214,20 @@ static int check_networks(virConnect *connection, const xmlNode *root, struct st
                 AUTO(virNWFilterFreep) virNWFilter *filter = rules ? virNWFilterLookupByName(connection, rules) : NULL;
 
                 if (name && (!network || virNetworkIsActive(network) != 1))
-                        return error_set(err, -ENODEV, "libvirt has no active network '%s': create or start it", name);
+                        return error_set(err, -ENODEV,
+                                         MSG(LIBVIRT_NO_ACTIVE_NETWORK,
+                                             "libvirt has no active network '%s': create or start it"),
+                                         name);
                 if (network && check_bridge_of(network, err) < 0)
                         return -ENODEV;
                 if (rules && !filter)
-                        return error_set(err, -ENODEV, "libvirt has no network filter '%s': define it", rules);
+                        return error_set(
+                                err, -ENODEV,
+                                MSG(LIBVIRT_NO_NETWORK_FILTER, "libvirt has no network filter '%s': define it"), rules);
                 if (!name && device && if_nametoindex(device) == 0)
-                        return error_set(err, -ENODEV, "there is no bridge or interface '%s': create it", device);
+                        return error_set(err, -ENODEV,
+                                         MSG(NO_BRIDGE_INTERFACE, "there is no bridge or interface '%s': create it"),
+                                         device);
         }
         return 0;
 }
@@ -243,8 +260,9 @@ static int check_memory(json_object *needs, unsigned long long available, struct
 
         if (available >= needed)
                 return 0;
-        return error_set(err, -ENOSPC, "it needs %llu MiB of memory, but only %llu MiB are available", needed >> 20,
-                         available >> 20);
+        return error_set(err, -ENOSPC,
+                         MSG(NEEDS_MIB_MEMORY, "it needs %llu MiB of memory, but only %llu MiB are available"),
+                         needed >> 20, available >> 20);
 }
 
 static const xmlNode *find_huge_pages(const xmlNode *root)
@@ -284,7 +302,7 @@ int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_er
         char *end = NULL;
 
         if (!text)
-                return domain_fail("describe the host", err);
+                return domain_fail(ACTION_MSG(TO_DESCRIBE_HOST, "describe the host"), err);
         if (!label)
                 return 0;
         TRY(json_add_uint(o, "uid", strtoul(label + 2, &end, 10)));
@@ -355,8 +373,10 @@ static int check_file(const Host *h, const char *path, struct storaged_error *er
         below = xasprintf("%s%s", h->top, path);
         if (!is_missing(path) || !is_missing(below))
                 return 0;
-        return error_set(err, -ENOENT, "there is no file '%s': mount or copy it there, or take it out of the guest",
-                         path);
+        return error_set(
+                err, -ENOENT,
+                MSG(NO_FILE_MOUNT_COPY, "there is no file '%s': mount or copy it there, or take it out of the guest"),
+                path);
 }
 
 /*
@@ -390,9 +410,14 @@ static int check_address(const Host *h, const char *address, const char *port, s
         freeaddrinfo(found);
         if (r == -EADDRNOTAVAIL)
                 return error_set(err, r,
-                                 "it does not have the address %s: let the guest listen on 127.0.0.1 or 0.0.0.0",
+                                 MSG(NOT_HAVE_ADDRESS,
+                                     "it does not have the address %s: let the guest listen on 127.0.0.1 or 0.0.0.0"),
                                  address);
-        return r == -EADDRINUSE ? error_set(err, r, "port %s is taken: give the guest another, or autoport", port) : 0;
+        return r == -EADDRINUSE
+                       ? error_set(err, r,
+                                   MSG(PORT_TAKEN_GIVE_GUEST, "port %s is taken: give the guest another, or autoport"),
+                                   port)
+                       : 0;
 }
 
 /* Checks the files and addresses that a device uses on the host, apart from disks and networks. */
@@ -434,7 +459,10 @@ static int check_pins(const xmlNode *domain, struct storaged_error *err)
         for (xmlNode *pin = xmlFirstElementChild(xml_child(domain, "cputune")); pin; pin = xmlNextElementSibling(pin))
                 highest = MAX(highest, strtol(xml_get(pin, "cpuset") ?: "0", NULL, 10));
         if (highest >= sysconf(_SC_NPROCESSORS_CONF))
-                return error_set(err, -ENODEV, "there is no processor %ld: change the guest's pinning", highest);
+                return error_set(
+                        err, -ENODEV,
+                        MSG(NO_PROCESSOR_CHANGE_GUEST_PINNING, "there is no processor %ld: change the guest's pinning"),
+                        highest);
         return 0;
 }
 
@@ -446,7 +474,9 @@ static int check_numa(const Host *h, const xmlNode *domain, struct storaged_erro
 
                 (void) snprintf(path, sizeof(path), "/sys/devices/system/node/node%ld", first);
                 if (first > 0 && check_file(h, path, NULL) < 0)
-                        return error_set(err, -ENODEV, "there is no NUMA node %ld: change the guest's numatune", first);
+                        return error_set(err, -ENODEV,
+                                         MSG(NO_NUMA_NODE, "there is no NUMA node %ld: change the guest's numatune"),
+                                         first);
         }
         return 0;
 }

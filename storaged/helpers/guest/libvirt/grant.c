@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "helpers/guest/layers.h"
 #include "helpers/guest/libvirt/apparmor.h"
@@ -109,11 +110,13 @@ int grant_disk(virDomain *domain, const char *root, json_object *args, struct st
                 return 0;
         if (S_ISBLK(st.st_mode))
                 return error_set(err, -EPERM,
-                                 "QEMU's user %u may not open %s, and libvirt does not change its owner: turn "
-                                 "dynamic_ownership and relabel on, or give that user such devices by a udev rule",
+                                 MSG(QEMU_USER_MAY_NOT_OPEN_LIBVIRT,
+                                     "QEMU's user %u may not open %s, and libvirt does not change its owner: turn "
+                                     "dynamic_ownership and relabel on, or give that user such devices by a udev rule"),
                                  user.uid, path);
         return error_set(err, -EPERM,
-                         "QEMU's user %u may not open %s: check the modes of its directories, and export a share with "
-                         "no_root_squash or anonuid=%u",
+                         MSG(QEMU_USER_MAY_NOT_OPEN,
+                             "QEMU's user %u may not open %s: check the modes of its directories, and "
+                             "export a share with no_root_squash or anonuid=%u"),
                          user.uid, path, user.uid);
 }

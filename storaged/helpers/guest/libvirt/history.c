@@ -19,7 +19,7 @@ int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *e
 {
         AUTO(freep) virDomainCheckpoint **all = NULL;
         int n = virDomainListAllCheckpoints(domain, &all, VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL);
-        int r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
+        int r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_CHECKPOINTS, "list the checkpoints"), err) : 0;
 
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainCheckpointFreep) virDomainCheckpoint *checkpoint = all[i];
@@ -29,7 +29,7 @@ int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *e
                         continue;
                 xml = virDomainCheckpointGetXMLDesc(checkpoint, VIR_DOMAIN_CHECKPOINT_XML_NO_DOMAIN);
                 r = xml ? json_push_unique(json_ensure(o, "checkpoints", json_object_new_array), xml)
-                        : domain_fail("list the checkpoints", err);
+                        : domain_fail(ACTION_MSG(TO_LIST_CHECKPOINTS, "list the checkpoints"), err);
         }
         return r;
 }
@@ -39,13 +39,13 @@ static int forget_checkpoints(virDomain *domain, struct storaged_error *err)
         const unsigned flags = VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY | VIR_DOMAIN_CHECKPOINT_DELETE_CHILDREN;
         AUTO(freep) virDomainCheckpoint **roots = NULL;
         int n = virDomainListAllCheckpoints(domain, &roots, VIR_DOMAIN_CHECKPOINT_LIST_ROOTS);
-        int r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
+        int r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_CHECKPOINTS, "list the checkpoints"), err) : 0;
 
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainCheckpointFreep) virDomainCheckpoint *root = roots[i];
 
                 if (r >= 0 && virDomainCheckpointDelete(root, flags) < 0)
-                        r = domain_fail("store the checkpoints", err);
+                        r = domain_fail(ACTION_MSG(TO_STORE_CHECKPOINTS, "store the checkpoints"), err);
         }
         return r;
 }
@@ -59,7 +59,7 @@ int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct stor
                                                                                VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE);
 
                 if (!checkpoint)
-                        return domain_fail("store the checkpoints", err);
+                        return domain_fail(ACTION_MSG(TO_STORE_CHECKPOINTS, "store the checkpoints"), err);
         }
         return 0;
 }
@@ -90,7 +90,7 @@ static int delete_by_disks(virDomain *domain, xmlDoc *doc, struct storaged_error
                 part = redefine(domain, doc, 0);
                 if (!part || (virDomainCheckpointDelete(part, 0) < 0 &&
                               virDomainCheckpointDelete(part, VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY) < 0))
-                        return domain_fail("store the checkpoints", err);
+                        return domain_fail(ACTION_MSG(TO_STORE_CHECKPOINTS, "store the checkpoints"), err);
         }
         return all ? 0 : -ENOMEM;
 }
@@ -154,7 +154,7 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
         if (is_occupied(domain))
                 return json_add_bool01(o, "later", true);
         n = virDomainListAllCheckpoints(domain, &all, VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL);
-        r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
+        r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_CHECKPOINTS, "list the checkpoints"), err) : 0;
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainCheckpointFreep) virDomainCheckpoint *checkpoint = all[i];
                 const bool is_done = is_quick && i > 0 && r == 0;
@@ -196,7 +196,7 @@ static int unpack_snapshots(json_object *o, json_object **ret, struct storaged_e
         if (!json_object_is_type(all, json_type_string))
                 *ret = json_object_get(all);
         else if (packed_decode(json_object_get_string(all), &text, &len) < 0 || json_parse(text, len, ret) < 0)
-                return error_set(err, -EIO, "the copy of its snapshots is damaged");
+                return error_set(err, -EIO, MSG(COPY_SNAPSHOTS_DAMAGED, "the copy of its snapshots is damaged"));
         return 0;
 }
 
@@ -204,7 +204,7 @@ int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err
 {
         AUTO(freep) virDomainSnapshot **all = NULL;
         int n = virDomainListAllSnapshots(domain, &all, VIR_DOMAIN_SNAPSHOT_LIST_TOPOLOGICAL);
-        int r = n < 0 ? domain_fail("list the snapshots", err) : 0;
+        int r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_SNAPSHOTS, "list the snapshots"), err) : 0;
 
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainSnapshotFreep) virDomainSnapshot *snapshot = all[i];
@@ -214,7 +214,7 @@ int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err
                         continue;
                 xml = virDomainSnapshotGetXMLDesc(snapshot, VIR_DOMAIN_SNAPSHOT_XML_SECURE);
                 r = xml ? json_push_unique(json_ensure(o, "snapshots", json_object_new_array), xml)
-                        : domain_fail("read a snapshot", err);
+                        : domain_fail(ACTION_MSG(TO_READ_SNAPSHOT, "read a snapshot"), err);
                 if (r >= 0 && virDomainSnapshotIsCurrent(snapshot, 0) == 1)
                         r = json_add_int(o, "current", i);
         }
@@ -228,7 +228,7 @@ static int forget_snapshots(virDomain *domain, struct storaged_error *err)
         const unsigned flags = VIR_DOMAIN_SNAPSHOT_DELETE_METADATA_ONLY | VIR_DOMAIN_SNAPSHOT_DELETE_CHILDREN;
         AUTO(freep) virDomainSnapshot **roots = NULL;
         int n = virDomainListAllSnapshots(domain, &roots, VIR_DOMAIN_SNAPSHOT_LIST_ROOTS);
-        int r = n < 0 ? domain_fail("list the snapshots", err) : 0;
+        int r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_SNAPSHOTS, "list the snapshots"), err) : 0;
 
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainSnapshotFreep) virDomainSnapshot *root = roots[i];

@@ -21,7 +21,7 @@
 int lifecycle_find(virConnect *connection, json_object *args, virDomain **ret, struct storaged_error *err)
 {
         *ret = virDomainLookupByName(connection, json_get_string(args, "name") ?: "");
-        return *ret ? 0 : domain_fail("find it", err);
+        return *ret ? 0 : domain_fail(ACTION_MSG(TO_FIND_IT, "find it"), err);
 }
 
 static const char *end_to_string(int reason)
@@ -52,11 +52,11 @@ static int describe(virDomain *domain, bool with_xml, json_object **ret, struct 
         const bool has_state = is_persistent >= 0 && virDomainGetState(domain, &state, &reason, 0) >= 0;
 
         if (!has_state || virDomainGetUUIDString(domain, uuid) < 0 || virDomainGetAutostart(domain, &autostart) < 0)
-                return domain_fail("read the state", err);
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
         if (with_xml && !(native = virDomainGetXMLDesc(domain, flags)))
-                return domain_fail("read the definition", err);
+                return domain_fail(ACTION_MSG(TO_READ_DEFINITION, "read the definition"), err);
         if (with_xml && !(xml = definition_make_migratable(domain, native)))
-                return domain_fail("read the definition", err);
+                return domain_fail(ACTION_MSG(TO_READ_DEFINITION, "read the definition"), err);
         JSON_SET(o, J_STRING("uuid", uuid), J_STRING("xml", xml), J_STRING("native-xml", native),
                  J_BOOL01("active", state != VIR_DOMAIN_SHUTOFF), J_BOOL01("running", state == VIR_DOMAIN_RUNNING),
                  J_BOOL01("persistent", is_persistent), J_BOOL01("autostart", autostart),
@@ -84,7 +84,7 @@ static bool is_disk_locked(void)
 /* Starts the guest. Returns -ENOLCK if a disk is locked, as it is for some time after the guest's node has died. */
 static int start(virDomain *domain, struct storaged_error *err)
 {
-        int r = virDomainCreate(domain) < 0 ? domain_fail("start it", err) : 0;
+        int r = virDomainCreate(domain) < 0 ? domain_fail(ACTION_MSG(TO_START_IT, "start it"), err) : 0;
 
         if (r < 0 && is_disk_locked())
                 r = err->code = -ENOLCK;
@@ -93,14 +93,14 @@ static int start(virDomain *domain, struct storaged_error *err)
 
 static int shut_down(virDomain *domain, struct storaged_error *err)
 {
-        int r = virDomainShutdown(domain) < 0 ? domain_fail("shut it down", err) : 0;
+        int r = virDomainShutdown(domain) < 0 ? domain_fail(ACTION_MSG(TO_SHUT_DOWN, "shut it down"), err) : 0;
 
         return r < 0 && virDomainIsActive(domain) != 0 ? r : 0;
 }
 
 static int destroy(virDomain *domain, struct storaged_error *err)
 {
-        int r = virDomainDestroy(domain) < 0 ? domain_fail("end it", err) : 0;
+        int r = virDomainDestroy(domain) < 0 ? domain_fail(ACTION_MSG(TO_END_IT, "end it"), err) : 0;
 
         return r < 0 && virDomainIsActive(domain) != 0 ? r : 0;
 }
@@ -114,17 +114,23 @@ static int undefine(virDomain *domain, struct storaged_error *err)
 
         if (virDomainIsPersistent(domain) == 0)
                 return 0;
-        return virDomainUndefineFlags(domain, flags) < 0 ? domain_fail("remove the definition", err) : 0;
+        return virDomainUndefineFlags(domain, flags) < 0
+                       ? domain_fail(ACTION_MSG(TO_REMOVE_DEFINITION, "remove the definition"), err)
+                       : 0;
 }
 
 static int enable_autostart(virDomain *domain, struct storaged_error *err)
 {
-        return virDomainSetAutostart(domain, 1) < 0 ? domain_fail("turn autostart on", err) : 0;
+        return virDomainSetAutostart(domain, 1) < 0
+                       ? domain_fail(ACTION_MSG(TO_TURN_AUTOSTART, "turn autostart on"), err)
+                       : 0;
 }
 
 static int disable_autostart(virDomain *domain, struct storaged_error *err)
 {
-        return virDomainSetAutostart(domain, 0) < 0 ? domain_fail("turn autostart off", err) : 0;
+        return virDomainSetAutostart(domain, 0) < 0
+                       ? domain_fail(ACTION_MSG(TO_TURN_AUTOSTART_OFF, "turn autostart off"), err)
+                       : 0;
 }
 
 static int define(virConnect *connection, json_object *args, struct storaged_error *err)
@@ -136,7 +142,7 @@ static int define(virConnect *connection, json_object *args, struct storaged_err
         TRY(domain_parse(xml, &doc, err));
         TRY(secrets_store_ours(connection, doc, json_get_string(args, "keyrings"), err));
         domain = virDomainDefineXML(connection, xml);
-        return domain ? 0 : domain_fail("store the definition", err);
+        return domain ? 0 : domain_fail(ACTION_MSG(TO_STORE_DEFINITION, "store the definition"), err);
 }
 
 /*
@@ -160,7 +166,7 @@ static int save(virDomain *domain, const char *reserve, struct storaged_error *e
         while (!try_to_save(domain))
                 if (stat(reserve, &st) < 0 || st.st_size < RESERVE_STEP ||
                     truncate(reserve, st.st_size - RESERVE_STEP) < 0)
-                        return domain_fail("store the definition", err);
+                        return domain_fail(ACTION_MSG(TO_STORE_DEFINITION, "store the definition"), err);
         return 0;
 }
 

@@ -69,14 +69,14 @@ static int op_copy(const Call *c, struct storaged_error *err)
          * size up.
          */
         if (virDomainGetBlockInfo(c->domain, c->disk, &info, 0) < 0)
-                return domain_fail("read the size of the disk", err);
+                return domain_fail(ACTION_MSG(TO_READ_SIZE_DISK, "read the size of the disk"), err);
         if (r >= 0 && json_get_uint(c->args, "size", 0) > info.capacity)
                 r = str_eq(json_get_string(c->args, "format"), "raw")
                             ? json_add_uint(c->args, "slice", info.capacity)
                             : error_set(err, -EINVAL,
-                                        "the target storage can't make an image of exactly %llu bytes, which libvirt "
-                                        "needs: "
-                                        "use --format raw, or stop the guest",
+                                        MSG(TARGET_STORAGE_CANNOT_MAKE_IMAGE,
+                                            "the target storage can't make an image of exactly %llu bytes, which "
+                                            "libvirt needs: use --format raw, or stop the guest"),
                                         info.capacity);
         if (r >= 0)
                 r = disk_xml_set_source(virDomainGetConnect(c->domain), xmlDocGetRootElement(doc), c->args, err);
@@ -88,12 +88,12 @@ static int op_copy(const Call *c, struct storaged_error *err)
         text = xml_to_text(doc);
         r = virDomainBlockCopy(c->domain, c->disk, text, params, ELEMENTSOF(params),
                                VIR_DOMAIN_BLOCK_COPY_REUSE_EXT | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
-        return r < 0 ? domain_fail("start the copy", err) : 0;
+        return r < 0 ? domain_fail(ACTION_MSG(TO_START_COPY, "start the copy"), err) : 0;
 }
 
 static int op_destroy(const Call *c, struct storaged_error *err)
 {
-        return virDomainDestroy(c->domain) < 0 ? domain_fail("end it", err) : 0;
+        return virDomainDestroy(c->domain) < 0 ? domain_fail(ACTION_MSG(TO_END_IT, "end it"), err) : 0;
 }
 
 static const struct {
@@ -109,7 +109,8 @@ static const struct {
 static int list_domains(virConnect *connection, json_object *places, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) virDomain **domains = NULL;
-        int n = virConnectListAllDomains(connection, &domains, 0), r = n < 0 ? domain_fail("list its guests", err) : 0;
+        int n = virConnectListAllDomains(connection, &domains, 0),
+            r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_GUESTS, "list its guests"), err) : 0;
 
         *ret = json_object_new_array();
         for (int i = 0; i < n; i++) {
@@ -174,7 +175,7 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 return lifecycle_run(connection, str_skip(op, "domain-"), args, ret, err);
         c.domain = domain = virDomainLookupByUUIDString(connection, json_get_string(guest, "uuid"));
         if (!domain)
-                return domain_fail("find it", err);
+                return domain_fail(ACTION_MSG(TO_FIND_IT, "find it"), err);
         if (str_skip(op, "stack-"))
                 return stack_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "stack-"), args,
                                            ret, err);
@@ -203,7 +204,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                         TRY(ops[i].run(&c, err));
                         return fault_point(point);
                 }
-        return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation '%s'", op);
+        return error_set(err, -EOPNOTSUPP, MSG(STORAGED_LIBVIRT_NO_OPERATION, "storaged-libvirt has no operation '%s'"),
+                         op);
 }
 
 static int connect_and_run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
@@ -212,7 +214,8 @@ static int connect_and_run(const char *op, json_object *call, json_object **ret,
         int r;
 
         if (!connection)
-                return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
+                return error_set(err, -ECONNREFUSED, MSG(CANNOT_CONNECT_LIBVIRT, "can't connect to libvirt: %s"),
+                                 virGetLastErrorMessage());
         secrets_share_names(json_get_bool(call, "has-older-nodes", false));
         r = run_connected(connection, op, call, ret, err);
         /* Querying a job changes nothing, so a lost connection is reported as if the request was never sent. */

@@ -54,7 +54,7 @@ static void *migrate(void *data)
 {
         if (virDomainMigrateToURI3(call.domain, call.uri, call.params, (unsigned) call.n_params,
                                    FLAGS | call.more_flags) < 0)
-                (void) domain_fail("migrate it", &call.err);
+                (void) domain_fail(ACTION_MSG(TO_MIGRATE_IT, "migrate it"), &call.err);
         (void) fault_point("guest.libvirt.migrated");
         return data;
 }
@@ -150,7 +150,8 @@ static int add_disks(virDomain *domain, json_object *args, struct storaged_error
 static int begin(virDomain *domain, json_object *args, struct storaged_error *err)
 {
         if (call.state)
-                return error_set(err, -EBUSY, "this process has already begun a migration");
+                return error_set(err, -EBUSY,
+                                 MSG(PROCESS_ALREADY_BEGUN_MIGRATION, "this process has already begun a migration"));
         if (add_disks(domain, args, err) < 0)
                 return err->code;
         str_assign(&call.uri, json_get_string(args, "uri"));
@@ -163,7 +164,7 @@ static int begin(virDomain *domain, json_object *args, struct storaged_error *er
                 return error_oom(err);
         call.domain = domain;
         if (pthread_create(&call.thread, NULL, migrate, NULL) != 0)
-                return error_set(err, -EAGAIN, "can't start a thread");
+                return error_set(err, -EAGAIN, MSG(CANNOT_START_THREAD, "can't start a thread"));
         call.state = "running";
         return 0;
 }
@@ -186,7 +187,7 @@ static int add_job(virDomain *domain, json_object *o, struct storaged_error *err
         int type, n = 0, operation = VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT;
 
         if (virDomainGetJobStats(domain, &type, &stats, &n, 0) < 0) {
-                int r = domain_fail("read the state of the migration", err);
+                int r = domain_fail(ACTION_MSG(TO_READ_STATE_MIGRATION, "read the state of the migration"), err);
 
                 return virDomainIsActive(domain) == 0 ? 0 : r;
         }
@@ -254,10 +255,12 @@ int migrate_run(virConnect *connection, const char *op, json_object *args, json_
         if (str_eq(op, "begin"))
                 return begin(domain, args, err);
         if (str_eq(op, "cancel"))
-                return virDomainAbortJob(domain) < 0 ? domain_fail("cancel the migration", err) : 0;
+                return virDomainAbortJob(domain) < 0
+                               ? domain_fail(ACTION_MSG(TO_CANCEL_MIGRATION, "cancel the migration"), err)
+                               : 0;
         if (str_eq(op, "limit"))
                 return virDomainMigrateSetMaxSpeed(domain, get_speed(args), 0) < 0
-                               ? domain_fail("limit the migration", err)
+                               ? domain_fail(ACTION_MSG(TO_LIMIT_MIGRATION, "limit the migration"), err)
                                : limit_disks(domain, args, err);
         return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'migrate-%s'", op);
 }
@@ -281,7 +284,7 @@ int migrate_fingerprint(json_object *args, json_object **ret, struct storaged_er
                         break;
         }
         if (n < 0)
-                return error_set(err, -errno, "can't read %s: %m", path);
+                return error_set(err, -errno, MSG(CANNOT_READ, "can't read %s: %m"), path);
         (void) snprintf(text, sizeof(text), "%lld:%llx", (long long) lseek(fd, 0, SEEK_END), sum);
         return (*ret = TEXTS("fingerprint", text)) ? 0 : -ENOMEM;
 }

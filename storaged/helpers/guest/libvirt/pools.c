@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "helpers/guest/libvirt/pools.h"
 
+#include "base/message.h"
 #include "base/try.h"
 #include "wire/json-literal.h"
 
@@ -42,7 +43,9 @@ static int check_source(virConnect *connection, const xmlNode *source, struct st
         if (pool && may_start(pool))
                 return 0;
         if (!pool || virStoragePoolIsActive(pool) != 1)
-                return error_set(err, -ENODEV, "libvirt has no active pool '%s': create or start it", name);
+                return error_set(err, -ENODEV,
+                                 MSG(LIBVIRT_NO_ACTIVE_POOL, "libvirt has no active pool '%s': create or start it"),
+                                 name);
         /* The path of a volume in a network pool is known only from libvirt's list. */
         if (!is_logical(pool) && !is_listed(pool, source))
                 (void) virStoragePoolRefresh(pool, 0);

@@ -83,10 +83,12 @@ int secret_store_ceph_key(virConnect *connection, const char *usage, const char 
         int r = read_key(keyring, user, key, &len);
 
         if (r < 0)
-                return error_set(err, r, "can't read the key of client.%s from %s: %s", user, keyring, strerror(-r));
+                return error_set(err, r, MSG(CANNOT_READ_KEY_CLIENT, "can't read the key of client.%s from %s: %s"),
+                                 user, keyring, strerror(-r));
         secret = define_secret(connection, old, usage, user);
         if (!secret || virSecretSetValue(secret, key, len, 0) < 0)
-                return error_set(err, -EIO, "libvirt can't store the secret '%s': %s", usage, virGetLastErrorMessage());
+                return error_set(err, -EIO, MSG(LIBVIRT_CANNOT_STORE_SECRET, "libvirt can't store the secret '%s': %s"),
+                                 usage, virGetLastErrorMessage());
         return 0;
 }
 
@@ -246,7 +248,7 @@ static int remove_unless_used(virConnect *connection, virSecret *secret, json_ob
         int n = virConnectListAllDomains(connection, &domains, 0), r = 0;
 
         if (n < 0)
-                return domain_fail("list its guests", err);
+                return domain_fail(ACTION_MSG(TO_LIST_GUESTS, "list its guests"), err);
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainFreep) virDomain *domain = domains[i];
 
@@ -293,7 +295,9 @@ int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error 
                 secret = uuid ? virSecretLookupByUUIDString(connection, uuid)
                               : virSecretLookupByUsage(connection, kind, usage);
                 if (!secret)
-                        return error_set(err, -ENOKEY, "libvirt has no secret '%s': add it with virsh secret-define",
+                        return error_set(err, -ENOKEY,
+                                         MSG(LIBVIRT_HAS_NO_SECRET,
+                                             "libvirt has no secret '%s': add it with virsh secret-define"),
                                          uuid ?: usage);
         }
         return 0;

@@ -91,7 +91,9 @@ static int read_disk(Stack *s)
         xmlFreeDoc(TAKE(s->live));
         r = domain_read_xml(s->domain, 0, &s->live, s->err);
         s->top = disk_xml_find(s->live, s->disk);
-        return r < 0 || s->top ? r : error_set(s->err, -ENODEV, "it no longer has the disk %s", s->disk);
+        return r < 0 || s->top
+                       ? r
+                       : error_set(s->err, -ENODEV, MSG(NO_LONGER_HAS_DISK, "it no longer has the disk %s"), s->disk);
 }
 
 /* Returns the disk's virtual size, or 0 if it is unknown. */
@@ -107,7 +109,7 @@ static int read_stored(const Stack *s, xmlDoc **ret)
 {
         int r = virDomainIsPersistent(s->domain);
 
-        return r <= 0 ? check_call(s, r, "read the state")
+        return r <= 0 ? check_call(s, r, ACTION_MSG(TO_READ_STATE, "read the state"))
                       : domain_read_xml(s->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, ret, s->err);
 }
 
@@ -117,7 +119,8 @@ static int read_stored(const Stack *s, xmlDoc **ret)
  */
 static int read_job(Stack *s, virDomainBlockJobInfo *ret)
 {
-        int r = check_call(s, virDomainGetBlockJobInfo(s->domain, s->disk, ret, 0), "read the disk's job");
+        int r = check_call(s, virDomainGetBlockJobInfo(s->domain, s->disk, ret, 0),
+                           ACTION_MSG(TO_READ_DISK_JOB, "read the disk's job"));
 
         TRY(read_disk(s));
         return r;
@@ -131,16 +134,20 @@ static int op_check(Stack *s)
         TRY(read_job(s, &job));
         TRY(read_stored(s, &stored));
         if (job.type != 0)
-                return error_set(s->err, -EBUSY, "its disk %s has a block job: wait for it", s->disk);
+                return error_set(s->err, -EBUSY, MSG(DISK_HAS_BLOCK_JOB, "its disk %s has a block job: wait for it"),
+                                 s->disk);
         if (xml_child(disk_xml_find(stored, s->disk), "backingStore"))
                 return error_set(s->err, -EBUSY,
-                                 "its definition would still list the old layers: remove the <backingStore> of %s with "
-                                 "`virsh edit` first",
+                                 MSG(DEFINITION_STILL_LIST_OLD_LAYERS,
+                                     "its definition would still list the old layers: remove "
+                                     "the <backingStore> of %s with `virsh edit` first"),
                                  s->disk);
         if (!str_eq(xml_get(s->top, "type"), "block") || !str_eq(xml_get(xml_child(s->top, "driver"), "type"), "qcow2"))
-                return error_set(s->err, -EOPNOTSUPP,
-                                 "its disk %s needs type='block' and the driver type 'qcow2': stop the guest first",
-                                 s->disk);
+                return error_set(
+                        s->err, -EOPNOTSUPP,
+                        MSG(DISK_NEEDS_TYPE_BLOCK_DRIVER_QCOW2,
+                            "its disk %s needs type='block' and the driver type 'qcow2': stop the guest first"),
+                        s->disk);
         return apparmor_check_rules(s->domain, s->root, s->err);
 }
 
@@ -369,7 +376,8 @@ static int push(Stack *s, json_object *overlays, bool are_devices)
                                               VIR_DOMAIN_SNAPSHOT_CREATE_DISK_ONLY | VIR_DOMAIN_SNAPSHOT_CREATE_ATOMIC |
                                                       VIR_DOMAIN_SNAPSHOT_CREATE_NO_METADATA |
                                                       (are_devices ? VIR_DOMAIN_SNAPSHOT_CREATE_REUSE_EXT : 0));
-        return check_call(s, snapshot ? virDomainSnapshotFree(snapshot) : -1, "add an overlay");
+        return check_call(s, snapshot ? virDomainSnapshotFree(snapshot) : -1,
+                          ACTION_MSG(TO_ADD_OVERLAY, "add an overlay"));
 }
 
 static int op_push(Stack *s)
@@ -419,9 +427,12 @@ static int op_resize(Stack *s)
         if (str_eq(xml_get(xml_child(s->top, "driver"), "type"), "raw") && !str_eq(xml_get(s->top, "type"), "network"))
                 size = image_round_raw(size);
         if ((read_size(s, s->disk) ?: UINT64_MAX) > size)
-                return error_set(s->err, -EINVAL, "its disk %s is larger than that, and can't be shrunk", s->disk);
+                return error_set(
+                        s->err, -EINVAL,
+                        MSG(DISK_LARGER_THAN_CANNOT_SHRUNK, "its disk %s is larger than that, and can't be shrunk"),
+                        s->disk);
         return check_call(s, virDomainBlockResize(s->domain, s->disk, size, VIR_DOMAIN_BLOCK_RESIZE_BYTES),
-                          "resize the disk");
+                          ACTION_MSG(TO_RESIZE_DISK, "resize the disk"));
 }
 
 /* --- merging a layer into its backing image */
@@ -467,7 +478,7 @@ static int op_commit(Stack *s)
         r = virDomainBlockCommit(s->domain, s->disk, json_get_string(s->args, "base") ?: "",
                                  json_get_string(s->args, "top") ?: "", json_get_uint(s->args, "speed", 0),
                                  flags | VIR_DOMAIN_BLOCK_COMMIT_BANDWIDTH_BYTES);
-        return check_call(s, r, "start the merge");
+        return check_call(s, r, ACTION_MSG(TO_START_MERGE, "start the merge"));
 }
 
 /* Pivots to `target`, or cancels the job if that is NULL. Then reads the disk again, whose layers show the outcome. */
@@ -494,7 +505,7 @@ static int respell_definition(const Stack *s, bool has_detour)
         if (!set_path(disk, path) || !(text = xml_to_text(doc)))
                 return -ENOMEM;
         defined = virDomainDefineXML(virDomainGetConnect(s->domain), text);
-        return defined ? 0 : domain_fail("store the definition", s->err);
+        return defined ? 0 : domain_fail(ACTION_MSG(TO_STORE_DEFINITION, "store the definition"), s->err);
 }
 
 static bool is_parked(const Stack *s)
@@ -528,8 +539,9 @@ static int set_read_only(const xmlNode *disk, bool is_read_only, struct storaged
                 int r = applies ? blockdev_set_read_only(get_path(layer), is_read_only) : 0;
 
                 if (r < 0)
-                        return error_set(err, r, "can't change the read-only flag of %s: %s", get_path(layer),
-                                         strerror(-r));
+                        return error_set(err, r,
+                                         MSG(CANNOT_CHANGE_READ_ONLY_FLAG, "can't change the read-only flag of %s: %s"),
+                                         get_path(layer), strerror(-r));
         }
         return 0;
 }
@@ -551,11 +563,14 @@ static int unpark(Stack *s)
         below = xstrdup(get_path(xml_child(s->top, "backingStore")));
         if (is_parked(s)) {
                 TRY(apparmor_remove_denial(s->domain, s->root, below, s->err));
-                TRY(check_call(s, virDomainBlockCommit(s->domain, s->disk, NULL, NULL, 0, flags), "remove an overlay"));
+                TRY(check_call(s, virDomainBlockCommit(s->domain, s->disk, NULL, NULL, 0, flags),
+                               ACTION_MSG(TO_REMOVE_OVERLAY, "remove an overlay")));
                 TRY(end_job(s, below));
         }
         if (is_parked(s))
-                return error_set(s->err, -EIO, "libvirt can't merge %s into the disk: see its log", get_path(s->top));
+                return error_set(s->err, -EIO,
+                                 MSG(LIBVIRT_CANNOT_MERGE_DISK, "libvirt can't merge %s into the disk: see its log"),
+                                 get_path(s->top));
         for (size_t i = 0; i < ELEMENTSOF(s->parking); i++)
                 (void) unlink(s->parking[i]); /* libvirt refuses to create an overlay that already exists */
         TRY(respell_definition(s, false));
@@ -585,10 +600,12 @@ static int copy_onto_links(Stack *s)
         text = xml_to_text(doc);
         r = virDomainBlockCopy(s->domain, s->disk, text, NULL, 0,
                                VIR_DOMAIN_BLOCK_COPY_SHALLOW | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
-        TRY(check_call(s, r, "reopen the disk"));
+        TRY(check_call(s, r, ACTION_MSG(TO_REOPEN_DISK, "reopen the disk")));
         TRY(end_job(s, s->parking[1]));
         if (!str_eq(get_path(s->top), s->parking[1]))
-                return error_set(s->err, -EIO, "libvirt can't reopen the disk %s: see its log", s->disk);
+                return error_set(s->err, -EIO,
+                                 MSG(LIBVIRT_CANNOT_REOPEN_DISK, "libvirt can't reopen the disk %s: see its log"),
+                                 s->disk);
         return 0;
 }
 
@@ -610,7 +627,8 @@ static int set_backing(const Stack *s, const char *path, const char *backing)
         spec.deadline_ms = END_WAIT_USEC / USEC_PER_MSEC;
         TRY(proc_run(&spec, &result, s->err));
         if (result.status != 0)
-                return error_set(s->err, -EIO, "can't set the backing file of %s: %s", path, result.last_error);
+                return error_set(s->err, -EIO, MSG(CANNOT_SET_BACKING_FILE, "can't set the backing file of %s: %s"),
+                                 path, result.last_error);
         return 0;
 }
 
@@ -663,8 +681,9 @@ static int refuse_foreign_overlay(const Stack *s)
         LAYER_EACH (layer, s->top)
                 if (is_link(layer))
                         return error_set(s->err, -EBUSY,
-                                         "its definition lacks the overlay %s: merge that with `virsh blockcommit "
-                                         "--active --shallow --pivot` before the guest stops",
+                                         MSG(DEFINITION_LACKS_OVERLAY,
+                                             "its definition lacks the overlay %s: merge that with `virsh blockcommit "
+                                             "--active --shallow --pivot` before the guest stops"),
                                          get_path(s->top));
         return 0;
 }
@@ -698,7 +717,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
         };
         AUTO(stack_deinit) Stack s = { .domain = domain, .root = root, .args = args, .ret = ret, .err = err };
         char uuid[VIR_UUID_STRING_BUFLEN];
-        int r = check_call(&s, virDomainGetUUIDString(domain, uuid), "read the state");
+        int r = check_call(&s, virDomainGetUUIDString(domain, uuid), ACTION_MSG(TO_READ_STATE, "read the state"));
 
         s.disk = json_get_string(args, "disk") ?: "";
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s.parking); i++)

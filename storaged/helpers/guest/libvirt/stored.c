@@ -87,7 +87,9 @@ typedef int (*add_fn)(const Reading *rd, xmlDoc *doc, const char *name, json_obj
 
 static int refuse_unreadable(const Reading *rd, const char *path)
 {
-        return error_set(rd->err, -EIO, "libvirt does not answer, and %s can't be read: start libvirtd", path);
+        return error_set(rd->err, -EIO,
+                         MSG(LIBVIRT_NOT_ANSWER, "libvirt does not answer, and %s can't be read: start libvirtd"),
+                         path);
 }
 
 static int add_files(const Reading *rd, const char *top, const char *below, add_fn add, json_object *rows)
@@ -208,7 +210,7 @@ int stored_read_status(const char *root, json_object *args, json_object **ret, s
         status = read_file(path);
         domain = xmlDocCopyNode(xml_child(xmlDocGetRootElement(status), "domain"), doc, 1);
         if (!domain)
-                return error_set(err, -ESRCH, "it is no longer running");
+                return error_set(err, -ESRCH, MSG(NO_LONGER_RUNNING, "it is no longer running"));
         (void) xmlDocSetRootElement(doc, domain);
         *ret = json_object_new_object();
         JSON_SET(*ret, J_BOOL01("running", true), J_STRING("state", read_state(xmlDocGetRootElement(status))));

@@ -6,6 +6,7 @@
 #include "helpers/guest/libvirt/tune.h"
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "helpers/guest/tuning.h"
 #include "wire/image/l2-cache.h"
@@ -63,7 +64,7 @@ static int add_disk(Tuning *t, virDomain *domain, xmlNode *disk, json_object *di
                         continue;
                 }
                 if (virDomainGetBlockInfo(domain, xml_get(xml_child(disk, "target"), "dev"), &info, 0) < 0)
-                        return domain_fail("read the size of the disk", err);
+                        return domain_fail(ACTION_MSG(TO_READ_SIZE_DISK, "read the size of the disk"), err);
                 layer.bytes = info.capacity;
                 layer.has_full_cache = json_get_uint(disks, layer.device, 0) == 0 && has_full_cache(disk, layer.bytes);
                 add_layers(t, element, layer);

@@ -327,7 +327,7 @@ int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *
                 return r;
         if (json_add_string(args, "step", "prepare") < 0 || json_add_string(args, "target", c->peer) < 0 ||
             json_add_uint(args, "life", TICKET_RENEWAL_S) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return claim_run(j, c, NULL, VOLUME_HANDOVER, args, err);
 }
 

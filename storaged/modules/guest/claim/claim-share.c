@@ -20,10 +20,11 @@ int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *er
 
         (void) ret;
         if (c->is_unleased)
-                return error_set_param(err, -EINVAL, "volume",
-                                       "volume '%s' is not a disk that guests write to, so it can be used on "
-                                       "all nodes anyway",
-                                       c->volid);
+                return error_set_param(
+                        err, -EINVAL, "volume",
+                        MSG(VOLUME_NOT_DISK_GUESTS_WRITE,
+                            "volume '%s' is not a disk that guests write to, so it can be used on all nodes anyway"),
+                        c->volid);
         TRY(job_read_records(j, c->volid, &records, err));
         if (volume_get_place(records, c->core->node) == HELD_ELSEWHERE)
                 return claim_ask(j, c, volume_get_holder(records), "share", NULL, err);
@@ -47,8 +48,9 @@ static int find_user(const Claim *c, const Inventory *guests, const char **ret, 
 
                 if (other)
                         return error_set(err, -EBUSY,
-                                         "volume '%s' is used by guest %s on node '%s' and by guest %s on node '%s': "
-                                         "stop one of them first",
+                                         MSG(VOLUME_USED_GUEST_NODE_STOP,
+                                             "volume '%s' is used by guest %s on node '%s' and by "
+                                             "guest %s on node '%s': stop one of them first"),
                                          c->volid, first->id, first->node, other->id, other->node);
         }
         *ret = first ? first->node : NULL;
@@ -88,12 +90,12 @@ static int list_run(Job *j, void *storage, json_object **ret, struct storaged_er
         if (rows && storage)
                 TRY(job_in_io_thread(j, read_list, &volumes, err));
         else
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < volumes.n; i++) {
                 const char *rest = str_skip(volumes.items[i], storage);
 
                 if (rest && *rest == ':' && json_add_string(json_push_object(rows), "volume", volumes.items[i]) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         *ret = TAKE(rows);
         return 0;

@@ -94,14 +94,16 @@ static int refuse(const Obstacle *o, struct storaged_error *err)
 
         if (o->mover == MOVER_NOBODY)
                 return error_set(err, -EBUSY,
-                                 "guest %s can't have volume '%s', because a guest on the lost node '%s' has it, too, "
-                                 "and may still be running: run `pvesm fence %s`, or power that node off and run "
-                                 "`pvesm activate %s --force`",
+                                 MSG(CANNOT_VOLUME_BECAUSE_LOST_NODE,
+                                     "guest %s can't have volume '%s', because a guest on the lost node '%s' has it, "
+                                     "too, and may still be running: run `pvesm fence %s`, or power that node off and "
+                                     "run `pvesm activate %s --force`"),
                                  o->guest->id, o->volid, o->holder, o->holder, volid);
         return error_set(err, -EBUSY,
-                         "guest %s can't have volume '%s', because the lost node '%s' may still write to it; no "
-                         "watchdog is known to have reset that node: run `pvesm fence %s`, or power it off and run "
-                         "`pvesm activate %s --force`",
+                         MSG(CANNOT_VOLUME_BECAUSE_LOST_NODE_WRITE,
+                             "guest %s can't have volume '%s', because the lost node '%s' may still write to it; no "
+                             "watchdog is known to have reset that node: run `pvesm fence %s`, or power it off and run "
+                             "`pvesm activate %s --force`"),
                          o->guest->id, o->volid, o->holder, o->holder, volid);
 }
 
@@ -142,8 +144,9 @@ static int fence_holder(Job *j, const Obstacle *o, struct storaged_error *err)
         if (r >= 0 || r == -ECANCELED)
                 return job_check_stop(j, err);
         return error_set(err, -EBUSY,
-                         "guest %s can't have volume '%s', because node '%s' had no armed watchdog and can't be "
-                         "fenced (%.400s): power it off, and run `pvesm activate %s --force`",
+                         MSG(CANNOT_VOLUME_BECAUSE_NODE,
+                             "guest %s can't have volume '%s', because node '%s' had no armed watchdog and can't be "
+                             "fenced (%.400s): power it off, and run `pvesm activate %s --force`"),
                          o->guest->id, o->volid, o->holder, why.text, command_name_argument(o->volid, "VOLUME"));
 }
 
@@ -217,12 +220,16 @@ static const char *advise_on_proof(Problems *list, const Settling *s, const char
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (s->is_for_ha_guest)
-                return problem_text(list,
-                                    "run `pvesm fence %s`, or power that node off and run `ha-manager confirm-off %s`",
-                                    lost, lost);
+                return problem_text(
+                        list,
+                        MSG(RUN_FENCE_POWER_NODE_OFF_HA,
+                            "run `pvesm fence %s`, or power that node off and run `ha-manager confirm-off %s`"),
+                        lost, lost);
         if (check_force_counts(list->job, s->volid, lost, &why) < 0)
                 return problem_text(list, "%s", why.text);
-        return problem_text(list, "run `pvesm fence %s`, or power that node off and run `pvesm activate %s --force`",
+        return problem_text(list,
+                            MSG(RUN_FENCE_POWER_NODE_OFF_ACTIVATE,
+                                "run `pvesm fence %s`, or power that node off and run `pvesm activate %s --force`"),
                             lost, command_name_argument(s->volid, "VOLUME"));
 }
 
@@ -232,7 +239,9 @@ static void report_missing_proof(Problems *list, const char *guest, const Settli
                       .alarm = { START_BLOCKED_ALARM } };
 
         p.remedy = advise_on_proof(list, s, lost);
-        problem_add(list, &p, "guest %s can't start, because the lost node '%s' may still write to its disk '%s': %s",
+        problem_add(list, &p,
+                    MSG(CANNOT_START_BECAUSE_LOST_NODE,
+                        "guest %s can't start, because the lost node '%s' may still write to its disk '%s': %s"),
                     guest, lost, s->volid, p.remedy);
 }
 

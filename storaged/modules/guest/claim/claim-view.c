@@ -69,7 +69,8 @@ int claim_ask(Job *j, const Claim *c, const char *node, const char *verb, const 
         if (r == -ECANCELED || r == -ENOMEM)
                 return error_set(err, r, "%s", why.text);
         if (r < 0)
-                return error_set(err, -EHOSTDOWN, "volume '%s': can't ask node '%s' for it: %s", c->volid, node,
+                return error_set(err, -EHOSTDOWN,
+                                 "volume '%s': " MSG(CANNOT_ASK_NODE, "can't ask node '%s' for it: %s"), c->volid, node,
                                  why.text);
         return 0;
 }

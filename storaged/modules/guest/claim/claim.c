@@ -227,10 +227,12 @@ static int check(Core *core, const VolumeCall *call, const ClaimOptions *o, Clai
         else
                 TRY(err->code);
         if (o->kind != CLAIM_CALL && o->kind != CLAIM_PREPARE_ROLLBACK && !s->is_shared)
-                return error_set_param(err, -EINVAL, "volume",
-                                       "storage '%s' is not shared: no other node has its volumes", s->id);
+                return error_set_param(
+                        err, -EINVAL, "volume",
+                        MSG(STORAGE_NOT_SHARED_NODE, "storage '%s' is not shared: no other node has its volumes"),
+                        s->id);
         if (claim_new(core, call, o, ret) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         (*ret)->is_shared = s->is_shared;
         (*ret)->is_unleased = name.is_base || !(name.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
         return 0;
@@ -252,7 +254,7 @@ void claim_call(Core *core, const VolumeCall *call, const ClaimOptions *options,
         c->fn = fn;
         c->userdata = userdata;
         if (begin(c) < 0) {
-                (void) error_set(&err, -ENOMEM, "out of memory");
+                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
                 on_end(c, NULL, &err);
         }
 }

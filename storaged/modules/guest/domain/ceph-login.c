@@ -63,10 +63,12 @@ int job_ceph_login_check_change(Job *j, const StorageConfig *next, struct storag
         INVENTORY_EACH (g, &guests)
                 VEC_EACH (n, &g->disk_refs)
                         if (g->owner == GUEST_LIBVIRT && names_device_of(n, next->id))
-                                return error_set(err, -EBUSY,
-                                                 "guest %s would not start without krbd, because its definition names "
-                                                 "%s: move that disk to another storage first, or use --force",
-                                                 g->name ?: g->id, n->path);
+                                return error_set(
+                                        err, -EBUSY,
+                                        MSG(NOT_START_WITHOUT_KRBD,
+                                            "guest %s would not start without krbd, because its definition names %s: "
+                                            "move that disk to another storage first, or use --force"),
+                                        g->name ?: g->id, n->path);
         return r;
 }
 

@@ -149,8 +149,9 @@ static int recall_guest(Guest *g, const Inventory *published, const char *doomed
                         return error_oom(err);
                 if (r == 0 && doomed && may_be_built_on(g, n, doomed))
                         return error_set(err, -EBUSY,
-                                         "can't tell whether guest %s needs '%s', because the storage of its disk %s "
-                                         "does not answer: try again when it is back",
+                                         MSG(CANNOT_TELL_WHETHER_GUEST_NEEDS,
+                                             "can't tell whether guest %s needs '%s', because the storage of its disk "
+                                             "%s does not answer: try again when it is back"),
                                          g->id, doomed, n->path);
                 n->is_unresolved = false;
         }
@@ -312,7 +313,8 @@ static int add_domains(json_object *rows, const char *node, const StrList *excep
                         continue;
                 g->owner = GUEST_LIBVIRT;
                 str_assign(&g->node, node);
-                str_assign(&g->pinned, "its definition can't be changed until that node is back");
+                str_assign(&g->pinned,
+                           MSG(DEFINITION_CANNOT_CHANGED, "its definition can't be changed until that node is back"));
                 TRY(inventory_add(v, g));
         }
         return 0;

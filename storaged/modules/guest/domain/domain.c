@@ -193,7 +193,7 @@ int job_domain_call(Job *j, const char *op, const char *name, json_object *args,
         if (json_add_string(all, "keyrings", keyrings) < 0 || json_add_string(all, "name", name) < 0)
                 return error_oom(err);
         r = job_agent(j, AGENT_LIBVIRT, op, NULL, all, ret, name ? &why : err);
-        return r < 0 && name ? error_set(err, r, "guest %s: %s", name, why.text) : r;
+        return r < 0 && name ? error_set(err, r, MSG(ON_GUEST, "guest %s: %s"), name, why.text) : r;
 }
 
 static int fetch(Job *j, const char *op, const char *name, Domain *ret, struct storaged_error *err)

@@ -58,7 +58,8 @@ int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience
         int r;
 
         if (is_hung || is_late)
-                return error_set(err, -ETIMEDOUT, "libvirtd does not answer on node '%s'", c->node);
+                return error_set(err, -ETIMEDOUT,
+                                 MSG(LIBVIRTD_NOT_ANSWER_NODE, "libvirtd does not answer on node '%s'"), c->node);
         r = job_libvirt_within(j, timeouts[patience], "list", args, ret, err);
         if (r == hung && patience == LIBVIRTD_BRIEF)
                 background_task_begin(c, &lateness_background_task);
@@ -73,7 +74,7 @@ void problems_of_libvirtd(Problems *list)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = list->core;
         const Problem p = { "LIBVIRT_SILENT", SEVERITY_ERROR, .member = c->node,
-                            .remedy = "start or restart libvirtd; its guests keep running",
+                            .remedy = MSG(START_RESTART_LIBVIRTD, "start or restart libvirtd; its guests keep running"),
                             .alarm.name = "libvirt-silent" };
         bool is_silent = background_task_has(c, &silence_background_task, DOWN) ||
                          background_task_has(c, &silence_background_task, HUNG);
@@ -85,5 +86,5 @@ void problems_of_libvirtd(Problems *list)
                 is_silent = r == -ECONNREFUSED || r == -ETIMEDOUT;
         }
         if (is_silent)
-                problem_add(list, &p, "libvirtd does not answer on node '%s'", c->node);
+                problem_add(list, &p, MSG(LIBVIRTD_NOT_ANSWER_NODE, "libvirtd does not answer on node '%s'"), c->node);
 }

@@ -220,8 +220,9 @@ static int drop_foreign_copies(Job *j, const Guest *g, const DiskRef *disk, json
 static int refuse_overlay(const char *overlay, const char *slot, const char *node, struct storaged_error *err)
 {
         return error_set(err, -ENOTUNIQ,
-                         "the overlay %s is newer than disk %s, and may have its last writes: give the guest "
-                         "that overlay with `virsh edit` on node '%s', or remove it if it was merged",
+                         MSG(OVERLAY_NEWER_DISK,
+                             "the overlay %s is newer than disk %s, and may have its last writes: give the guest that "
+                             "overlay with `virsh edit` on node '%s', or remove it if it was merged"),
                          overlay, slot, node);
 }
 
@@ -234,29 +235,33 @@ int newest_judge(const DiskRef *disk, const KnownLayers *known, json_object *fou
 
         if (json_get_bool(found, "newer-base", false))
                 return error_set(err, -ENOTUNIQ,
-                                 "the base of %s may have its last writes: if a blockcommit has ended, give the guest "
-                                 "that base with `virsh edit` on node '%s'; otherwise touch the overlay",
+                                 MSG(BASE_MAY_LAST_WRITES,
+                                     "the base of %s may have its last writes: if a blockcommit has ended, give the "
+                                     "guest that base with `virsh edit` on node '%s'; otherwise touch the overlay"),
                                  disk->path, node);
         if (copy)
-                return error_set(
-                        err, -ENOTUNIQ,
-                        "%s may have its last writes: if disk %s has switched to it, give the guest that image "
-                        "with `virsh edit` on node '%s'; otherwise %s",
-                        copy, disk->slot, node, known->override);
+                return error_set(err, -ENOTUNIQ,
+                                 MSG(MAY_HAVE_LAST_WRITES,
+                                     "%s may have its last writes: if disk %s has switched to it, give "
+                                     "the guest that image with `virsh edit` on node '%s'; otherwise %s"),
+                                 copy, disk->slot, node, known->override);
         if (overlay && !json_get_bool(found, "certain", false))
                 return refuse_overlay(overlay, disk->slot, node, err);
         if (known->is_vouched_for || is_accounted_for(known, found))
                 return 0;
         if (json_get(found, "unsearched"))
                 return error_set(err, -EIO,
-                                 "an image in %s, which can't be searched, may have its last "
-                                 "writes: repair that storage; or if disk %s has had no snapshot or copy, %s",
+                                 MSG(IMAGE_CANNOT_SEARCHED_MAY_LAST,
+                                     "an image in %s, which can't be searched, may have its last writes: repair that "
+                                     "storage; or if disk %s has had no snapshot or copy, %s"),
                                  json_get_string(found, "unsearched"), disk->slot, known->override);
         if (json_get_bool(found, "timeless-base", false) && !is_until_end(known, found))
-                return error_set(err, -ENOTUNIQ,
-                                 "its node was silent, and the base of %s may have its last writes: if a blockcommit "
-                                 "has ended, give the guest that base with `virsh edit` on node '%s'; otherwise %s",
-                                 disk->path, node, known->override);
+                return error_set(
+                        err, -ENOTUNIQ,
+                        MSG(NODE_SILENT_BASE_MAY_LAST_WRITES,
+                            "its node was silent, and the base of %s may have its last writes: if a blockcommit has "
+                            "ended, give the guest that base with `virsh edit` on node '%s'; otherwise %s"),
+                        disk->path, node, known->override);
         return 0;
 }
 

@@ -45,8 +45,9 @@ static int check(const Core *c, const char *uuid, const LastRun *run, const char
         if (last_run_get_path(c, uuid, &note) < 0)
                 return error_oom(err);
         return error_set(err, -ENOTUNIQ,
-                         "the definition names an outdated image for disk %s: give the guest %s with `virsh edit` on "
-                         "node '%s'. To use the outdated image anyway, remove %s",
+                         MSG(DEFINITION_NAMES_OUTDATED_IMAGE,
+                             "the definition names an outdated image for disk %s: give the guest %s with `virsh edit` "
+                             "on node '%s'. To use the outdated image anyway, remove %s"),
                          newer->slot, newer->image, c->node, note);
 }
 

@@ -54,7 +54,9 @@ static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_
         ret->carries_firmware = releases_are_announced(c);
         GUEST_EACH_DISK_REF (n, &ret->guest)
                 if (n->is_unresolved && n->is_drive && !n->is_cdrom)
-                        return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
+                        return error_set(err, -ETIMEDOUT,
+                                         MSG(STORAGE_DISK_NOT_ANSWER,
+                                             "the storage of disk %s does not answer: see `pvesm status`"),
                                          n->path);
         TRY(job_guest_add_bases(j, &ret->guest, err));
         return job_guest_choose_volumes(j, &ret->guest, err);
@@ -68,7 +70,7 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
         TRY(job_guest_domain(j, &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
                              &answer, err));
         if (!answer)
-                return error_set(err, -ESRCH, "guest %s is no longer defined", name);
+                return error_set(err, -ESRCH, MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
         return complete(j, answer, ret, err);
 }
 
@@ -141,11 +143,15 @@ static int check_disk_ref(const DiskRef *n, const StrList *shared, struct storag
         if (!disk_ref_is_current(n) || is_shared(n, shared) || is_dispensable(n))
                 return 0;
         if (n->is_cdrom)
-                return error_set(err, -EINVAL, "its medium '%s' in %s is not on a shared storage: eject it", what,
-                                 n->slot);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(MEDIUM_NOT_SHARED_STORAGE, "its medium '%s' in %s is not on a shared storage: eject it"),
+                        what, n->slot);
         if (has_data || is_unique_volume)
-                return error_set(err, -EINVAL, "'%s' of its device %s is not on a shared storage: move it to one", what,
-                                 n->slot);
+                return error_set(err, -EINVAL,
+                                 MSG(DEVICE_NOT_SHARED_STORAGE,
+                                     "'%s' of its device %s is not on a shared storage: move it to one"),
+                                 what, n->slot);
         return 0;
 }
 
@@ -178,13 +184,18 @@ int portable_check(const Portable *p, struct storaged_error *err)
         const char *xml = p->domain.xml ?: "";
 
         if (!p->domain.is_persistent)
-                return error_set(err, -EINVAL, "it is transient: define it with virsh define");
+                return error_set(err, -EINVAL,
+                                 MSG(TRANSIENT_DEFINE_VIRSH, "it is transient: define it with virsh define"));
         if (has_host_device(xml))
-                return error_set(err, -EINVAL, "it uses a device of its host: detach that");
+                return error_set(err, -EINVAL, MSG(USES_DEVICE_HOST, "it uses a device of its host: detach that"));
         if (has_local_nvram(p) && !(p->carries_firmware && has_default_nvram(xml)))
-                return error_set(err, -EINVAL, "its NVRAM is local: put it on a volume of a shared storage");
+                return error_set(err, -EINVAL,
+                                 MSG(NVRAM_LOCAL_PUT_VOLUME_SHARED,
+                                     "its NVRAM is local: put it on a volume of a shared storage"));
         if (has_local_tpm(p) && !(p->carries_firmware && has_default_tpm(xml)))
-                return error_set(err, -EINVAL, "its TPM state is local: put it on a volume of a shared storage");
+                return error_set(
+                        err, -EINVAL,
+                        MSG(TPM_STATE_LOCAL, "its TPM state is local: put it on a volume of a shared storage"));
         GUEST_EACH_DISK_REF (n, &p->guest)
                 if (check_disk_ref(n, &p->shared, err) < 0)
                         return -EINVAL;
@@ -246,9 +257,9 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
                 if (n->volid && n->is_configured && disk_ref_is_current(n))
                         strlist_append(&ret->volumes, n->volid);
         if (local)
-                ret->tie = xasprintf("'%s' is not on a shared storage: move it to one", local);
+                ret->tie = xasprintf(MSG(NOT_SHARED_STORAGE, "'%s' is not on a shared storage: move it to one"), local);
         else if (has_host_device(p->domain.xml ?: ""))
-                str_assign(&ret->tie, "it uses a device of its host: detach that");
+                str_assign(&ret->tie, MSG(USES_DEVICE_HOST, "it uses a device of its host: detach that"));
         if (!p->carries_firmware && (has_local_nvram(p) || has_local_tpm(p)))
                 strlist_append(&ret->storages, HA_FIRMWARE_STORAGE);
         n_required = ret->storages.n;
@@ -359,7 +370,9 @@ static int define_running(Job *j, const char *name, const char *copy, struct sto
         if (d.is_persistent)
                 return 0;
         if (domain_query(c, "run", name).mtime_ns != status_ns || is_switching)
-                return error_set(err, -EAGAIN, "guest %s is transient: define it with virsh define", name);
+                return error_set(
+                        err, -EAGAIN,
+                        MSG(GUEST_TRANSIENT_DEFINE_VIRSH, "guest %s is transient: define it with virsh define"), name);
         r = domain_xml_has_switched(copy, d.xml);
         return r < 0 ? error_oom(err) : job_domain_define(j, r > 0 ? d.xml : copy, err);
 }
@@ -452,7 +465,9 @@ static int stat_copy(Core *c, void *data, struct storaged_error *err)
         Published *p = data;
         int r = stat_definition(c, p->id, &p->seen);
 
-        return r < 0 ? error_set(err, r, "can't read the definition of %s: %s", p->id, fs_strerror(r)) : 0;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_DEFINITION, "can't read the definition of %s: %s"), p->id,
+                                 fs_strerror(r))
+                     : 0;
 }
 
 int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret, struct storaged_error *err)
@@ -594,7 +609,9 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
         profile.last.status_ns = domain_query(job_get_core(j), "run", name).mtime_ns;
         TRY(job_portable_read(j, name, &p, err));
         if (!p.domain.is_persistent)
-                return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
+                return error_set(
+                        err, -ESRCH,
+                        MSG(GUEST_TRANSIENT_DEFINE_VIRSH, "guest %s is transient: define it with virsh define"), name);
         TRY(job_portable_make_media_optional(j, name, &p, err));
         TRY(record_load_text(paths, &ha_synced_record_kind, id, &agreed, err));
         TRY(job_ha_profile_read(j, id, &stored, err));

@@ -180,11 +180,13 @@ static int read_firmware(Job *j, json_object *record, json_object **ret, struct 
                 return error_oom(err);
         TRY(job_domain_call(j, "read-firmware", NULL, args, ret, err));
         if (may_reset && !may_be_reset(job_get_core(j), name))
-                return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
+                return error_set(err, -EAGAIN,
+                                 MSG(HAS_JUST_STARTED_STOPPED, "it has just been started or stopped: try again"));
         if (get_size(*ret) > RECORD_BYTES_MAX)
                 return error_set(err, -EFBIG,
-                                 "its UEFI variables and TPM state are too large for the cluster directory: put them "
-                                 "on a shared storage");
+                                 MSG(UEFI_VARIABLES_TPM_STATE_TOO_LARGE,
+                                     "its UEFI variables and TPM state are too large for "
+                                     "the cluster directory: put them on a shared storage"));
         return 0;
 }
 
@@ -203,13 +205,15 @@ static int check_total_size(Core *c, void *data, struct storaged_error *err)
                 if (r >= 0)
                         r = fs_look(path, &seen);
                 if (r < 0)
-                        return error_set(err, r, "can't read the definition of %s: %s", names.items[i], fs_strerror(r));
+                        return error_set(err, r, MSG(CANNOT_READ_DEFINITION, "can't read the definition of %s: %s"),
+                                         names.items[i], fs_strerror(r));
                 bytes += seen.bytes;
         }
         if (bytes > HA_BYTES_MAX)
                 return error_set(err, -ENOSPC,
-                                 "the copies of libvirt's guests have used up their room in the cluster directory: "
-                                 "delete snapshots or checkpoints");
+                                 MSG(COPIES_LIBVIRT_GUESTS_USED_UP_ROOM,
+                                     "the copies of libvirt's guests have used up their room in the cluster directory: "
+                                     "delete snapshots or checkpoints"));
         return r;
 }
 

@@ -128,7 +128,9 @@ int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, str
 
                 TRY(saved_load(c, uuids.items[i], &s, err));
                 if (is_unchanged(&s, v, c->node) && may_be_restored(c, &s, with_files))
-                        return error_set(err, -EBUSY, "volume '%s' stays on node '%s' for a guest's saved memory",
+                        return error_set(err, -EBUSY,
+                                         MSG(STAYS_NODE_GUEST_SAVED_MEMORY,
+                                             "volume '%s' stays on node '%s' for a guest's saved memory"),
                                          v->volid, c->node);
         }
         return 0;

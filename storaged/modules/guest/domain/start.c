@@ -44,13 +44,16 @@ static int check_pool_start(Job *j, json_object *disk, struct storaged_error *er
         char storage[STORAGE_ID_MAX];
 
         if (!volid || !MODULE_HOOK(check_group_activation))
-                return error_set(err, -ENODEV, "libvirt has no active pool '%s': create or start it", pool);
+                return error_set(err, -ENODEV,
+                                 MSG(LIBVIRT_NO_ACTIVE_POOL, "libvirt has no active pool '%s': create or start it"),
+                                 pool);
         TRY(volid_split(volid, storage, &volname, err));
         if (MODULE_HOOK(check_group_activation)(j, storage, &why) >= 0)
                 return 0;
         return error_set(err, -ENODEV,
-                         "libvirt's pool '%s' is stopped: give disk %s type='block' and <source dev='%s'/> with `virsh "
-                         "edit`. Starting the pool is not safe: %s",
+                         MSG(LIBVIRT_POOL_STOPPED,
+                             "libvirt's pool '%s' is stopped: give disk %s type='block' and <source "
+                             "dev='%s'/> with `virsh edit`. Starting the pool is not safe: %s"),
                          pool, json_get_string(disk, "slot"), json_get_string(disk, "path"), why.text);
 }
 

@@ -75,7 +75,9 @@ int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err)
         background_task_schedule(c, &superseded_background_task, 0);
         if (has_successor(j, note, &ignored) == 0)
                 return 0;
-        return error_set(err, -ESTALE, "it was recovered on node %s, so this definition is outdated: migrate it back",
+        return error_set(err, -ESTALE,
+                         MSG(RECOVERED_NODE_DEFINITION_OUTDATED,
+                             "it was recovered on node %s, so this definition is outdated: migrate it back"),
                          json_get_string(note, "to"));
 }
 

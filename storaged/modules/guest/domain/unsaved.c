@@ -229,11 +229,15 @@ void problems_of_unsaved(Problems *list)
                 (void) domain_list_names(list->core, "etc", &names, NULL);
         VEC_EACH (name, &names) {
                 const Problem p = { "DEFINITION_NOT_SAVED", SEVERITY_ERROR, .object = *name,
-                                    .remedy = "make room in /etc/libvirt before you restart libvirtd or this node",
+                                    .remedy = MSG(MAKE_ROOM_ETC_LIBVIRT,
+                                                  "make room in /etc/libvirt before you restart libvirtd or this node"),
                                     .alarm.name = GUEST_DATA_ALARM };
 
                 if (background_task_has(list->core, &save_background_task, *name) &&
                     is_noted(list->core, *name, "unsaved"))
-                        problem_add(list, &p, "guest %s has switched images, but libvirt has not saved that", *name);
+                        problem_add(list, &p,
+                                    MSG(GUEST_HAS_SWITCHED_IMAGES,
+                                        "guest %s has switched images, but libvirt has not saved that"),
+                                    *name);
         }
 }

@@ -2,6 +2,8 @@
 /* Provides the names of HA's states, and the texts that explain why a resource is not in its requested state. */
 #include "modules/ha-state/rules/cluster.h"
 
+#include "base/message.h"
+
 const char *const ha_state_names[HA_STATE_MAX] = {
         [HA_STATE_NEW] = "queued",      [HA_STATE_STOPPED] = "stopped",
         [HA_STATE_STARTED] = "started", [HA_STATE_REQUEST_STOP] = "request_stop",
@@ -53,36 +55,45 @@ const char *const ha_reason_names[HA_REASON_MAX] = {
 /* The text of each reason. %s stands for the name of the node, storage, resource or rule concerned. */
 static const char *const texts[HA_REASON_MAX] = {
         [HA_REASON_NONE] = "",
-        [HA_REASON_NO_QUORUM] = "the cluster has no quorum",
+        [HA_REASON_NO_QUORUM] = PUBLIC_MSG(HA_NO_QUORUM, "the cluster has no quorum"),
         [HA_REASON_NOT_FOUND] =
-                "it is not defined on exactly one node that is online, or another node holds its volumes",
-        [HA_REASON_DISARMED] = "HA is disarmed: run ha-manager crm-command arm-ha",
-        [HA_REASON_MISTYPED] = "its section in resources.cfg has a mistake, which pvesm doctor names",
-        [HA_REASON_NODE_LOST] = "node '%s' is lost, and is fenced unless it returns",
-        [HA_REASON_NODE_SILENT] = "storaged on node '%s' does not answer",
-        [HA_REASON_NODE_SHUT_DOWN] = "it waits for node '%s' to return from a shutdown",
+                PUBLIC_MSG(HA_NOT_FOUND,
+                           "it is not defined on exactly one node that is online, or another node holds its volumes"),
+        [HA_REASON_DISARMED] = PUBLIC_MSG(HA_WAITS_FOR_ARMING, "HA is disarmed: run ha-manager crm-command arm-ha"),
+        [HA_REASON_MISTYPED] = MSG(SECTION_RESOURCES_CFG_MISTAKE,
+                                   "its section in resources.cfg has a mistake, which pvesm doctor names"),
+        [HA_REASON_NODE_LOST] = PUBLIC_MSG(HA_NODE_LOST, "node '%s' is lost, and is fenced unless it returns", node),
+        [HA_REASON_NODE_SILENT] = PUBLIC_MSG(HA_DAEMON_SILENT, "storaged on node '%s' does not answer", node),
+        [HA_REASON_NODE_SHUT_DOWN] =
+                PUBLIC_MSG(HA_NODE_SHUT_DOWN, "it waits for node '%s' to return from a shutdown", node),
         [HA_REASON_NAME_CONFLICT] = "node '%s' has another guest of the same name",
-        [HA_REASON_UNFIT] = "node '%s' can't run it",
+        [HA_REASON_UNFIT] = MSG(NODE_CANNOT_RUN, "node '%s' can't run it"),
         [HA_REASON_CUT_OFF] = "it has lost its disks on node '%s', and restarts elsewhere unless they return",
         [HA_REASON_NODE_NEEDED] = "its disks are stuck on node '%s', which is still needed: repair or fence it",
-        [HA_REASON_MAY_RUN] = "it may still run on node '%s'",
-        [HA_REASON_NO_WATCHDOG] = "it may still run on node '%s', which has no armed watchdog",
-        [HA_REASON_UNGUARDED] = "it may run on node '%s', which was lost before it could guard it",
-        [HA_REASON_MAY_WRITE] = "storage '%s' has not fenced its node",
-        [HA_REASON_STORAGE] = "storage '%s' is not active where it could run",
-        [HA_REASON_APART] = "a rule keeps it apart from %s",
-        [HA_REASON_TOGETHER] = "it is not yet on one node with %s",
-        [HA_REASON_START_ORDER] = "%s starts before it",
-        [HA_REASON_NO_NODE] = "no node is online and out of maintenance",
-        [HA_REASON_RULE] = "'%s' restricts it to other nodes",
-        [HA_REASON_PRIORITY] = "'%s' prefers another node, and would move it there: set failback to 0",
-        [HA_REASON_MEMORY] = "there is not enough free memory where it could run",
-        [HA_REASON_IN_PROGRESS] = "its node is working on it",
-        [HA_REASON_BLOCKED] = "its start has to wait",
-        [HA_REASON_RETRY] = "the last try has failed, and another follows",
-        [HA_REASON_START_FAILED] = "all tries to start it have failed: fix the cause, request disabled, then started",
-        [HA_REASON_STOP_FAILED] = "it could not be stopped: end it by hand, and request disabled",
-        [HA_REASON_MOVE_FAILED] = "all tries to move it have failed: fix the cause, and migrate or relocate it",
+        [HA_REASON_MAY_RUN] = PUBLIC_MSG(HA_MAY_RUN, "it may still run on node '%s'", node),
+        [HA_REASON_NO_WATCHDOG] =
+                PUBLIC_MSG(HA_NO_WATCHDOG, "it may still run on node '%s', which has no armed watchdog", node),
+        [HA_REASON_UNGUARDED] =
+                PUBLIC_MSG(HA_UNGUARDED, "it may run on node '%s', which was lost before it could guard it", node),
+        [HA_REASON_MAY_WRITE] = PUBLIC_MSG(HA_MAY_WRITE, "storage '%s' has not fenced its node", storage),
+        [HA_REASON_STORAGE] = PUBLIC_MSG(HA_NO_STORAGE, "storage '%s' is not active where it could run", storage),
+        [HA_REASON_APART] = PUBLIC_MSG(HA_APART, "a rule keeps it apart from %s", name),
+        [HA_REASON_TOGETHER] = PUBLIC_MSG(HA_TOGETHER, "it is not yet on one node with %s", name),
+        [HA_REASON_START_ORDER] = PUBLIC_MSG(HA_START_ORDER, "%s starts before it", name),
+        [HA_REASON_NO_NODE] = PUBLIC_MSG(HA_NO_NODE, "no node is online and out of maintenance"),
+        [HA_REASON_RULE] = PUBLIC_MSG(HA_RULE, "'%s' restricts it to other nodes", name),
+        [HA_REASON_PRIORITY] =
+                PUBLIC_MSG(HA_PRIORITY, "'%s' prefers another node, and would move it there: set failback to 0", name),
+        [HA_REASON_MEMORY] = PUBLIC_MSG(HA_NO_MEMORY, "there is not enough free memory where it could run"),
+        [HA_REASON_IN_PROGRESS] = PUBLIC_MSG(HA_IN_PROGRESS, "its node is working on it"),
+        [HA_REASON_BLOCKED] = PUBLIC_MSG(HA_BLOCKED, "its start has to wait"),
+        [HA_REASON_RETRY] = PUBLIC_MSG(HA_RETRY, "the last try has failed, and another follows"),
+        [HA_REASON_START_FAILED] = PUBLIC_MSG(
+                HA_START_FAILED, "all tries to start it have failed: fix the cause, request disabled, then started"),
+        [HA_REASON_STOP_FAILED] =
+                PUBLIC_MSG(HA_STOP_FAILED, "it could not be stopped: end it by hand, and request disabled"),
+        [HA_REASON_MOVE_FAILED] = PUBLIC_MSG(
+                HA_MOVE_FAILED, "all tries to move it have failed: fix the cause, and migrate or relocate it"),
 };
 
 static const char *get_subject(const HaCluster *c, int resource, HaStatus s)
@@ -108,7 +119,8 @@ const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status
 
         /* Use another text if the node is still a member, as it is in a predicted failure. */
         if (status.reason == HA_REASON_UNGUARDED && c->node_facts[status.subject].is_member)
-                (void) snprintf(buf, size, "node '%s' does not guard it yet", get_subject(c, resource, status));
+                (void) snprintf(buf, size, MSG(NODE_NOT_GUARD_YET, "node '%s' does not guard it yet"),
+                                get_subject(c, resource, status));
         else if (may_confirm && (size_t) n < size)
                 (void) snprintf(buf + n, size - (size_t) n, ": if the node is off, run ha-manager confirm-off");
         return buf;

@@ -16,16 +16,23 @@ static int check_managed(const HaCluster *c, int i, const char *verb, struct sto
         const HaSection *config = c->policy->resources[i].section;
 
         if (c->mode != HA_ARMED)
-                return error_set(err, -EBUSY, "can't %s %s: HA is disarmed; run ha-manager crm-command arm-ha", verb,
-                                 config->id);
+                return error_set(err, -EBUSY,
+                                 "can't %s %s: " MSG(HA_DISARMED_RUN_MANAGER_CRM,
+                                                     "HA is disarmed; run ha-manager crm-command arm-ha"),
+                                 verb, config->id);
         if (config->request == HA_REQUEST_IGNORED || c->records[i].is_released)
-                return error_set(err, -EBUSY, "can't %s %s: HA ignores it; %s it without HA", verb, config->id, verb);
+                return error_set(err, -EBUSY, "can't %s %s: " MSG(HA_IGNORES, "HA ignores it; %s it without HA"), verb,
+                                 config->id, verb);
         if (!c->records[i].is_guarded || c->records[i].owner == HA_NONE)
-                return error_set(err, -EBUSY, "can't %s %s: no node has confirmed yet that it has the guest", verb,
-                                 config->id);
+                return error_set(err, -EBUSY,
+                                 "can't %s %s: " MSG(NO_NODE_CONFIRMED_YET_GUEST,
+                                                     "no node has confirmed yet that it has the guest"),
+                                 verb, config->id);
         if (c->records[i].state == HA_STATE_ERROR)
-                return error_set(err, -EBUSY, "can't %s %s: it is in the state error; request disabled first", verb,
-                                 config->id);
+                return error_set(err, -EBUSY,
+                                 "can't %s %s: " MSG(STATE_ERROR_REQUEST_DISABLED_FIRST,
+                                                     "it is in the state error; request disabled first"),
+                                 verb, config->id);
         return 0;
 }
 
@@ -36,10 +43,13 @@ static int check_movable(const HaPlacer *p, int i, struct storaged_error *err)
         const char *id = policy->resources[i].section->id;
 
         if (r->state != HA_STATE_STARTED && r->state != HA_STATE_STOPPED && r->state != HA_STATE_REQUEST_STOP)
-                return error_set(err, -EBUSY, "can't move %s: it is in the state %s; try again when that has ended", id,
-                                 ha_state_names[r->state]);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(CANNOT_MOVE_STATE, "can't move %s: it is in the state %s; try again when that has ended"),
+                        id, ha_state_names[r->state]);
         if (!(p->online & ha_node_bit(r->owner)))
-                return error_set(err, -EBUSY, "can't move %s: its node '%s' is not online", id,
+                return error_set(err, -EBUSY,
+                                 MSG(CANNOT_MOVE_NODE_NOT_ONLINE, "can't move %s: its node '%s' is not online"), id,
                                  policy->nodes[r->owner]);
         return 0;
 }
@@ -54,7 +64,8 @@ static int check_target(const HaPlacer *p, int i, int node, bool is_live, struct
         char why[256];
 
         if (node == p->records[i].owner)
-                return error_set_param(err, -EALREADY, "node", "%s is already on node '%s'", id, name);
+                return error_set_param(err, -EALREADY, "node", MSG(ALREADY_NODE, "%s is already on node '%s'"), id,
+                                       name);
         /*
          * Refuse a target where the guest is predicted not to start, if the move would stop the guest. The prediction
          * may be wrong, but a guest is not stopped just to test it.
@@ -66,9 +77,12 @@ static int check_target(const HaPlacer *p, int i, int node, bool is_live, struct
         if (status.reason != HA_REASON_NO_NODE)
                 (void) ha_status_describe(p->cluster, i, status, why, sizeof(why));
         else
-                (void) snprintf(why, sizeof(why), "the node is %s",
-                                p->online & ha_node_bit(node) ? "in maintenance, or shuts down" : "not online");
-        return error_set_param(err, -EBUSY, "node", "can't move %s to node '%s': %s", id, name, why);
+                (void) snprintf(why, sizeof(why), MSG(THE_NODE_IS, "the node is %s"),
+                                p->online & ha_node_bit(node)
+                                        ? MSG(MAINTENANCE_SHUTS_DOWN, "in maintenance, or shuts down")
+                                        : MSG(NOT_ONLINE, "not online"));
+        return error_set_param(err, -EBUSY, "node", MSG(CANNOT_MOVE_NODE, "can't move %s to node '%s': %s"), id, name,
+                               why);
 }
 
 static bool goes_along(const HaPlacer *p, int i)
@@ -138,7 +152,8 @@ int ha_command_confirm_off(const HaCluster *c, int node, HaDecision *ret, struct
         HaNodeRecord *n;
 
         if (c->node_facts[node].is_member)
-                return error_set_param(err, -EBUSY, "node", "node '%s' is not off: it is a member of the cluster",
+                return error_set_param(err, -EBUSY, "node",
+                                       MSG(NODE_NOT_OFF, "node '%s' is not off: it is a member of the cluster"),
                                        c->policy->nodes[node]);
         if (ha_decision_init(ret, c) < 0)
                 return error_oom(err);
@@ -153,7 +168,9 @@ int ha_command_confirm_off(const HaCluster *c, int node, HaDecision *ret, struct
 int ha_command_check_mode(enum ha_mode present, enum ha_mode wanted, struct storaged_error *err)
 {
         if (present != HA_ARMED && wanted != HA_ARMED && present != wanted)
-                return error_set(err, -EBUSY, "HA is already disarmed with %s: arm it first to change that",
-                                 present == HA_DISARMED_FREEZE ? "freeze" : "ignore");
+                return error_set(
+                        err, -EBUSY,
+                        MSG(HA_ALREADY_DISARMED, "HA is already disarmed with %s: arm it first to change that"),
+                        present == HA_DISARMED_FREEZE ? "freeze" : "ignore");
         return 0;
 }

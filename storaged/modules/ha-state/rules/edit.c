@@ -52,7 +52,9 @@ static int add_pairs(const HaEdit *edit, StrBuf *b, struct storaged_error *err)
                 bool is_comment = strcmp(p->key, "comment") == 0;
 
                 if (!is_comment && str_has_control(p->value))
-                        return error_set_param(err, -EINVAL, p->key, "%s has a control character: remove it", p->key);
+                        return error_set_param(
+                                err, -EINVAL, p->key,
+                                MSG(HAS_CONTROL_CHARACTER_REMOVE, "%s has a control character: remove it"), p->key);
                 if (is_comment && !*p->value)
                         continue;
                 /* Leave out `disable 0`, because Proxmox VE disables a rule whatever the value is. */
@@ -73,7 +75,7 @@ static int add_pairs(const HaEdit *edit, StrBuf *b, struct storaged_error *err)
 static int check_type(const HaEdit *edit, const char *type, struct storaged_error *err)
 {
         if (edit->type && !str_eq(edit->type, type))
-                return error_set_param(err, -EINVAL, "type", "%s '%s' has the type %s, not %s",
+                return error_set_param(err, -EINVAL, "type", MSG(HAS_TYPE, "%s '%s' has the type %s, not %s"),
                                        ha_file_nouns[edit->file], edit->id, type, edit->type);
         return 0;
 }
@@ -94,7 +96,7 @@ static int add_section(const HaEdit *edit, SectionEdit *e, struct storaged_error
         else if (edit->file == HA_FILE_GROUPS)
                 type = ha_type_names[HA_TYPE_GROUP];
         if (!is_one_line(type) || !is_one_line(name))
-                return error_set(err, -EINVAL, "a new %s needs a type, and a name of one line",
+                return error_set(err, -EINVAL, MSG(NEW_NEEDS_TYPE, "a new %s needs a type, and a name of one line"),
                                  ha_file_nouns[edit->file]);
         TRY(check_type(edit, type, err));
         return add_pairs(edit, section_edit_extend(e, NULL, type, name), err);
@@ -110,7 +112,8 @@ static int set_section(const HaEdit *edit, SectionEdit *e, const Section *s, str
                 section_edit_unset(e, s, unset.items[i]);
         for (size_t i = 0; i < edit->n_pairs; i++) {
                 if (strlist_has(&unset, edit->pairs[i].key))
-                        return error_set_param(err, -EINVAL, "delete", "'%s' can't be set and deleted at once",
+                        return error_set_param(err, -EINVAL, "delete",
+                                               MSG(CANNOT_SET_DELETED_ONCE, "'%s' can't be set and deleted at once"),
                                                edit->pairs[i].key);
                 section_edit_unset(e, s, edit->pairs[i].key);
         }
@@ -126,9 +129,10 @@ static int edit_file(const HaEdit *edit, const char *text, StrBuf *ret, struct s
         TRY(section_edit_begin(&e, text, strlen(text), EDIT_FLAGS));
         s = find_section(edit, &e);
         if (s && edit->kind == HA_EDIT_ADD)
-                return error_set(err, -EEXIST, "%s ID '%s' already defined", ha_file_nouns[edit->file], edit->id);
+                return error_set(err, -EEXIST, MSG(ID_ALREADY_DEFINED, "%s ID '%s' already defined"),
+                                 ha_file_nouns[edit->file], edit->id);
         if (!s && edit->kind != HA_EDIT_ADD)
-                return error_set(err, -ENOENT, "no such %s '%s'", ha_file_nouns[edit->file], edit->id);
+                return error_set(err, -ENOENT, MSG(NO_SUCH, "no such %s '%s'"), ha_file_nouns[edit->file], edit->id);
         if (edit->kind != HA_EDIT_REMOVE) {
                 if (s)
                         TRY(set_section(edit, &e, s, err));
@@ -205,8 +209,8 @@ static int check_guest_is_new(const HaPolicy *before, const HaSection *added, st
 {
         for (int i = 0; i < before->n_resources; i++)
                 if (is_same_guest(before->resources[i].section, added))
-                        return error_set(err, -EEXIST, "'%s' is already the HA resource %s", get_guest_name(added),
-                                         before->resources[i].section->id);
+                        return error_set(err, -EEXIST, MSG(ALREADY_HA_RESOURCE, "'%s' is already the HA resource %s"),
+                                         get_guest_name(added), before->resources[i].section->id);
         return 0;
 }
 
@@ -220,7 +224,10 @@ static int check_result(const HaEdit *edit, const HaPolicy *before, const StrBuf
         TRY(section_edit_begin(&e, texts[edit->file].data, texts[edit->file].len, 0));
         s = find_section(edit, &e);
         if (!s)
-                return error_set(err, -EINVAL, "invalid name '%s': use letters, digits, '-' and '_'", edit->id);
+                return error_set(
+                        err, -EINVAL,
+                        MSG(INVALID_NAME_USE_LETTERS_DIGITS, "invalid name '%s': use letters, digits, '-' and '_'"),
+                        edit->id);
         TRY(ha_section_check(edit->file, s, err));
         for (enum ha_file i = 0; i < HA_FILE_MAX; i++)
                 TRY(ha_config_parse(&config, i, texts[i].data, texts[i].len));
@@ -234,8 +241,10 @@ static int check_group_unused(const HaPolicy *policy, const char *group, struct 
 {
         for (int i = 0; i < policy->n_resources; i++)
                 if (str_eq(policy->resources[i].section->group, group))
-                        return error_set(err, -EBUSY, "ha group '%s' is used by service '%s': change that first", group,
-                                         policy->resources[i].section->id);
+                        return error_set(
+                                err, -EBUSY,
+                                MSG(HA_GROUP_USED_SERVICE, "ha group '%s' is used by service '%s': change that first"),
+                                group, policy->resources[i].section->id);
         return 0;
 }
 
@@ -268,8 +277,10 @@ int ha_edit_apply(const HaEdit *edit, char *const texts[HA_FILE_MAX], const HaPo
 
         digest_sha1_hex(texts[edit->file], strlen(texts[edit->file]), digest);
         if (edit->digest && !str_eq(edit->digest, digest))
-                return error_set_param(err, -EINVAL, "digest",
-                                       "detected modified configuration - file changed by other user? Try again.");
+                return error_set_param(
+                        err, -EINVAL, "digest",
+                        PUBLIC_MSG(CONFIG_CHANGED,
+                                   "detected modified configuration - file changed by other user? Try again."));
         r = edit_files(edit, texts, policy, ret, err);
         return r == -ENOMEM ? error_oom(err) : r;
 }

@@ -6,6 +6,8 @@
  */
 #include "modules/ha-state/rules/guard.h"
 
+#include "base/message.h"
+
 static bool has_quorum_check(const HaGuard *g, uint64_t now_usec)
 {
         return g->quorum_check_usec > 0 && now_usec <= g->quorum_check_usec + HA_QUORUM_CHECK_AGE_MAX_USEC;
@@ -76,7 +78,9 @@ int ha_guard_check_timeout(unsigned timeout_s, uint64_t stall_usec, struct stora
 
         if (timeout_s >= least_s)
                 return 0;
-        return error_set(err, -ERANGE,
-                         "watchdog-timeout is %u s, but Corosync may take %u s to drop a node: set it to %u or more",
-                         timeout_s, round_up_s(stall_usec), least_s);
+        return error_set(
+                err, -ERANGE,
+                MSG(WATCHDOG_TIMEOUT_BUT_COROSYNC,
+                    "watchdog-timeout is %u s, but Corosync may take %u s to drop a node: set it to %u or more"),
+                timeout_s, round_up_s(stall_usec), least_s);
 }

@@ -60,7 +60,9 @@ static int read_node_rule(HaPolicy *p, const HaSection *s, enum ha_file file, Ha
                 if (node != HA_NONE)
                         rule->ranks[node] = (uint16_t) (entry->priority + 1);
                 else if (ignored_add(&p->ignored[file], s->line,
-                                     "node '%s' in '%s' is ignored: it is not in the cluster", entry->name, s->id) < 0)
+                                     MSG(NODE_IGNORED_NOT_CLUSTER,
+                                         "node '%s' in '%s' is ignored: it is not in the cluster"),
+                                     entry->name, s->id) < 0)
                         return -ENOMEM;
                 named |= ha_node_bit(node);
         }
@@ -82,8 +84,9 @@ static int find_resources(HaPolicy *p, const HaSection *s, Indexes *ret)
                         TRY(VEC_PUSH(ret, resource));
                 else
                         TRY(ignored_add(&p->ignored[HA_FILE_RULES], s->line,
-                                        "'%s' in rule '%s' is ignored: it is not an HA resource", s->resources.items[i],
-                                        s->id));
+                                        MSG(RULE_IGNORED_NOT_HA_RESOURCE,
+                                            "'%s' in rule '%s' is ignored: it is not an HA resource"),
+                                        s->resources.items[i], s->id));
         }
         return 0;
 }
@@ -95,11 +98,14 @@ static int add_node_rule(HaPolicy *p, const HaSection *s, HaNodeRule *rule)
         TRY(find_resources(p, s, &list));
         TRY(read_node_rule(p, s, HA_FILE_RULES, rule));
         if (s->is_negative && s->is_strict && !rule->allowed)
-                return ignore_rule(p, s, "it forbids all %d nodes; remove one from it", p->n_nodes);
+                return ignore_rule(p, s, MSG(FORBIDS_ALL_NODES, "it forbids all %d nodes; remove one from it"),
+                                   p->n_nodes);
         VEC_EACH (i, &list)
                 if (p->bundles[*i].rule)
-                        return ignore_rule(p, s, "%s is also in the node rule '%s'; remove it from one of them",
-                                           get_id(p, *i), p->bundles[*i].rule->section->id);
+                        return ignore_rule(
+                                p, s,
+                                MSG(ALSO_NODE_RULE, "%s is also in the node rule '%s'; remove it from one of them"),
+                                get_id(p, *i), p->bundles[*i].rule->section->id);
         VEC_EACH (i, &list)
                 p->bundles[*i].rule = rule;
         return 0;
@@ -113,12 +119,15 @@ static int join_group(HaPolicy *p, const HaConfig *config, int resource)
         HaBundle *bundle = &p->bundles[resource];
 
         if (!group)
-                return ignored_add(ignored, s->line, "group '%s' of %s is ignored: there is no such group", s->group,
+                return ignored_add(ignored, s->line,
+                                   MSG(GROUP_IGNORED, "group '%s' of %s is ignored: there is no such group"), s->group,
                                    s->id);
         if (bundle->rule)
-                return ignored_add(ignored, s->line,
-                                   "group '%s' of %s is ignored: the node rule '%s' replaces it; keep only one of them",
-                                   s->group, s->id, bundle->rule->section->id);
+                return ignored_add(
+                        ignored, s->line,
+                        MSG(GROUP_IGNORED_NODE_RULE_REPLACES,
+                            "group '%s' of %s is ignored: the node rule '%s' replaces it; keep only one of them"),
+                        s->group, s->id, bundle->rule->section->id);
         bundle->rule = &p->rules[group - config->files[HA_FILE_GROUPS].items];
         p->resources[resource].has_failback &= group->has_failback;
         return 0;
@@ -162,12 +171,15 @@ static int keep_together(HaPolicy *p, const HaSection *s, const Indexes *list)
 
                 if (rule && bundle->rule && !is_same_placement(rule, bundle->rule))
                         return ignore_rule(p, s,
-                                           "'%s' and '%s' name different nodes for its resources; use one of them",
+                                           MSG(NAME_DIFFERENT_NODES_RESOURCES,
+                                               "'%s' and '%s' name different nodes for its resources; use one of them"),
                                            rule->section->id, bundle->rule->section->id);
                 rule = rule ?: bundle->rule;
                 for (const int *j = list->items; bundle->apart.n > 0 && j < i; j++)
                         if (is_apart_from(p, bundle, p->resources[*j].bundle))
-                                return ignore_rule(p, s, "other rules keep %s and %s apart; change one of the rules",
+                                return ignore_rule(p, s,
+                                                   MSG(OTHER_RULES_KEEP_APART,
+                                                       "other rules keep %s and %s apart; change one of the rules"),
                                                    get_id(p, *j), get_id(p, *i));
         }
         VEC_EACH (i, list) {
@@ -186,13 +198,17 @@ static int keep_apart(HaPolicy *p, const HaSection *s, const Indexes *list)
         VEC_EACH (i, list)
                 allowed |= p->resources[*i].bundle->rule ? p->resources[*i].bundle->rule->allowed : all_nodes(p);
         if (list->n > (size_t) __builtin_popcountll(allowed))
-                return ignore_rule(p, s,
-                                   "its %zu resources have only %d nodes to run on; name fewer, or allow more nodes",
-                                   list->n, __builtin_popcountll(allowed));
+                return ignore_rule(
+                        p, s,
+                        MSG(RESOURCES_ONLY_NODES_RUN,
+                            "its %zu resources have only %d nodes to run on; name fewer, or allow more nodes"),
+                        list->n, __builtin_popcountll(allowed));
         VEC_EACH (i, list)
                 for (const int *j = list->items; j < i; j++)
                         if (p->resources[*i].bundle == p->resources[*j].bundle)
-                                return ignore_rule(p, s, "other rules keep %s and %s together; change one of the rules",
+                                return ignore_rule(p, s,
+                                                   MSG(OTHER_RULES_KEEP_TOGETHER,
+                                                       "other rules keep %s and %s together; change one of the rules"),
                                                    get_id(p, *j), get_id(p, *i));
         VEC_EACH (i, list) {
                 HaBundle *bundle = p->resources[*i].bundle;
@@ -238,8 +254,10 @@ int ha_policy_init(HaPolicy *p, const HaConfig *config, const char *const *nodes
 
         *p = (HaPolicy) { .nodes = nodes, .n_nodes = (int) n_nodes };
         if (n_nodes > HA_NODES_MAX)
-                return error_set(err, -E2BIG, "the cluster has %zu nodes: high availability supports up to %d", n_nodes,
-                                 HA_NODES_MAX);
+                return error_set(
+                        err, -E2BIG,
+                        MSG(CLUSTER_HAS_NODES, "the cluster has %zu nodes: high availability supports up to %d"),
+                        n_nodes, HA_NODES_MAX);
         p->resources = calloc(resources->n + 1, sizeof(*p->resources));
         p->bundles = calloc(resources->n + 1, sizeof(*p->bundles));
         p->rules = calloc(config->files[HA_FILE_GROUPS].n + config->files[HA_FILE_RULES].n + 1, sizeof(*p->rules));
@@ -282,6 +300,7 @@ int ha_policy_check_change(const HaPolicy *before, const HaPolicy *after, struct
         for (size_t i = 0; i < HA_FILE_MAX; i++)
                 VEC_EACH (line, &after->ignored[i])
                         if (!has_text(&before->ignored[i], line->text))
-                                return error_set(err, -EINVAL, "with this change, %s", line->text);
+                                return error_set(err, -EINVAL, MSG(WITH_THIS_CHANGE, "with this change, %s"),
+                                                 line->text);
         return 0;
 }

@@ -149,7 +149,7 @@ static int affects_run(Job *j, void *answer, json_object **ret, struct storaged_
                 }
                 is_read = true;
                 if (add_to_row(c, &guests, row) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         *ret = json_object_get(answer);
         return 0;

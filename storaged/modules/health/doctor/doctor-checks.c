@@ -34,10 +34,11 @@ static void check_quorum(Doctor *d)
         for (size_t i = 0; i < n; i++)
                 n_online += members[i].is_online;
         if (!membership_is_cluster(m))
-                doctor_row(d, "ok", "SINGLE_NODE", NULL, NULL, "single node, no cluster configured");
+                doctor_row(d, "ok", "SINGLE_NODE", NULL, NULL,
+                           MSG(SINGLE_NODE_NO_CLUSTER_CONFIGURED, "single node, no cluster configured"));
         else if (!doctor_has_row(d, "NO_QUORUM", NULL))
-                doctor_row(d, "ok", "QUORATE", membership_get_name(m), NULL, "quorate, %zu of %zu nodes are online",
-                           n_online, n);
+                doctor_row(d, "ok", "QUORATE", membership_get_name(m), NULL,
+                           MSG(QUORATE_NODES_ONLINE, "quorate, %zu of %zu nodes are online"), n_online, n);
 }
 
 static void check_certificate(Doctor *d)
@@ -49,18 +50,25 @@ static void check_certificate(Doctor *d)
 
         if (renewal_check_done(c, &why) < 0)
                 doctor_row(d, "warning", "KEYS_NOT_RENEWED", NULL,
-                           "start and upgrade storaged on all nodes; its log says what it waits for", "%s", why.text);
+                           PUBLIC_MSG(DO_UPGRADE_ALL,
+                                      "start and upgrade storaged on all nodes; its log says what it waits for"),
+                           "%s", why.text);
         (void) membership_get_members(c->members, &n);
         if (links_get_certificate_end(c->links, &end) < 0) {
                 if (n > 1)
-                        doctor_row(d, "warning", "NO_CERTIFICATE", NULL,
-                                   "wait for quorum; if the problem persists, see storaged's log",
-                                   "this node has no certificate: it can't exchange requests with other nodes");
+                        doctor_row(
+                                d, "warning", "NO_CERTIFICATE", NULL,
+                                PUBLIC_MSG(DO_WAIT_FOR_QUORUM,
+                                           "wait for quorum; if the problem persists, see storaged's log"),
+                                PUBLIC_MSG(
+                                        NO_CERTIFICATE,
+                                        "this node has no certificate: it can't exchange requests with other nodes"));
                 return;
         }
         days = (end - (int64_t) time(NULL)) / DAY_S;
         if (!doctor_has_row(d, "CERTIFICATE_ENDS", NULL))
-                doctor_row(d, "ok", "CERTIFICATE", NULL, NULL, "this node's certificate is valid for %lld days",
+                doctor_row(d, "ok", "CERTIFICATE", NULL, NULL,
+                           MSG(NODE_CERTIFICATE_VALID_DAYS, "this node's certificate is valid for %lld days"),
                            (long long) days);
 }
 
@@ -96,10 +104,14 @@ static void check_conflicts(Doctor *d)
         for (size_t i = 0; rows && i < json_object_array_length(rows); i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
 
-                doctor_row(d, "warning", "CONFLICT", json_get_string(row, "time"),
-                           "compare it with /etc/pve, copy back what you still need, then remove the directory",
-                           "files that this node had changed while it was cut off were set aside in %s",
-                           json_get_string(row, "path"));
+                doctor_row(
+                        d, "warning", "CONFLICT", json_get_string(row, "time"),
+                        PUBLIC_MSG(
+                                DO_MERGE_CONFLICT,
+                                "compare it with /etc/pve, copy back what you still need, then remove the directory"),
+                        PUBLIC_MSG(CONFLICT,
+                                   "files that this node had changed while it was cut off were set aside in %s", path),
+                        json_get_string(row, "path"));
         }
 }
 
@@ -108,7 +120,7 @@ static void check_conflicts(Doctor *d)
 static void check_workers(Doctor *d)
 {
         if (!doctor_has_row(d, "WORKERS_ABANDONED", NULL))
-                doctor_row(d, "ok", "WORKERS", NULL, NULL, "no worker process hangs");
+                doctor_row(d, "ok", "WORKERS", NULL, NULL, MSG(NO_WORKER_PROCESS_HANGS, "no worker process hangs"));
 }
 
 static void take_findings(Doctor *d, const char *object, json_object *findings)
@@ -138,9 +150,12 @@ static void check_unlocked_group(Doctor *d, const char *storage)
                 if (other != s && storage_config_is_enabled_on(other, d->core->node) &&
                     str_eq(storage_get_volume_group(other), vg))
                         doctor_row(d, "error", "VG_USED_TWICE", storage,
-                                   "make all guests use one of the storages, then disable the other",
-                                   "storage '%s' also uses volume group %s, which has no locks: simultaneous changes "
-                                   "on two nodes can destroy it",
+                                   PUBLIC_MSG(DO_USE_ONE_STORAGE,
+                                              "make all guests use one of the storages, then disable the other"),
+                                   PUBLIC_MSG(VG_USED_TWICE,
+                                              "storage '%s' also uses volume group %s, which has no locks: "
+                                              "simultaneous changes on two nodes can destroy it",
+                                              storage, vg),
                                    other->id, vg);
         }
 }
@@ -168,9 +183,10 @@ static void ask_health(Doctor *d, const StorageConfig *s)
 static const char *advise_on_plugin(const char *type)
 {
         if (type_has_package(type))
-                return "install storaged's package for this type, then restart storaged";
-        return "storaged does not support this type: use the storage with its own tools; if nothing on this node needs "
-               "it, list only the other nodes in its 'nodes'";
+                return PUBLIC_MSG(DO_INSTALL_PLUGIN, "install storaged's package for this type, then restart storaged");
+        return PUBLIC_MSG(DO_USE_OWN_TOOLS,
+                          "storaged does not support this type: use the storage with its own tools; if nothing on this "
+                          "node needs it, list only the other nodes in its 'nodes'");
 }
 
 static void check_one_storage(Doctor *d, const StorageConfig *s)
@@ -186,7 +202,8 @@ static void check_one_storage(Doctor *d, const StorageConfig *s)
                         s->type && !type_has_package(s->type_name) && !storage_is_foreign(d->core->schema, s);
 
                 doctor_row(d, is_harmless ? "info" : "error", "NO_PLUGIN", s->id, advise_on_plugin(s->type_name),
-                           "no plugin for type '%s' is installed on this node", s->type_name);
+                           PUBLIC_MSG(NO_PLUGIN_HERE, "no plugin for type '%s' is installed on this node", type),
+                           s->type_name);
                 return;
         }
         if (s->broken || storage_get_status(d->core, s)->state != STORAGE_ACTIVE)

@@ -8,6 +8,7 @@
 #include <math.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
@@ -72,8 +73,9 @@ int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err)
                 if (n > 0 || release_check(d->core, a->node, NULL) < 0) /* this node's own rows have NODE_TOO_OLD */
                         continue;
                 next_row(d, a->node, "node");
-                doctor_row(d, "error", "NODE_UNREACHABLE", NULL, "check that storaged runs there, and see its log",
-                           "%s", a->err.code < 0 ? a->err.text : "its answer can't be read");
+                doctor_row(d, "error", "NODE_UNREACHABLE", NULL,
+                           PUBLIC_MSG(DO_CHECK_DAEMON, "check that storaged runs there, and see its log"), "%s",
+                           a->err.code < 0 ? a->err.text : PUBLIC_MSG(ANSWER_UNREADABLE, "its answer can't be read"));
         }
         return 0;
 }
@@ -94,7 +96,9 @@ static void compare_clock(Doctor *d, const NodeAnswer *a, uint64_t asked_usec)
                    : differs               ? "warning"
                                            : "ok",
                    differs ? "CLOCK_DIFFERS" : "CLOCK", NULL,
-                   differs ? "synchronize all nodes with the same time servers (chronyc sources)" : NULL,
+                   differs ? PUBLIC_MSG(DO_SYNC_CLOCKS,
+                                        "synchronize all nodes with the same time servers (chronyc sources)")
+                           : NULL,
                    "its clock is %.2f s %s that of '%s' (to within %.2f s)", fabs(off), off < 0 ? "behind" : "ahead of",
                    d->core->node, unsure);
 }
@@ -119,8 +123,9 @@ static int compare_clocks(Job *j, void *data, struct storaged_error *err)
                         doctor_row(d, "ok", "VERSION", NULL, NULL, "storaged " STORAGED_VERSION);
                 else
                         doctor_row(d, "warning", "VERSION_DIFFERS", NULL,
-                                   "finish the upgrade: all nodes need the same version",
-                                   "storaged %s, on '%s' it is " STORAGED_VERSION, version, d->core->node);
+                                   PUBLIC_MSG(DO_FINISH_UPGRADE, "finish the upgrade: all nodes need the same version"),
+                                   MSG(VERSIONS_DIFFER, "storaged %s, on '%s' it is " STORAGED_VERSION), version,
+                                   d->core->node);
         }
         return 0;
 }
@@ -139,14 +144,18 @@ static void take_proof(Doctor *d, const char *storage, json_object *rows, const 
 
                 next_row(d, json_get_string(row, "node"), "identity");
                 if (str_eq(state, "same"))
-                        doctor_row(d, "ok", "IDENTITY", storage, NULL, "reaches %s%s%s", id ? id : "",
-                                   id && *id ? " at " : "", detail ? detail : "");
+                        doctor_row(d, "ok", "IDENTITY", storage, NULL, MSG(REACHES_PLACE, "reaches %s%s%s"),
+                                   id ? id : "", id && *id ? " at " : "", detail ? detail : "");
                 else if (str_eq(state, "offline") || str_eq(state, "unproved"))
                         doctor_row(d, "info", "IDENTITY_UNPROVED", storage, NULL, "%s", reason ? reason : state);
                 else
                         doctor_row(d, "error", "IDENTITY_DIFFERS", storage,
-                                   "compare the nodes: cabling, exports, host names, monitors", "%s",
-                                   reason ? reason : "reaches a different storage than the other nodes");
+                                   PUBLIC_MSG(DO_COMPARE_NODES,
+                                              "compare the nodes: cabling, exports, host names, monitors"),
+                                   "%s",
+                                   reason ? reason
+                                          : PUBLIC_MSG(REACHES_OTHER_STORAGE,
+                                                       "reaches a different storage than the other nodes"));
         }
         if (!err || n > 0)
                 return;
@@ -162,7 +171,7 @@ static void ask_storages(Doctor *d)
 
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (strlist_adds(&ids, c->config->storages[i]->id) < 0)
-                        (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+                        (void) error_set(&d->err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; membership_is_quorate(c->members) && i < ids.n; i++) {
                 const StorageConfig *s = config_find(c->config, ids.items[i]);
                 JobCall *call =
@@ -197,7 +206,8 @@ void check_unshared(Doctor *d, bool is_declared)
                 next_row(d, d->core->node, "identity");
                 if (sharing.is_known && sharing.warning[0])
                         doctor_row(d, "warning", "SAME_DATA_NOT_SHARED", id,
-                                   "set 'shared'; or, if only one node has guests on it, name that node in 'nodes'",
+                                   PUBLIC_MSG(DO_SET_SHARED, "set 'shared'; or, if only one node has guests on it, "
+                                                             "name that node in 'nodes'"),
                                    "%s", sharing.warning);
         }
 }
@@ -211,15 +221,16 @@ static void compare_initiator(Doctor *d, const Answers *answers, const NodeAnswe
         char action[512];
 
         (void) snprintf(action, sizeof(action),
-                        "put a new name into %s on one of them, allow it on the array, and reboot that node",
-                        json_get_string(a->data, file_key) ?: "its configuration");
+                        MSG(PUT_NEW_NAME_ONE_ALLOW_ARRAY,
+                            "put a new name into %s on one of them, allow it on the array, and reboot that node"),
+                        json_get_string(a->data, file_key) ?: MSG(ITS_CONFIG, "its configuration"));
         for (const NodeAnswer *other = answers->items; name && other < a; other++) {
                 if (strcasecmp(name, json_get_string(other->data, key) ?: "") != 0)
                         continue;
                 next_row(d, a->node, "identity");
                 doctor_row(d, "error", "INITIATOR_NAME_SHARED", name, action,
-                           "nodes '%s' and '%s' have the same initiator name: they push each other off the array, and "
-                           "it can't fence only one",
+                           MSG(NODES_SAME_INITIATOR_NAME, "nodes '%s' and '%s' have the same initiator name: they push "
+                                                          "each other off the array, and it can't fence only one"),
                            other->node, a->node);
                 return;
         }

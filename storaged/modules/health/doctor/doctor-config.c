@@ -17,7 +17,9 @@
 static void add_file(void *userdata, const char *file, const IgnoredLines *list)
 {
         bool is_storage_cfg = str_eq(file, "storage.cfg");
-        const char *action = is_storage_cfg ? "pvesm config check lists all problems" : "correct or remove the line";
+        const char *action = is_storage_cfg
+                                     ? MSG(CONFIG_CHECK_LISTS_ALL_PROBLEMS, "pvesm config check lists all problems")
+                                     : MSG(CORRECT_REMOVE_LINE, "correct or remove the line");
         Doctor *d = userdata;
 
         for (size_t i = 0; i < list->n && i < DOCTOR_ROWS_MAX; i++) {
@@ -31,7 +33,8 @@ static void add_file(void *userdata, const char *file, const IgnoredLines *list)
                            list->items[i].text);
         }
         if (list->n > DOCTOR_ROWS_MAX && !is_storage_cfg)
-                doctor_row(d, "warning", "CONFIG", file, "see storaged's log", "%s has %zu more problems", file,
+                doctor_row(d, "warning", "CONFIG", file, PUBLIC_MSG(DO_READ_LOG, "see storaged's log"),
+                           PUBLIC_MSG(MORE_PROBLEMS, "%s has %zu more problems", name, count), file,
                            list->n - DOCTOR_ROWS_MAX);
 }
 
@@ -62,8 +65,10 @@ static void check_keys_of_managed(Doctor *d)
                 for (size_t k = 0; s && s->type && k < s->n_pairs; k++)
                         if (s->pairs[k].is_unknown && !type_find_property(s->type, s->pairs[k].key))
                                 doctor_row(d, "warning", "UNKNOWN_PROPERTY", s->id,
-                                           "upgrade storaged, or remove the property",
-                                           "storaged manages this storage, but does not know its property '%s'",
+                                           MSG(UPGRADE_STORAGED_REMOVE_PROPERTY,
+                                               "upgrade storaged, or remove the property"),
+                                           MSG(STORAGED_MANAGES_STORAGE,
+                                               "storaged manages this storage, but does not know its property '%s'"),
                                            s->pairs[k].key);
         }
 }
@@ -87,8 +92,9 @@ void check_config(Doctor *d)
         oversize_each(add_oversize, d);
         ignored_each(add_file, d);
         if (d->core->is_config_old || d->core->is_config_unknown)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, "see storaged's log", "storage.cfg can't be read");
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, PUBLIC_MSG(DO_READ_LOG, "see storaged's log"),
+                           MSG(STORAGE_CFG_CANNOT_READ, "storage.cfg can't be read"));
         else if (d->core->config->n_warnings == 0)
-                doctor_row(d, "ok", "CONFIG", NULL, NULL, "storage.cfg is valid; storages: %zu",
+                doctor_row(d, "ok", "CONFIG", NULL, NULL, MSG(STORAGE_CFG_VALID, "storage.cfg is valid; storages: %zu"),
                            d->core->config->n_storages);
 }

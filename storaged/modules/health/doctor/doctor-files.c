@@ -25,7 +25,7 @@
 #include "wire/vg-record.h"
 
 #define LOCK_LIFE_S 120
-#define FS_ADVICE "see the log of the cluster file system"
+#define FS_ADVICE PUBLIC_MSG(DO_READ_CLUSTERFS_LOG, "see the log of the cluster file system")
 
 static void read_files(Doctor *d, const char *what, int (*run)(Core *c, void *data, struct storaged_error *err),
                        void *data)
@@ -34,8 +34,8 @@ static void read_files(Doctor *d, const char *what, int (*run)(Core *c, void *da
         int r = job_in_io_thread(d->job, run, data, &err);
 
         if (r < 0)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, FS_ADVICE, "can't read the %s: %s", what,
-                           fs_strerror(r));
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, FS_ADVICE,
+                           MSG(CANNOT_READ_THING, "can't read the %s: %s"), what, fs_strerror(r));
 }
 
 /* --- the directory itself */
@@ -79,7 +79,9 @@ static void report_waiting_directory(Doctor *d, const char *type, int error)
         strbuf_addf(&action, "check that the cluster file system runs on %s; where it was removed, stop Corosync",
                     voters.data ?: "");
         doctor_row(d, "error", "CLUSTER_DIRECTORY_READ_ONLY", d->core->paths.cluster, action.data,
-                   "the cluster directory (on %s) can't be written: %s", type, fs_strerror(error));
+                   PUBLIC_MSG(CLUSTER_DIRECTORY_UNWRITABLE, "the cluster directory (on %s) can't be written: %s", text,
+                              reason),
+                   type, fs_strerror(error));
 }
 
 void check_cluster_directory(Doctor *d)
@@ -91,7 +93,8 @@ void check_cluster_directory(Doctor *d)
 
         find_file_system(dir, type, sizeof(type));
         if (!membership_is_quorate(d->core->members)) {
-                doctor_row(d, "info", "CLUSTER_DIRECTORY", dir, NULL, "read-only without quorum, on %s", type);
+                doctor_row(d, "info", "CLUSTER_DIRECTORY", dir, NULL,
+                           MSG(READ_ONLY_WITHOUT_QUORUM, "read-only without quorum, on %s"), type);
                 return;
         }
         r = job_in_io_thread(d->job, write_probe, d, &err);
@@ -100,11 +103,14 @@ void check_cluster_directory(Doctor *d)
         else if (r < 0)
                 doctor_row(d, "error", "CLUSTER_DIRECTORY_READ_ONLY", dir,
                            r == -ETIMEDOUT
-                                   ? "it waits while Corosync finds out that a node is lost; if this lasts, " FS_ADVICE
-                                   : FS_ADVICE "; check its free space and quorum",
-                           "the cluster directory (on %s) can't be written: %s", type, fs_strerror(r));
+                                   ? MSG(WAITS_WHILE_COROSYNC_FINDS_OUT, "it waits while Corosync finds out that a "
+                                                                         "node is lost; if this lasts, " FS_ADVICE)
+                                   : MSG(CHECK_FREE_SPACE_QUORUM, FS_ADVICE "; check its free space and quorum"),
+                           PUBLIC_MSG(CLUSTER_DIRECTORY_UNWRITABLE,
+                                      "the cluster directory (on %s) can't be written: %s", text, reason),
+                           type, fs_strerror(r));
         else
-                doctor_row(d, "ok", "CLUSTER_DIRECTORY", dir, NULL, "writable, on %s", type);
+                doctor_row(d, "ok", "CLUSTER_DIRECTORY", dir, NULL, MSG(WRITABLE_ON, "writable, on %s"), type);
 }
 
 /* --- locks */
@@ -136,8 +142,10 @@ static int check_lock(Found *found, const char *path, const char *name)
         if (r < 0 || seen.inode == 0 || age <= LOCK_LIFE_S + 30 || found->n >= DOCTOR_ROWS_MAX)
                 return r;
         found->n++;
-        doctor_row(found->d, "warning", "STALE_LOCK", name, "the next change takes it over; don't remove it by hand",
-                   "the lock '%s' was last renewed %ld s ago: its owner is gone", name, age);
+        doctor_row(found->d, "warning", "STALE_LOCK", name,
+                   PUBLIC_MSG(DO_LEAVE_LOCK, "the next change takes it over; don't remove it by hand"),
+                   PUBLIC_MSG(LOCK_STALE, "the lock '%s' was last renewed %ld s ago: its owner is gone", name, seconds),
+                   name, age);
         return 0;
 }
 
@@ -151,7 +159,7 @@ static int read_locks(Core *c, void *data, struct storaged_error *err)
                 if (is_taken_by_storaged(locks.items[i].name))
                         r = check_lock(&found, locks.items[i].path, locks.items[i].name);
         if (r >= 0 && found.n == 0)
-                doctor_row(data, "ok", "LOCKS", NULL, NULL, "no stale locks");
+                doctor_row(data, "ok", "LOCKS", NULL, NULL, MSG(NO_STALE_LOCKS, "no stale locks"));
         return r;
 }
 
@@ -186,8 +194,12 @@ static void check_test_cluster(Doctor *d)
         AUTO(freep) char *mark = xasprintf("%s" TEST_CLUSTER_PATH, d->core->paths.root);
 
         if (fs_exists(mark) > 0)
-                doctor_row(d, "error", "TEST_CLUSTER", NULL, "remove that file, and restart clusterfs",
-                           "%s marks this node as part of a test cluster, whose locks may expire while they are held",
+                doctor_row(d, "error", "TEST_CLUSTER", NULL,
+                           PUBLIC_MSG(DO_UNMARK_TEST_CLUSTER, "remove that file, and restart clusterfs"),
+                           PUBLIC_MSG(TEST_CLUSTER,
+                                      "%s marks this node as part of a test cluster, whose locks may expire while they "
+                                      "are held",
+                                      path),
                            mark);
 }
 
@@ -214,10 +226,14 @@ static int check_holder(void *userdata, const char *node, const char *volume)
         if (r > 0)
                 doctor_row(found->d, "warning", "LEASE_OF_UNKNOWN_NODE", volume,
                            doctor_action(found->d,
-                                         "if that node is off for good: pvesm activate %s --force --dead-node %s, "
-                                         "where it is needed",
+                                         PUBLIC_MSG(DO_NAME_DEAD_NODE,
+                                                    "if that node is off for good: pvesm activate %s --force "
+                                                    "--dead-node %s, where it is needed",
+                                                    volume, node),
                                          command_name_argument(volume, "VOLUME"), command_name_argument(node, "NODE")),
-                           "'%s' is held by node '%s', which is not a member of the cluster", volume, node);
+                           PUBLIC_MSG(LEASE_OF_STRANGER,
+                                      "'%s' is held by node '%s', which is not a member of the cluster", volume, node),
+                           volume, node);
         return r;
 }
 
@@ -227,7 +243,8 @@ static int read_leases(Core *c, void *data, struct storaged_error *err)
         int r = held_each(c, check_holder, found, err);
 
         if (r >= 0 && found->volumes.n == 0)
-                doctor_row(found->d, "ok", "LEASES", NULL, NULL, "all leases belong to members of the cluster");
+                doctor_row(found->d, "ok", "LEASES", NULL, NULL,
+                           MSG(ALL_LEASES_BELONG_MEMBERS_CLUSTER, "all leases belong to members of the cluster"));
         strlist_deinit(&found->volumes);
         return r;
 }
@@ -267,12 +284,17 @@ static int read_tickets(Core *c, void *data, struct storaged_error *err)
                         continue;
                 n_expired++;
                 doctor_row(data, "warning", "STALE_TICKET", t.volume,
-                           "pvesm migrate commit if the guest runs on the target, else pvesm migrate abort",
-                           "the migration of '%s' from '%s' to '%s' has expired and was neither committed nor aborted",
+                           PUBLIC_MSG(DO_DECIDE_MIGRATION,
+                                      "pvesm migrate commit if the guest runs on the target, else pvesm migrate abort"),
+                           PUBLIC_MSG(MIGRATION_EXPIRED,
+                                      "the migration of '%s' from '%s' to '%s' has expired and was neither committed "
+                                      "nor aborted",
+                                      volume, source, target),
                            t.volume, t.source, t.target);
         }
         if (r >= 0 && n_expired == 0)
-                doctor_row(data, "ok", "TICKETS", NULL, NULL, "no expired migrations; under way: %u", n);
+                doctor_row(data, "ok", "TICKETS", NULL, NULL,
+                           MSG(NO_EXPIRED_MIGRATIONS, "no expired migrations; under way: %u"), n);
         return r;
 }
 
@@ -297,11 +319,15 @@ static int read_removals(Core *c, void *d, struct storaged_error *err)
                         doctor_row(d, "warning", "LUN_REMOVAL", wwid, NULL, "%s", err->text);
                 else if (str_printf(&action,
                                     str_eq(step, "unmap")
-                                            ? "unmap the LUN on the array, then run pvesm lun remove %s again"
-                                            : "run pvesm lun remove %s again, unless a task is doing it now",
+                                            ? MSG(UNMAP_LUN_ARRAY_RUN_REMOVE_AGAIN,
+                                                  "unmap the LUN on the array, then run pvesm lun remove %s again")
+                                            : MSG(RUN_LUN_REMOVE_AGAIN_UNLESS_TASK,
+                                                  "run pvesm lun remove %s again, unless a task is doing it now"),
                                     wwid) >= 0)
                         doctor_row(d, "warning", "LUN_REMOVAL", wwid, action,
-                                   "the removal of this LUN is unfinished; next step: %s", step);
+                                   PUBLIC_MSG(LUN_REMOVAL_UNFINISHED,
+                                              "the removal of this LUN is unfinished; next step: %s", step),
+                                   step);
         }
         return r;
 }
@@ -311,10 +337,14 @@ void check_luns(Doctor *d)
         const char *error = multipath_config_get_error(d->core);
 
         if (error)
-                doctor_row(d, "error", "MULTIPATH_CFG", "multipath.cfg",
-                           "correct it; pvesm lun multipath shows whether it is applied",
-                           "the cluster's multipath.cfg is not applied on this node: %s", error);
+                doctor_row(
+                        d, "error", "MULTIPATH_CFG", "multipath.cfg",
+                        PUBLIC_MSG(DO_CORRECT_MULTIPATH, "correct it; pvesm lun multipath shows whether it is applied"),
+                        PUBLIC_MSG(MULTIPATH_NOT_APPLIED, "the cluster's multipath.cfg is not applied on this node: %s",
+                                   reason),
+                        error);
         else if (multipath_config_is_applied(d->core))
-                doctor_row(d, "ok", "MULTIPATH_CFG", NULL, NULL, "the cluster's multipath.cfg is applied");
+                doctor_row(d, "ok", "MULTIPATH_CFG", NULL, NULL,
+                           MSG(CLUSTER_MULTIPATH_CFG_APPLIED, "the cluster's multipath.cfg is applied"));
         read_files(d, "removals of LUNs", read_removals, d);
 }

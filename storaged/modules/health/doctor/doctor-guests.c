@@ -68,7 +68,9 @@ static void report_unusable(Round *round, const Guest *g, const DiskRef *n, cons
 
         round->n_missing++;
         doctor_row(round->d, stops_guest ? "error" : "warning", "GUEST_VOLUME_UNUSABLE", g->id,
-                   manage_get_remedy(why->code), "guest %s has '%s' as %s, which storaged can't activate: %.400s",
+                   manage_get_remedy(why->code),
+                   PUBLIC_MSG(GUEST_VOLUME_UNUSABLE, "guest %s has '%s' as %s, which storaged can't activate: %.400s",
+                              value, volume, text, reason),
                    g->id, n->volid, n->slot, why->text);
 }
 
@@ -84,9 +86,10 @@ static void check_exists(Round *round, const Guest *g, const DiskRef *n)
                 return;
         round->n_missing++;
         doctor_row(round->d, disk_ref_is_current(n) ? "error" : "warning", "GUEST_VOLUME_MISSING", g->id,
-                   "restore the volume, or correct the guest's configuration",
-                   "guest %s has '%s' as %s%s%s, but there is no such volume", g->id, n->volid, n->slot,
-                   n->section ? " in section " : "", n->section ?: "");
+                   PUBLIC_MSG(DO_RESTORE_VOLUME, "restore the volume, or correct the guest's configuration"),
+                   PUBLIC_MSG(GUEST_VOLUME_MISSING, "guest %s has '%s' as %s%s%s, but there is no such volume", value,
+                              volume, text),
+                   g->id, n->volid, n->slot, n->section ? " in section " : "", n->section ?: "");
 }
 
 /*
@@ -108,9 +111,13 @@ static void check_enabled(Round *round, const Guest *g, const DiskRef *n)
         if (volume_is_lease_only(c, n->volid) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
-        doctor_row(round->d, "warning", "GUEST_STORAGE_OFF", g->id,
-                   "change the storage's 'disable' or 'nodes' with `pvesm set`, or correct the guest's configuration",
-                   "guest %s has '%s' as %s, but that storage is not enabled on this node", g->id, n->volid, n->slot);
+        doctor_row(
+                round->d, "warning", "GUEST_STORAGE_OFF", g->id,
+                MSG(CHANGE_STORAGE_DISABLE_NODES_SET,
+                    "change the storage's 'disable' or 'nodes' with `pvesm set`, or correct the guest's configuration"),
+                MSG(HAS_BUT_STORAGE_NOT_ENABLED_NODE,
+                    "guest %s has '%s' as %s, but that storage is not enabled on this node"),
+                g->id, n->volid, n->slot);
 }
 
 static void check_writable(Round *round, const Guest *g, const DiskRef *n)
@@ -125,8 +132,11 @@ static void check_writable(Round *round, const Guest *g, const DiskRef *n)
                 return;
         round->n_missing++;
         doctor_row(round->d, "warning", "GUEST_DISK_TEMPLATE", g->id,
-                   "give the guest a clone of it, or mark the guest as a template",
-                   "guest %s can't start: '%s' (%s) is a template, which can't be written", g->id, n->volid, n->slot);
+                   PUBLIC_MSG(DO_CLONE_TEMPLATE, "give the guest a clone of it, or mark the guest as a template"),
+                   PUBLIC_MSG(GUEST_DISK_TEMPLATE,
+                              "guest %s can't start: '%s' (%s) is a template, which can't be written", value, volume,
+                              text),
+                   g->id, n->volid, n->slot);
 }
 
 /* Reports a guest that writes to a snapshot. A locked guest is skipped, since Proxmox VE may be renaming its layers. */
@@ -152,8 +162,11 @@ static void check_machine(Round *round, const Guest *g, const DiskRef *n)
             !storage_has_chains(config_find(round->d->core->config, storage)) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
-        doctor_row(round->d, "error", "GUEST_MACHINE_OLD", g->id, "raise its machine version, or use a raw volume",
-                   "guest %s can't start: '%s' (%s) needs machine version 10.0 or later", g->id, n->volid, n->slot);
+        doctor_row(round->d, "error", "GUEST_MACHINE_OLD", g->id,
+                   PUBLIC_MSG(DO_RAISE_MACHINE, "raise its machine version, or use a raw volume"),
+                   PUBLIC_MSG(GUEST_MACHINE_OLD, "guest %s can't start: '%s' (%s) needs machine version 10.0 or later",
+                              value, volume, text),
+                   g->id, n->volid, n->slot);
 }
 
 static const char *explain_missing_lease(const Round *round, const Guest *g, const DiskRef *n, const char *storage)
@@ -161,13 +174,16 @@ static const char *explain_missing_lease(const Round *round, const Guest *g, con
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         if (!volume_can_have_lease(round->d->core, n->volid, DISK_REF_LEASE_TAKE))
-                return "stop the guest, and give the disk a name such as vm-100-disk-0, also in its definition";
+                return MSG(STOP_GUEST_GIVE_DISK_NAME,
+                           "stop the guest, and give the disk a name such as vm-100-disk-0, also in its definition");
         if (g->owner == GUEST_PVE && job_managed_get(round->d->job, storage, &ignored) == 0)
-                return doctor_action(round->d, "run `pvesm manage %s`", storage);
+                return doctor_action(round->d, PUBLIC_MSG(DO_MANAGE, "run `pvesm manage %s`", storage), storage);
         if (g->owner != GUEST_LIBVIRT && !membership_is_cluster(round->d->core->members))
-                return doctor_action(round->d, "run `pvesm activate %s` on node %s",
+                return doctor_action(round->d,
+                                     PUBLIC_MSG(DO_ACTIVATE, "run `pvesm activate %s` on node %s", volume, node),
                                      command_name_argument(n->volid, "VOLUME"), round->d->node);
-        return "storaged takes the lease within a minute, or its log says why it can't";
+        return MSG(TAKES_LEASE_WITHIN_MINUTE_LOG_SAYS,
+                   "storaged takes the lease within a minute, or its log says why it can't");
 }
 
 static void check_held(Round *round, const Guest *g, const DiskRef *n)
@@ -190,14 +206,20 @@ static void check_held(Round *round, const Guest *g, const DiskRef *n)
         round->n_unheld++;
         if (!volume_is_free(v))
                 doctor_row(round->d, "error", "GUEST_WITHOUT_LEASE", g->id,
-                           "make sure that nothing uses the volume on that node, and deactivate it there",
-                           "guest %s runs on '%s' (%s), but node '%s' holds its lease", g->id, n->volid, n->slot,
-                           volume_get_holder(v));
+                           PUBLIC_MSG(DO_MOVE_LEASE,
+                                      "make sure that nothing uses the volume on that node, and deactivate it there"),
+                           PUBLIC_MSG(GUEST_LEASE_ELSEWHERE,
+                                      "guest %s runs on '%s' (%s), but node '%s' holds its lease", value, volume, text,
+                                      node),
+                           g->id, n->volid, n->slot, volume_get_holder(v));
         else
-                doctor_row(round->d, "warning", "GUEST_WITHOUT_LEASE", g->id,
-                           explain_missing_lease(round, g, n, storage),
-                           "guest %s runs on '%s' (%s) without a lease, so another node could use the volume, too",
-                           g->id, n->volid, n->slot);
+                doctor_row(
+                        round->d, "warning", "GUEST_WITHOUT_LEASE", g->id, explain_missing_lease(round, g, n, storage),
+                        PUBLIC_MSG(
+                                GUEST_WITHOUT_LEASE,
+                                "guest %s runs on '%s' (%s) without a lease, so another node could use the volume, too",
+                                value, volume, text),
+                        g->id, n->volid, n->slot);
 }
 
 /*
@@ -215,10 +237,13 @@ static void check_second_guest(Round *round, const Inventory *guests, const Gues
         if (job_read_records(round->d->job, n->volid, &v, &err) < 0 || v->is_local || v->is_shared_disk)
                 return;
         round->n_doubled++;
-        action = doctor_action(round->d, "detach it from one of them, or run `pvesm shared-volume add %s`",
+        action = doctor_action(round->d,
+                               MSG(DETACH_ONE_RUN_SHARED_VOLUME_ADD,
+                                   "detach it from one of them, or run `pvesm shared-volume add %s`"),
                                command_name_argument(n->volid, "VOLUME"));
         doctor_row(round->d, "warning", "DISK_OF_TWO_GUESTS", n->volid, action,
-                   "guests %s and %s both have '%s', which is not marked as a shared disk", g->id, other->id, n->volid);
+                   MSG(GUESTS_BOTH_HAVE, "guests %s and %s both have '%s', which is not marked as a shared disk"),
+                   g->id, other->id, n->volid);
 }
 
 void check_guests(Doctor *d)
@@ -249,5 +274,6 @@ void check_guests(Doctor *d)
                         check_second_guest(&round, &v, g, n);
                 }
         if (v.guests.n > 0 && round.n_missing + round.n_unheld == 0)
-                doctor_row(d, "ok", "GUESTS", NULL, NULL, "no guest lacks a volume or a lease");
+                doctor_row(d, "ok", "GUESTS", NULL, NULL,
+                           MSG(NO_GUEST_LACKS_VOLUME_LEASE, "no guest lacks a volume or a lease"));
 }

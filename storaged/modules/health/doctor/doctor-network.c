@@ -183,19 +183,21 @@ static bool is_reset_by_split(Doctor *d)
 static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link, bool is_reset)
 {
         const char *remedy = pve_is_host(d->core) ? "give each node a ring1_addr in /etc/pve/corosync.conf"
-                                                  : "add a second link with pvecm link add";
+                                                  : MSG(ADD_SECOND_LINK_PVECM, "add a second link with pvecm link add");
         const Config *config = d->core->config;
 
         if (ha_is_used(d->core) && dlm_wait_is_possible(d->core))
                 doctor_row(d, "warning", "LINK_SHARED", "dlm", remedy,
-                           "DLM depends on Corosync's only link: if its switch reboots, so do the nodes");
+                           MSG(DLM_DEPENDS_COROSYNC_ONLY_LINK,
+                               "DLM depends on Corosync's only link: if its switch reboots, so do the nodes"));
         else if (is_reset)
                 doctor_row(d, ha_is_used(d->core) ? "warning" : "info", "LINK_SHARED", "ha", remedy,
-                           "HA depends on Corosync's only link: if its switch reboots, the watchdog resets this node");
+                           MSG(HA_DEPENDS_COROSYNC_ONLY_LINK, "HA depends on Corosync's only link: if its switch "
+                                                              "reboots, the watchdog resets this node"));
         else if (!ha_is_used(d->core) && fencing_get_watchdog_fd(d->core) >= 0)
                 doctor_row(d, "info", "LINK_SHARED", "fencing", remedy,
-                           "fencing depends on Corosync's only link: if its switch reboots, the watchdog resets this "
-                           "node");
+                           MSG(FENCING_DEPENDS_COROSYNC_ONLY_LINK, "fencing depends on Corosync's only link: if its "
+                                                                   "switch reboots, the watchdog resets this node"));
         if (migrates_on_link)
                 doctor_row(d, "info", "LINK_SHARED", NULL, remedy, "Corosync's only link also carries migrations");
         for (size_t i = 0; i < config->n_storages; i++) {

@@ -13,7 +13,7 @@
 static void add_problem(Doctor *d, const Problem *p)
 {
         if (json_push(d->rows, problem_to_json(p, d->node)) < 0)
-                (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+                (void) error_set(&d->err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
 }
 
 static bool is_doctor_check(const char *name)
@@ -53,7 +53,8 @@ static void check_alarms(Doctor *d)
                 if (json_find_row(d->rows, "alarm", id))
                         continue;
                 doctor_row(d, is_reported_by(alarm, d->node) ? "info" : json_get_string(alarm, "severity"),
-                           "ALARM_OPEN", id, "run `pvesm doctor --all`", "%s", json_get_string(alarm, "summary"));
+                           "ALARM_OPEN", id, PUBLIC_MSG(DO_SHOW_ALL_FINDINGS, "run `pvesm doctor --all`"), "%s",
+                           json_get_string(alarm, "summary"));
                 row = json_get_row(d->rows, json_count_rows(d->rows) - 1);
                 (void) json_copy_members(row, alarm, keys);
                 if (str_skip(code, "storage-") || str_eq(code, "health-check"))

@@ -78,7 +78,7 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
         *ret = json_object_new_array();
         PROBLEMS_EACH (p, &list)
                 if (json_push(*ret, problem_to_json(p, list.core->node)) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
 }
 
@@ -189,6 +189,6 @@ void health_query(Core *c, const char *storage, reply_fn fn, void *userdata)
                 job_begin(c, &spec, fn, userdata);
                 return;
         }
-        (void) error_set(&err, -ENOMEM, "out of memory");
+        (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         fn(userdata, NULL, &err);
 }

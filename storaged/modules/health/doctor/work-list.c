@@ -87,15 +87,18 @@ static int list_all(Job *j, WorkList *list, struct storaged_error *err)
         doctor_ask_nodes(j, "/work", &answers);
         for (size_t i = 0; r >= 0 && i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
-                const char *reason =
-                        a->err.code == -ENOENT ? "its release can't list its own journals: upgrade it" : a->err.text;
+                const char *reason = a->err.code == -ENOENT ? MSG(RELEASE_CANNOT_LIST_OWN_JOURNALS,
+                                                                  "its release can't list its own journals: upgrade it")
+                                                            : a->err.text;
 
                 r = a->data ? work_list_parse(list, a->data) : add_node(list, a->node, reason);
         }
         members = membership_get_members(job_get_core(j)->members, &n);
         for (size_t i = 0; r >= 0 && i < n; i++)
                 if (!is_online(job_get_core(j), members[i].name))
-                        r = add_node(list, members[i].name, "it is offline, so its own journals can't be read");
+                        r = add_node(list, members[i].name,
+                                     MSG(OFFLINE_OWN_JOURNALS_CANNOT_READ,
+                                         "it is offline, so its own journals can't be read"));
         r = r < 0 ? error_oom(err) : job_in_io_thread(j, load_shared, list, err);
         for (size_t i = 0; r >= 0 && i < list->n; i++)
                 check_task(j, &list->items[i]);
@@ -128,12 +131,15 @@ static void report(Doctor *d, const char *severity, const char *code, const Work
         AUTO(strbuf_deinit) StrBuf action = STRBUF_INIT;
 
         if (w->resume)
-                strbuf_addf(&action, "to continue: %s", w->resume);
+                strbuf_addf(&action, MSG(TO_CONTINUE, "to continue: %s"), w->resume);
         if (w->undo)
-                strbuf_addf(&action, "%sto undo: %s", w->resume ? "; " : "", w->undo);
-        doctor_row(d, severity, code, w->object,
-                   action.data ?: "storaged tries again by itself; its log says why that fails", "this %s %s%s%s%s%s",
-                   w->kind, verb, w->step ? ", at the step " : "", w->step ?: "", w->error ? ": " : "", w->error ?: "");
+                strbuf_addf(&action, MSG(TO_UNDO, "%sto undo: %s"), w->resume ? "; " : "", w->undo);
+        doctor_row(
+                d, severity, code, w->object,
+                action.data
+                        ?: PUBLIC_MSG(DO_WAIT_FOR_RETRY, "storaged tries again by itself; its log says why that fails"),
+                "this %s %s%s%s%s%s", w->kind, verb, w->step ? ", at the step " : "", w->step ?: "",
+                w->error ? ": " : "", w->error ?: "");
 }
 
 static bool is_damaged(const RecordKind *kind, const RecordEntry *entry)
@@ -172,7 +178,8 @@ static int find_damage(Core *c, void *data, struct storaged_error *err)
                         n++;
                         record_expand(&remedy, kind->remedy ?: "remove it", entry->name, entry->path);
                         doctor_row(d, "error", "RECORD_DAMAGED", entry->path, remedy.data,
-                                   "%s is damaged, or of a newer release", entry->path);
+                                   PUBLIC_MSG(RECORD_DAMAGED, "%s is damaged, or of a newer release", value),
+                                   entry->path);
                 }
         }
         if (r < 0)
@@ -208,10 +215,11 @@ void check_records(Doctor *d)
                 }
         }
         if (r < 0)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, "see the log of the cluster file system", "%s",
-                           err.text);
+                doctor_row(d, "warning", "CHECK_FAILED", NULL,
+                           PUBLIC_MSG(DO_READ_CLUSTERFS_LOG, "see the log of the cluster file system"), "%s", err.text);
         else if (n == 0)
-                doctor_row(d, "ok", "RECORDS", NULL, NULL, "no damaged records, and no work that has stopped");
+                doctor_row(d, "ok", "RECORDS", NULL, NULL,
+                           MSG(NO_DAMAGED_RECORDS, "no damaged records, and no work that has stopped"));
 }
 
 /*
@@ -225,7 +233,8 @@ void check_work_before_upgrade(Doctor *d)
 
         d->check = "work";
         if (list_all(d->job, &list, &err) < 0)
-                doctor_row(d, "info", "CHECK_FAILED", NULL, NULL, "can't list the unfinished work: %s", err.text);
+                doctor_row(d, "info", "CHECK_FAILED", NULL, NULL,
+                           MSG(CANNOT_LIST_UNFINISHED_WORK, "can't list the unfinished work: %s"), err.text);
         for (size_t i = 0, n = 0; i < list.n && n < DOCTOR_ROWS_MAX; i++) {
                 const Work *w = &list.items[i];
 

@@ -107,7 +107,7 @@ static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_o
         int r = json_object_deep_copy(ledger, &copy, NULL) < 0 ? -ENOMEM : edit(copy, data);
 
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!json_text(copy))
                 return error_oom(err);
         if (json_object_equal(ledger, copy))
@@ -184,7 +184,7 @@ static int read_shared(Job *j, struct storaged_error *err)
         }
         ledger = ledger_from_record(record);
         if (!ledger)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         json_object_put(health_module_state(c)->monitor->alarms->shared);
         health_module_state(c)->monitor->alarms->shared = ledger;
         return 0;
@@ -341,7 +341,7 @@ static int run_checks(Job *j, Findings *f, struct storaged_error *err)
         read_forecasts(j, m);
         TRY(problems_find(&list, m->checks, err));
         if (make_report(f, &list) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         alarms_forget_suspects(m);
         m->alarms->suspects = TAKE(f->suspects);
         return 0;
@@ -472,7 +472,8 @@ int job_alarms_acknowledge(Job *j, const char *id, const char *user, struct stor
         if (r >= 0)
                 r = edit_ledger(j, is_local, acknowledge, &(Acknowledgement) { id, user }, err);
         if (r == -ENOENT)
-                return error_set_param(err, r, "alarm", "there is no open alarm '%s': see pvesm alarm list", id);
+                return error_set_param(err, r, "alarm",
+                                       MSG(NO_OPEN_ALARM, "there is no open alarm '%s': see pvesm alarm list"), id);
         if (r < 0)
                 return r;
         log_info("alarm %s acknowledged by %s", id, user);

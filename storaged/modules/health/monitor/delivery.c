@@ -80,12 +80,12 @@ static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error
         char shown[300];
 
         if (input < 0 || dprintf(input, "%s\n", s->input) < 0 || lseek(input, 0, SEEK_SET) < 0)
-                return error_set(err, -errno, "can't prepare the message: %m");
+                return error_set(err, -errno, MSG(CANNOT_PREPARE_MESSAGE, "can't prepare the message: %m"));
         TRY(proc_run(&spec, &result, err));
         if (result.status == 0)
                 return 0;
         if (!result.last_error[0])
-                return error_set(err, -EIO, "%s exited with status %d", s->program, result.status);
+                return error_set(err, -EIO, MSG(EXITED_STATUS, "%s exited with status %d"), s->program, result.status);
         return error_set(err, -EIO, "%s", str_show(result.last_error, strlen(result.last_error), shown, sizeof(shown)));
 }
 
@@ -176,13 +176,15 @@ int job_deliver(Job *j, json_object *target, const char *event, json_object *ala
         int r;
 
         if (!s || (str_eq(json_get_string(target, "type"), "webhook") && add_proxy(j, s) < 0))
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(job_check_stop(j, err));
         r = job_thread(j, step, sending_run, s, &why);
         s->delivery->n_sent += r >= 0;
         s->delivery->n_failed += r < 0;
         note_result(s->delivery, name, r);
-        return r < 0 ? error_set(err, r == -ECANCELED ? r : -EIO, "can't notify '%s': %s", name, why.text) : 0;
+        return r < 0 ? error_set(err, r == -ECANCELED ? r : -EIO, MSG(CANNOT_NOTIFY, "can't notify '%s': %s"), name,
+                                 why.text)
+                     : 0;
 }
 
 int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
@@ -192,10 +194,11 @@ int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
                                    "\"summary\":\"this is a test notification from storaged\",\"nodes\":[]}");
 
         if (json_get(target, "error"))
-                return error_set(err, -EINVAL, "notification target '%s' can't be used: %s",
+                return error_set(err, -EINVAL,
+                                 MSG(NOTIFICATION_TARGET_CANNOT_USED, "notification target '%s' can't be used: %s"),
                                  json_get_string(target, "name"), json_get_string(target, "error"));
         if (json_add_int(alarm, "since", time(NULL)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_deliver(j, target, "test", alarm, err);
 }
 
@@ -213,12 +216,16 @@ void problems_of_targets(Problems *list)
                 json_object *target = notify_config_find(&m->config, name);
                 const Problem p = {
                         "TARGET_FAILED", .object = name, .since = json_object_get_uint64(since),
-                        .remedy = "test the target from that node to see why; a successful test ends this warning"
+                        .remedy = PUBLIC_MSG(
+                                DO_TEST_TARGET,
+                                "test the target from that node to see why; a successful test ends this warning")
                 };
 
                 if (!target)
                         json_object_object_del(m->delivery->failures, name);
                 else if (notify_target_is_usable(target))
-                        problem_add(list, &p, "node '%s' could not notify target '%s'", list->core->node, name);
+                        problem_add(list, &p,
+                                    PUBLIC_MSG(TARGET_FAILED, "node '%s' could not notify target '%s'", node, name),
+                                    list->core->node, name);
         }
 }

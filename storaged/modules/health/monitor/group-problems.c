@@ -160,16 +160,23 @@ static void add_lookalike(Problems *list, const StorageConfig *s, const char *ww
         p.lun = wwid;
         if (is_copy) {
                 p.remedy = problem_text(
-                        list, "when the copy is no longer needed here, run `pvesm lun remove %s --force`", wwid);
+                        list,
+                        PUBLIC_MSG(DO_REMOVE_COPY,
+                                   "when the copy is no longer needed here, run `pvesm lun remove %s --force`", wwid),
+                        wwid);
                 problem_add(list, &p,
-                            "LUN %s has a copy of volume group %s, such as a snapshot of the array: storaged does not "
-                            "use it, but LVM's own commands may",
+                            PUBLIC_MSG(VG_COPY,
+                                       "LUN %s has a copy of volume group %s, such as a snapshot of the array: "
+                                       "storaged does not use it, but LVM's own commands may",
+                                       wwid, vg),
                             wwid, storage_get_volume_group(s));
         } else {
-                p.remedy = "if it belongs to a guest, run `pvesm vg guard` on each node";
+                p.remedy = PUBLIC_MSG(DO_GUARD_VG, "if it belongs to a guest, run `pvesm vg guard` on each node");
                 problem_add(list, &p,
-                            "LUN %s has another volume group called %s: storaged does not use it, but LVM's own "
-                            "commands may",
+                            PUBLIC_MSG(VG_NAMESAKE,
+                                       "LUN %s has another volume group called %s: storaged does not use it, but LVM's "
+                                       "own commands may",
+                                       wwid, vg),
                             wwid, storage_get_volume_group(s));
         }
 }
@@ -203,22 +210,31 @@ static void check_open_twice(Problems *list, const StorageConfig *s, const Watch
                 return;
         p.severity = SEVERITY_ERROR;
         if (list->use != PROBLEMS_EXAMINED) {
-                p.remedy = problem_text(list, "`pvesm doctor` on node %s names the volumes", node);
-                p.reason = problem_text(list, "a volume is open on nodes '%s' and '%s'", node,
-                                        json_get_string(json_get_row(w->open_twice, 0), "node"));
+                p.remedy = problem_text(
+                        list, PUBLIC_MSG(DO_ASK_DOCTOR, "`pvesm doctor` on node %s names the volumes", node), node);
+                p.reason = problem_text(list,
+                                        PUBLIC_MSG(OPEN_TWICE, "a volume is open on nodes '%s' and '%s'", node, other),
+                                        node, json_get_string(json_get_row(w->open_twice, 0), "node"));
                 p.alarm.text = problem_text(list, "storage '%s': %s; %s", s->id, p.reason, p.remedy);
-                problem_add(list, &p, "%s: if both write, they destroy its data", p.reason);
+                problem_add(list, &p, PUBLIC_MSG(BOTH_WRITE, "%s: if both write, they destroy its data", reason),
+                            p.reason);
                 return;
         }
         for (size_t i = 0; (row = json_get_row(w->open_twice, i)); i++) {
                 p.object = json_get_string(row, "volume");
-                p.remedy = problem_text(list,
-                                        "unless its guest is being migrated, stop one of the two, then check the data; "
-                                        "for a disk that is shared on purpose, run `pvesm shared-volume add %s`",
-                                        p.object);
-                problem_add(list, &p,
-                            "volume '%s' is open on nodes '%s' and '%s': if both write, they destroy its data",
-                            p.object, node, json_get_string(row, "node"));
+                p.remedy = problem_text(
+                        list,
+                        PUBLIC_MSG(DO_STOP_ONE,
+                                   "unless its guest is being migrated, stop one of the two, then check the data; for "
+                                   "a disk that is shared on purpose, run `pvesm shared-volume add %s`",
+                                   volume),
+                        p.object);
+                problem_add(
+                        list, &p,
+                        PUBLIC_MSG(VOLUME_OPEN_TWICE,
+                                   "volume '%s' is open on nodes '%s' and '%s': if both write, they destroy its data",
+                                   volume, node, other),
+                        p.object, node, json_get_string(row, "node"));
         }
 }
 

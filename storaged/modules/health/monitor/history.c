@@ -146,8 +146,9 @@ static void file_report(const FileWork *f, const char *storage)
                         log_warning("can't write the history of storage '%s': %s", storage, strerror(-f->error));
                 h->is_failing = f->error < 0;
         } else if (f->error < 0) {
-                (void) error_set(&err, -EIO, "can't read the history of storage '%s': %s", storage,
-                                 strerror(-f->error));
+                (void) error_set(&err, -EIO,
+                                 MSG(CANNOT_READ_HISTORY_STORAGE, "can't read the history of storage '%s': %s"),
+                                 storage, strerror(-f->error));
                 f->fn(f->userdata, NULL, &err);
         } else {
                 f->fn(f->userdata, &(Reply) { .raw = f->answer.data, .raw_len = f->answer.len }, NULL);
@@ -219,7 +220,8 @@ void history_query(Monitor *m, const char *storage, Timeframe timeframe, bool is
         FileWork query = { .timeframe = timeframe, .is_max = is_max, .fn = fn, .userdata = userdata };
 
         if (!w) {
-                (void) error_set_param(&err, -ENOENT, "storage", "storage '%s' does not exist", storage);
+                (void) error_set_param(&err, -ENOENT, "storage",
+                                       PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), storage);
                 fn(userdata, NULL, &err);
                 return;
         }

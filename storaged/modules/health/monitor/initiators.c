@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/message.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
@@ -101,11 +102,15 @@ void problems_of_initiator(Problems *list, const StorageConfig *s)
 {
         const Monitor *m = health_module_state(list->core)->monitor;
         const WatchedStorage *w = m ? storage_watch_find(m, s->id) : NULL;
-        Problem p = { "INITIATOR_NAME_SHARED", SEVERITY_ERROR, s->id, .remedy = "run `pvesm doctor --all`" };
+        Problem p = { "INITIATOR_NAME_SHARED", SEVERITY_ERROR, s->id,
+                      .remedy = PUBLIC_MSG(DO_SHOW_ALL_FINDINGS, "run `pvesm doctor --all`") };
 
         if (!w || !w->namesake[0] || !has_trouble(list->core, s))
                 return;
-        p.reason = problem_text(
-                list, "node '%s' has the same initiator name, so the nodes push each other off the array", w->namesake);
+        p.reason =
+                problem_text(list,
+                             MSG(NODE_SAME_INITIATOR_NAME,
+                                 "node '%s' has the same initiator name, so the nodes push each other off the array"),
+                             w->namesake);
         problem_add(list, &p, "%s", p.reason);
 }

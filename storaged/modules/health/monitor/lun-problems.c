@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "core/storage/storage.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/lun-watch.h"
@@ -19,7 +20,8 @@
 
 static const char *advise(Problems *list, const char *wwid)
 {
-        return problem_text(list, "run `pvesm lun show %s` for details", command_name_argument(wwid, "WWID"));
+        return problem_text(list, PUBLIC_MSG(DO_SHOW_LUN, "run `pvesm lun show %s` for details", wwid),
+                            command_name_argument(wwid, "WWID"));
 }
 
 static uint64_t lost_since(const WatchedLun *w)
@@ -76,24 +78,34 @@ static void check_paths(Problems *list, const LunWatch *watch)
                         continue;
                 if (w->n_active == 0) {
                         add_lun(list, (Problem) { "LUN_BROKEN", SEVERITY_ERROR }, w,
-                                json_get_string(lun, "reason") ?: "no path is usable", &failed);
+                                json_get_string(lun, "reason") ?: PUBLIC_MSG(LUN_NO_PATH, "no path is usable"),
+                                &failed);
                         problem_undecided(list, degraded.alarm, NULL);
                 } else if (w->lost_usec) {
                         add_lun(list, (Problem) { "LUN_DEGRADED" }, w,
-                                problem_text(list, "%" PRIu64 " of %" PRIu64 " paths are usable", w->n_active,
-                                             w->n_expected),
+                                problem_text(list,
+                                             PUBLIC_MSG(LUN_PATHS_LOST, "%" PRIu64 " of %" PRIu64 " paths are usable",
+                                                        count, total),
+                                             w->n_active, w->n_expected),
                                 &degraded);
                 }
         }
         if (degraded.n > 0)
-                set_alarm(list, &degraded,
-                          problem_text(list, "node '%s' has lost paths to %u LUN(s): %s has %" PRIu64 " of %" PRIu64,
-                                       node, degraded.n, degraded.lun->wwid, degraded.lun->n_active,
-                                       degraded.lun->n_expected));
+                set_alarm(
+                        list, &degraded,
+                        problem_text(list,
+                                     PUBLIC_MSG(ALARM_PATH_LOST,
+                                                "node '%s' has lost paths to %u LUN(s): %s has %" PRIu64 " of %" PRIu64,
+                                                node, luns, wwid, count, total),
+                                     node, degraded.n, degraded.lun->wwid, degraded.lun->n_active,
+                                     degraded.lun->n_expected));
         if (failed.n > 0)
                 set_alarm(list, &failed,
-                          problem_text(list, "node '%s' has no usable path to %u LUN(s), including %s", node, failed.n,
-                                       failed.lun->wwid));
+                          problem_text(list,
+                                       PUBLIC_MSG(ALARM_LUN_FAILED,
+                                                  "node '%s' has no usable path to %u LUN(s), including %s", node,
+                                                  count, wwid),
+                                       node, failed.n, failed.lun->wwid));
 }
 
 void problems_of_luns(Problems *list)
@@ -101,7 +113,8 @@ void problems_of_luns(Problems *list)
         const Monitor *m = health_module_state(list->core)->monitor;
         json_object *inventory = m ? m->luns->inventory : NULL, *luns = json_get(inventory, "luns");
         const char *error = json_get_string(json_get(inventory, "multipathd"), "error");
-        Problem p = { "MULTIPATHD_DOWN", SEVERITY_ERROR, .remedy = "install multipath-tools and start multipathd",
+        Problem p = { "MULTIPATHD_DOWN", SEVERITY_ERROR,
+                      .remedy = PUBLIC_MSG(DO_START_MULTIPATHD, "install multipath-tools and start multipathd"),
                       .alarm.name = "multipathd-down" };
         bool is_known = luns && !json_get(inventory, "stale") && lun_watch_is_following(m), has_map = false;
 
@@ -123,7 +136,10 @@ void problems_of_luns(Problems *list)
         if (!has_map || !error)
                 return;
         p.alarm.text =
-                problem_text(list, "multipathd does not answer on node '%s', so failed paths are not restored: %s",
+                problem_text(list,
+                             PUBLIC_MSG(ALARM_MULTIPATHD,
+                                        "multipathd does not answer on node '%s', so failed paths are not restored: %s",
+                                        node, reason),
                              list->core->node, error);
         problem_add(list, &p, "%s", error);
 }
@@ -137,7 +153,7 @@ static const char *find_failure(json_object *lun, bool is_active)
 
         /* A missing LUN is no failure if the storage is active, because the storage then no longer needs that LUN. */
         if (str_eq(state, "missing"))
-                return is_active ? NULL : "this node no longer sees it";
+                return is_active ? NULL : PUBLIC_MSG(LUN_VANISHED, "this node no longer sees it");
         if (str_eq(state, "failed") || str_eq(state, "changed"))
                 return json_get_string(lun, "reason") ?: state;
         return NULL;
@@ -164,12 +180,15 @@ const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
 
                 if (failure) {
                         p.code = "STORAGE_LUN_BROKEN";
-                        p.reason = problem_text(list, "LUN %s: %s", wwid, failure);
+                        p.reason = problem_text(list, PUBLIC_MSG(ON_LUN, "LUN %s: %s", wwid, reason), wwid, failure);
                         cause = cause ?: p.reason;
                 } else if (n_active > 0 && n_active < n_paths) {
                         p.code = "STORAGE_PATHS_LOST";
                         p.severity = SEVERITY_WARNING;
-                        p.reason = problem_text(list, "node %s has %" PRIu64 " of %" PRIu64 " paths to LUN %s",
+                        p.reason = problem_text(list,
+                                                PUBLIC_MSG(STORAGE_PATHS_LOST,
+                                                           "node %s has %" PRIu64 " of %" PRIu64 " paths to LUN %s",
+                                                           node, count, total, wwid),
                                                 list->core->node, n_active, n_paths, wwid);
                 }
                 if (p.code && n_named[p.severity]++ < LUNS_NAMED_MAX)

@@ -87,7 +87,10 @@ void monitor_close(Core *c)
 
 int monitor_check(const Core *c, struct storaged_error *err)
 {
-        return health_module_state(c)->monitor ? 0 : error_set(err, -EOPNOTSUPP, "monitoring needs a running storaged");
+        return health_module_state(c)->monitor
+                       ? 0
+                       : error_set(err, -EOPNOTSUPP,
+                                   MSG(MONITORING_NEEDS_RUNNING_STORAGED, "monitoring needs a running storaged"));
 }
 
 static void on_members(Monitor *m)

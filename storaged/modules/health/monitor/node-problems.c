@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/message.h"
 #include "cluster/membership.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
@@ -24,8 +25,9 @@ const char *problems_format_day(Problems *list, int64_t when)
         char day[32];
         struct tm tm;
 
-        return gmtime_r(&t, &tm) && strftime(day, sizeof(day), "%Y-%m-%d", &tm) > 0 ? problem_text(list, "%s", day)
-                                                                                    : "an unknown day";
+        return gmtime_r(&t, &tm) && strftime(day, sizeof(day), "%Y-%m-%d", &tm) > 0
+                       ? problem_text(list, "%s", day)
+                       : MSG(UNKNOWN_DAY, "an unknown day");
 }
 
 static bool is_quorate(const Core *c)
@@ -39,7 +41,8 @@ static void check_quorum(Problems *list, const Member *members, size_t n)
         struct storaged_error why = STORAGED_ERROR_INIT;
         const Core *c = list->core;
         Problem p = { "NO_QUORUM", SEVERITY_ERROR,
-                      .remedy = "start the missing nodes; check the network with corosync-cfgtool -s",
+                      .remedy = PUBLIC_MSG(DO_START_NODES,
+                                           "start the missing nodes; check the network with corosync-cfgtool -s"),
                       .alarm = { "no-quorum", .is_isolated = true } };
         const Member *first = NULL;
         char id[ALARM_ID_SIZE];
@@ -52,7 +55,10 @@ static void check_quorum(Problems *list, const Member *members, size_t n)
         const bool is_raised_here = m && ledger_is_open(m->alarms->local, id);
         if (first && !first->is_local && !is_raised_here)
                 p.alarm.name = NULL;
-        p.alarm.text = problem_text(list, "node '%s' has no quorum: shared storages can't be changed there", c->node);
+        p.alarm.text = problem_text(
+                list,
+                PUBLIC_MSG(ALARM_NO_QUORUM, "node '%s' has no quorum: shared storages can't be changed there", node),
+                c->node);
         problem_add(list, &p, "%s", membership_check_quorum(c->members, &why) < 0 ? why.text : p.alarm.text);
 }
 
@@ -74,11 +80,13 @@ void problems_of_members(Problems *list)
 
                 if (members[i].is_online)
                         continue;
-                p.remedy = problem_text(
-                        list,
-                        "start it; if it is lost, run `pvesm fence %s` before you take over its volumes or remove it",
-                        p.member);
-                problem_add(list, &p, "node '%s' is offline", members[i].name);
+                p.remedy = problem_text(list,
+                                        PUBLIC_MSG(DO_START_NODE,
+                                                   "start it; if it is lost, run `pvesm fence %s` before you take over "
+                                                   "its volumes or remove it",
+                                                   node),
+                                        p.member);
+                problem_add(list, &p, PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node), members[i].name);
         }
 }
 
@@ -103,7 +111,7 @@ void problems_of_cluster_directory(Problems *list)
 {
         const Monitor *m = health_module_state(list->core)->monitor;
         const Problem p = { "CLUSTER_DIRECTORY_READ_ONLY", SEVERITY_ERROR, .is_cached = true,
-                            .remedy = "see the log of the cluster file system",
+                            .remedy = PUBLIC_MSG(DO_READ_CLUSTERFS_LOG, "see the log of the cluster file system"),
                             .alarm = { "cluster-directory", .is_isolated = true } };
         const struct storaged_error *failure;
 
@@ -113,7 +121,10 @@ void problems_of_cluster_directory(Problems *list)
         }
         failure = m->alarms->read_error.code ? &m->alarms->read_error : &m->alarms->write_error;
         if (failure->code)
-                problem_add(list, &p, "node '%s' can't use the cluster directory: %s", list->core->node, failure->text);
+                problem_add(list, &p,
+                            PUBLIC_MSG(CLUSTER_DIRECTORY_UNUSABLE, "node '%s' can't use the cluster directory: %s",
+                                       node, reason),
+                            list->core->node, failure->text);
 }
 
 static void check_certificate(Problems *list, Problem p, bool is_known, int64_t end)
@@ -134,7 +145,10 @@ static void check_certificate(Problems *list, Problem p, bool is_known, int64_t 
         p.alarm.text = problem_text(list, "the %s certificate of node '%s' %s on %s", p.alarm.object, list->core->node,
                                     end <= now ? "expired" : "expires", problems_format_day(list, end));
         if (str_eq(p.alarm.object, "cluster") && end > now)
-                problem_add(list, &p, "this node's certificate expires in %lld days and should have been renewed",
+                problem_add(list, &p,
+                            PUBLIC_MSG(CERTIFICATE_ENDS,
+                                       "this node's certificate expires in %lld days and should have been renewed",
+                                       days),
                             (long long) ((end - now) / DAY_S));
         else
                 problem_add(list, &p, "%s", p.alarm.text);
@@ -147,14 +161,17 @@ void problems_of_certificates(Problems *list)
 
         check_certificate(
                 list,
-                (Problem) { "HTTPS_CERTIFICATE_ENDS", .alarm.object = "https",
-                            .remedy = "install a new certificate; if storaged has made this one, see its log" },
+                (Problem) {
+                        "HTTPS_CERTIFICATE_ENDS", .alarm.object = "https",
+                        .remedy = PUBLIC_MSG(DO_INSTALL_CERTIFICATE,
+                                             "install a new certificate; if storaged has made this one, see its log") },
                 is_known, end);
         is_known = links_get_certificate_end(list->core->links, &end) >= 0;
-        check_certificate(list,
-                          (Problem) { "CERTIFICATE_ENDS", .alarm.object = "cluster",
-                                      .remedy = "see storaged's log for why it is not renewed" },
-                          is_known, end);
+        check_certificate(
+                list,
+                (Problem) { "CERTIFICATE_ENDS", .alarm.object = "cluster",
+                            .remedy = PUBLIC_MSG(DO_CHECK_RENEWAL, "see storaged's log for why it is not renewed") },
+                is_known, end);
 }
 
 void problems_of_workers(Problems *list)
@@ -162,11 +179,17 @@ void problems_of_workers(Problems *list)
         const Core *c = list->core;
         int n = c->workers ? abandoned_count_all(c->workers, c->paths.run) : 0;
         Problem p = { "WORKERS_ABANDONED", .alarm.name = "workers-hang",
-                      .remedy = "repair the storage that they wait for; or move all guests away, then reboot" };
+                      .remedy = PUBLIC_MSG(
+                              DO_FREE_WORKERS,
+                              "repair the storage that they wait for; or move all guests away, then reboot") };
 
         list->has_failed |= n < 0;
         if (n <= 0)
                 return;
-        p.alarm.text = problem_text(list, "%d worker process(es) on node '%s' hang in the kernel", n, c->node);
-        problem_add(list, &p, "%d worker processes hang in the kernel and were abandoned", n);
+        p.alarm.text = problem_text(
+                list, PUBLIC_MSG(ALARM_WORKERS, "%d worker process(es) on node '%s' hang in the kernel", count, node),
+                n, c->node);
+        problem_add(list, &p,
+                    PUBLIC_MSG(WORKERS_ABANDONED, "%d worker processes hang in the kernel and were abandoned", count),
+                    n);
 }

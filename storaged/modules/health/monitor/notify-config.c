@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "base/alloc.h"
+#include "base/message.h"
 #include "base/parse.h"
 #include "base/try.h"
 #include "wire/config/section.h"
@@ -97,24 +98,26 @@ static const NotifyProperty properties[] = {
         { "comment", ANY_TARGET },
         { "disable", ANY_TARGET, is_boolean, "0 or 1" },
         { "severity", ANY_TARGET, is_severity, "warning or error" },
-        { "url", WEBHOOK, is_url, "a URL that begins with http:// or https://", .is_required = true },
+        { "url", WEBHOOK, is_url, MSG(URL_BEGINS_HTTP_HTTPS, "a URL that begins with http:// or https://"),
+          .is_required = true },
         { "authorization", WEBHOOK, .is_secret = true },
         { "ca-file", WEBHOOK | SMTP, is_path, "an absolute path" },
-        { "server", SMTP, is_host, "a host name or an IP address", .is_required = true },
+        { "server", SMTP, is_host, MSG(HOST_NAME_IP_ADDRESS, "a host name or an IP address"), .is_required = true },
         { "port", SMTP, .min = 1, .max = 65535 },
         { "mode", SMTP, is_mode, "tls, starttls or insecure" },
         { "username", SMTP },
         { "password", SMTP, .is_secret = true },
         { "from-address", SMTP, is_mailbox, "an email address", .is_required = true },
-        { "mailto", SMTP, is_mailbox, "email addresses, separated by commas", .is_required = true, .is_list = true },
+        { "mailto", SMTP, is_mailbox, MSG(EMAIL_ADDRESSES_SEPARATED_COMMAS, "email addresses, separated by commas"),
+          .is_required = true, .is_list = true },
         { "path", SCRIPT, is_path, "an absolute path", .is_required = true },
         { "always", SETTINGS, is_boolean, "0 or 1" },
         { "interval", SETTINGS, .min = 1, .max = 3600 },
         { "delay", SETTINGS, .max = 86400 },
         { "repeat", SETTINGS, .max = 2592000 },
         { "full", SETTINGS, .min = 10, .max = 100 },
-        { "metrics-from", SETTINGS, network_is_valid, "IP addresses or networks such as 192.0.2.0/24",
-          .is_list = true },
+        { "metrics-from", SETTINGS, network_is_valid,
+          MSG(IP_ADDRESSES_NETWORKS, "IP addresses or networks such as 192.0.2.0/24"), .is_list = true },
         { 0 },
 };
 
@@ -155,21 +158,25 @@ int notify_check_property(const char *type, const char *key, const char *value, 
         uint64_t n;
 
         if (!p)
-                return error_set_param(err, -EINVAL, key, "type '%s' has no property '%s'", type,
-                                       str_show(key, strlen(key), shown, sizeof(shown)));
+                return error_set_param(err, -EINVAL, key, MSG(TYPE_HAS_NO_PROPERTY, "type '%s' has no property '%s'"),
+                                       type, str_show(key, strlen(key), shown, sizeof(shown)));
         if (!value)
                 return 0;
         if (!*value || strlen(value) > VALUE_MAX || str_has_control(value))
-                return error_set_param(err, -EINVAL, key, "invalid %s: expected one line of 1 to %u bytes", key,
-                                       VALUE_MAX);
+                return error_set_param(
+                        err, -EINVAL, key,
+                        MSG(INVALID_EXPECTED_ONE_LINE_BYTES, "invalid %s: expected one line of 1 to %u bytes"), key,
+                        VALUE_MAX);
         (void) str_show(value, strlen(value), shown, sizeof(shown));
         const bool is_bad_number = p->max && (parse_u64(value, &n) < 0 || n < p->min || n > p->max);
         if (is_bad_number)
-                return error_set_param(err, -EINVAL, key,
-                                       "invalid %s '%s': expected a number from %" PRIu64 " to %" PRIu64, key, shown,
-                                       p->min, p->max);
+                return error_set_param(
+                        err, -EINVAL, key,
+                        MSG(INVALID_EXPECTED_NUMBER, "invalid %s '%s': expected a number from %" PRIu64 " to %" PRIu64),
+                        key, shown, p->min, p->max);
         if (p->is_valid && !(p->is_list ? is_valid_list(p, value) : p->is_valid(value)))
-                return error_set_param(err, -EINVAL, key, "invalid %s '%s': expected %s", key, shown, p->expected);
+                return error_set_param(err, -EINVAL, key, MSG(INVALID_EXPECTED, "invalid %s '%s': expected %s"), key,
+                                       shown, p->expected);
         return 0;
 }
 
@@ -179,9 +186,13 @@ int notify_check_target(json_object *target, struct storaged_error *err)
 
         for (const NotifyProperty *p = properties; p->key; p++)
                 if (p->is_required && (p->types & type_from_name(type)) && !json_get(target, p->key))
-                        return error_set_param(err, -EINVAL, p->key, "a target of type '%s' needs '%s'", type, p->key);
+                        return error_set_param(err, -EINVAL, p->key,
+                                               MSG(TARGET_TYPE_NEEDS, "a target of type '%s' needs '%s'"), type,
+                                               p->key);
         if (json_get(target, "username") && !json_get(target, "password"))
-                return error_set_param(err, -EINVAL, "password", "a target with 'username' needs 'password'");
+                return error_set_param(
+                        err, -EINVAL, "password",
+                        MSG(TARGET_USERNAME_NEEDS_PASSWORD, "a target with 'username' needs 'password'"));
         return 0;
 }
 
@@ -241,10 +252,12 @@ static int read_pair(NotifyConfig *c, const char *type, const SectionPair *pair,
         AUTO(freep) char *joined = NULL;
 
         if (!p) /* the key is not shown: it may be a password on a line of its own */
-                return warn(c, pair->line, "unknown property; it is ignored");
+                return warn(c, pair->line, MSG(UNKNOWN_PROPERTY_IGNORED, "unknown property; it is ignored"));
         if (notify_check_property(type, pair->key, strlen(pair->value) == pair->value_len ? pair->value : "", &err) < 0)
                 return json_add_string(to, "error", err.text) < 0 ? -ENOMEM : warn(c, pair->line, err.text);
-        if (!p->is_list && earlier && warn(c, pair->line, "this property is repeated; its earlier line is ignored") < 0)
+        if (!p->is_list && earlier &&
+            warn(c, pair->line,
+                 MSG(PROPERTY_REPEATED_EARLIER_LINE, "this property is repeated; its earlier line is ignored")) < 0)
                 return -ENOMEM;
         if (p->is_list && earlier)
                 joined = xasprintf("%s,%s", earlier, pair->value);
@@ -264,11 +277,11 @@ static int read_target(NotifyConfig *c, const Section *s)
         AUTO_JSON *target = json_object_new_object();
 
         if (!(type_from_name(s->type) & ANY_TARGET))
-                return warn(c, s->line, "unknown type of section; it is ignored");
+                return warn(c, s->line, MSG(UNKNOWN_TYPE_SECTION, "unknown type of section; it is ignored"));
         if (!notify_name_is_valid(s->id) || notify_config_find(c, s->id))
-                return warn(c, s->line, "invalid or repeated name; the section is ignored");
+                return warn(c, s->line, MSG(INVALID_REPEATED_NAME, "invalid or repeated name; the section is ignored"));
         if (json_object_array_length(c->targets) >= NOTIFY_TARGETS_MAX)
-                return warn(c, s->line, "too many targets; the section is ignored");
+                return warn(c, s->line, MSG(TOO_MANY_TARGETS, "too many targets; the section is ignored"));
         JSON_SET(target, J_STRING("name", s->id), J_STRING("type", s->type));
         if (read_pairs(c, s, target) < 0)
                 return -ENOMEM;
@@ -317,14 +330,16 @@ int notify_config_parse(const char *text, size_t len, NotifyConfig *ret)
         /* The parser's own warnings are not shown, since they quote the line, which may hold a password. */
         for (size_t i = 0; i < file.n_warnings; i++)
                 TRY(warn(&c, file.warnings[i].line,
-                         "expected 'type: name' after an empty line, or an indented property"));
+                         MSG(EXPECTED_TYPE_NAME_AFTER_EMPTY_PROPERTY,
+                             "expected 'type: name' after an empty line, or an indented property")));
         for (size_t i = 0; i < file.n_sections; i++) {
                 const Section *s = &file.sections[i];
 
                 if (type_from_name(s->type) != SETTINGS)
                         TRY(read_target(&c, s));
                 else if (has_settings)
-                        TRY(warn(&c, s->line, "repeated settings; the section is ignored"));
+                        TRY(warn(&c, s->line,
+                                 MSG(REPEATED_SETTINGS_SECTION_IGNORED, "repeated settings; the section is ignored")));
                 else
                         TRY(read_pairs(&c, s, settings));
                 has_settings |= type_from_name(s->type) == SETTINGS;

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "wire/config/section-edit.h"
 #include "wire/json.h"
@@ -27,13 +28,21 @@ static int check_edit(const NotifyEdit *edit, const Section *s, const char *type
 {
         if (edit->op == NOTIFY_ADD && !notify_name_is_valid(edit->name))
                 return error_set_param(err, -EINVAL, "name",
-                                       "invalid name '%s': use up to 32 letters, digits, '-', '_' or '.'", edit->name);
+                                       MSG(INVALID_NAME_USE_UP_LETTERS_DIGITS,
+                                           "invalid name '%s': use up to 32 letters, digits, '-', '_' or '.'"),
+                                       edit->name);
         if (edit->op == NOTIFY_ADD && s)
-                return error_set_param(err, -EEXIST, "name", "notification target '%s' already exists", edit->name);
+                return error_set_param(
+                        err, -EEXIST, "name",
+                        MSG(NOTIFICATION_TARGET_ALREADY_EXISTS, "notification target '%s' already exists"), edit->name);
         if ((edit->op == NOTIFY_SET || edit->op == NOTIFY_REMOVE) && !s)
-                return error_set_param(err, -ENOENT, "name", "notification target '%s' does not exist", edit->name);
+                return error_set_param(err, -ENOENT, "name",
+                                       MSG(NOTIFICATION_TARGET_NOT_EXIST, "notification target '%s' does not exist"),
+                                       edit->name);
         if (str_eq(type, "script") && !edit->is_root)
-                return error_set(err, -EACCES, "Permission check failed: only root@pam may change a script target");
+                return error_set(err, -EACCES,
+                                 MSG(PERMISSION_CHECK_FAILED_CHANGE,
+                                     "Permission check failed: only root@pam may change a script target"));
         json_object_object_foreach (edit->pairs, key, value)
                 TRY(notify_check_property(type, key, json_object_get_string(value), err));
         return 0;
@@ -54,17 +63,19 @@ static int check_result(const NotifyEdit *edit, const StrBuf *text, struct stora
         json_object *target;
 
         if (notify_config_parse(text->data, text->len, &c) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         target = notify_config_find(&c, edit->name);
         if (!target)
-                return error_set(
-                        err, -EINVAL,
-                        "target '%s' would be ignored: there can be %u targets of the types webhook, smtp and script",
-                        edit->name, NOTIFY_TARGETS_MAX);
+                return error_set(err, -EINVAL,
+                                 MSG(TARGET_IGNORED_CAN_TARGETS_TYPES, "target '%s' would be ignored: there can be %u "
+                                                                       "targets of the types webhook, smtp and script"),
+                                 edit->name, NOTIFY_TARGETS_MAX);
         json_object_object_foreach (edit->pairs, key, value) {
                 if (!str_eq(json_get_string(target, key), json_object_get_string(value)))
                         return error_set_param(err, -EINVAL, key,
-                                               "invalid %s: remove blanks at its ends and no-break spaces", key);
+                                               MSG(INVALID_REMOVE_BLANKS_ENDS,
+                                                   "invalid %s: remove blanks at its ends and no-break spaces"),
+                                               key);
         }
         return notify_check_target(target, err);
 }
@@ -81,7 +92,9 @@ int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrB
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
         if (e.text.nul_line || !str_eq(e.text.encoding, "UTF-8"))
-                return error_set(err, -EINVAL, "can't change notifications.cfg: save it as UTF-8 text first");
+                return error_set(err, -EINVAL,
+                                 MSG(CANNOT_CHANGE_NOTIFICATIONS_CFG,
+                                     "can't change notifications.cfg: save it as UTF-8 text first"));
         s = find_section(&e.file, edit);
         if (s)
                 type = s->type;
@@ -92,6 +105,6 @@ int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrB
                 set_pairs(&e, s, edit->pairs,
                           section_edit_extend(&e, s, type, is_settings ? NOTIFY_SETTINGS_NAME : edit->name));
         if (section_edit_finish(&e, to) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return is_settings || edit->op == NOTIFY_REMOVE ? 0 : check_result(edit, to, err);
 }

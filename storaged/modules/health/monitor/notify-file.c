@@ -55,7 +55,7 @@ int job_notify_file_read(Job *j, struct storaged_error *err)
         size_t len = 0;
 
         if (job_get_core(j)->is_stopping) /* a file system that hangs must not delay the stop */
-                return error_set(err, -ECANCELED, "storaged is stopping");
+                return error_set(err, -ECANCELED, PUBLIC_MSG(STOPPING, "storaged is stopping"));
         TRY(job_read_file(j, &notify_file, &text, &len, err));
         return take_text(health_module_state(job_get_core(j))->monitor, text, len, err);
 }

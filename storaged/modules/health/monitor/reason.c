@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/message.h"
 #include "base/try.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
@@ -30,14 +31,20 @@ bool reason_locks_guests_out(const char *code)
 const char *reason_find_remedy(const char *code)
 {
         static const char *const remedies[][2] = {
-                { "ARRAY_FULL", "add space to the array's pool, or free some there; paused guests then continue" },
-                { "LUN_WRITE_PROTECTED", "lift the protection on the array" },
-                { "NO_INODES", "remove small files or enlarge the file system; `df -i` shows its inodes" },
-                { "NO_LOCK_SERVICE", "start lockd and rpc.statd on the server and open their ports, or use NFSv4" },
+                { "ARRAY_FULL", MSG(ADD_SPACE_ARRAY_POOL_FREE,
+                                    "add space to the array's pool, or free some there; paused guests then continue") },
+                { "LUN_WRITE_PROTECTED", PUBLIC_MSG(DO_LIFT_PROTECTION, "lift the protection on the array") },
+                { "NO_INODES", MSG(REMOVE_SMALL_FILES_ENLARGE_FS,
+                                   "remove small files or enlarge the file system; `df -i` shows its inodes") },
+                { "NO_LOCK_SERVICE",
+                  MSG(START_LOCKD_RPC_STATD_SERVER_OPEN,
+                      "start lockd and rpc.statd on the server and open their ports, or use NFSv4") },
                 { "PART_MISSING", "start the servers or bricks that are down" },
-                { "POOL_FULL", "raise the pool's quota with `pvesm ceph pool set POOL --quota-bytes N`, or add OSDs" },
-                { "READ_ONLY", "find out why (dmesg, the server's exports) before you make it writable: it may be "
-                               "damaged, or this node fenced" },
+                { "POOL_FULL",
+                  MSG(RAISE_POOL_QUOTA_CEPH_SET_BYTES,
+                      "raise the pool's quota with `pvesm ceph pool set POOL --quota-bytes N`, or add OSDs") },
+                { "READ_ONLY", MSG(FIND_OUT_WHY, "find out why (dmesg, the server's exports) before you make it "
+                                                 "writable: it may be damaged, or this node fenced") },
         };
 
         for (size_t i = 0; i < sizeof(remedies) / sizeof(remedies[0]); i++)

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/message.h"
 #include "base/timer.h"
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -160,12 +161,13 @@ static RelayPeer *peer_of_request(Monitor *m, const char *node, struct storaged_
         RelayPeer *p;
 
         if (!member || member->is_local) {
-                (void) error_set_param(err, -EINVAL, "from", "'%s' is not another node of this cluster", node);
+                (void) error_set_param(err, -EINVAL, "from",
+                                       MSG(NOT_ANOTHER_NODE_CLUSTER, "'%s' is not another node of this cluster"), node);
                 return NULL;
         }
         p = peer_get(m, node);
         if (!p)
-                (void) error_set(err, -ENOMEM, "out of memory");
+                (void) error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return p;
 }
 
@@ -177,7 +179,7 @@ int relay_receive(Monitor *m, const char *node, const char *events, bool has_gap
         if (!p)
                 return err->code;
         if (json_parse(events, strlen(events), &batch) < 0 || !json_object_is_type(batch, json_type_array))
-                return error_set_param(err, -EINVAL, "events", "expected a JSON array");
+                return error_set_param(err, -EINVAL, "events", MSG(EXPECTED_JSON_ARRAY, "expected a JSON array"));
         p->is_lost |= has_gap;
         peer_set_lost(p, false);
         for (size_t i = 0; i < json_object_array_length(batch); i++) {
@@ -239,7 +241,7 @@ int relay_subscribe(Monitor *m, const char *node, struct storaged_error *err)
 
         if (!p)
                 return err->code;
-        return peer_renew(p) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        return peer_renew(p) < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 void relay_resume(Monitor *m)

@@ -244,7 +244,7 @@ static void on_listed(void *call, const char *body, size_t len, const struct sto
                 bytes += size;
         }
         if (json_add_uint(sums, "n", n) < 0 || json_add_uint(sums, "bytes", bytes) < 0)
-                job_call_fail(call, -ENOMEM, "out of memory");
+                job_call_fail(call, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         else
                 job_call_done(call, sums, err);
 }

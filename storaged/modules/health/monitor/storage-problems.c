@@ -59,11 +59,13 @@ static void add_thin_facts(Problems *list, const StorageConfig *s, double percen
         double one_percent = (double) status->total_bytes / 100;
 
         p->severity = percent >= THIN_ERROR_PERCENT ? SEVERITY_ERROR : SEVERITY_WARNING;
-        p->remedy = "guests on thin volumes pause when it is full: enlarge it, or free or move volumes; "
-                    "removing snapshots and `pvesm reclaim` help only while there is room";
-        p->alarm.text =
-                problem_text(list, "%s; %.0f%% of its size is promised, and %.0f%% holds data", p->alarm.text,
-                             (double) status->space.promised / one_percent, (double) status->space.used / one_percent);
+        p->remedy = MSG(GUESTS_THIN_VOLUMES_PAUSE,
+                        "guests on thin volumes pause when it is full: enlarge it, or free or move volumes; removing "
+                        "snapshots and `pvesm reclaim` help only while there is room");
+        p->alarm.text = problem_text(
+                list, MSG(SIZE_PROMISED_HOLDS_DATA, "%s; %.0f%% of its size is promised, and %.0f%% holds data"),
+                p->alarm.text, (double) status->space.promised / one_percent,
+                (double) status->space.used / one_percent);
 }
 
 bool storage_is_nearly_full(Core *c, const StorageConfig *s)
@@ -75,7 +77,8 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
 {
         double percent = percent_used(list->core, s);
         Problem p = { "STORAGE_FULL", percent >= FULL_ERROR_PERCENT ? SEVERITY_ERROR : SEVERITY_WARNING, s->id,
-                      .remedy = "enlarge it, raise its quota, or move volumes to another storage",
+                      .remedy = PUBLIC_MSG(DO_MAKE_ROOM,
+                                           "enlarge it, raise its quota, or move volumes to another storage"),
                       .alarm = { "storage-full", .is_shared = s->is_shared } };
         const char *summary;
 
@@ -84,7 +87,7 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
                         problem_undecided(list, p.alarm.name, s->id);
                 return;
         }
-        summary = problem_text(list, "it is %d%% full", (int) percent);
+        summary = problem_text(list, PUBLIC_MSG(STORAGE_FULL, "it is %d%% full", percent), (int) percent);
         /*
          * Mark a full storage as degraded only if it has contents that are written. Guests only read ISO images and
          * templates, and a read-only storage for them is always full.
@@ -92,12 +95,17 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
         p.reason = percent >= FULL_DEGRADED_PERCENT && (s->contents & WRITTEN_CONTENTS) ? summary : NULL;
         if (w->forecast.full)
                 p.alarm.text =
-                        problem_text(list, "storage '%s' is %d%% full; at its recent growth it will be full on %s",
+                        problem_text(list,
+                                     PUBLIC_MSG(ALARM_FULL_SOON,
+                                                "storage '%s' is %d%% full; at its recent growth it will be full on %s",
+                                                storage, percent, text),
                                      s->id, (int) percent, problems_format_day(list, w->forecast.full));
         else
-                p.alarm.text = problem_text(list, "storage '%s' is %d%% full; %s", s->id, (int) percent,
-                                            w->forecast.span ? "it has not grown recently"
-                                                             : "there is not enough history for a forecast");
+                p.alarm.text = problem_text(
+                        list, PUBLIC_MSG(ALARM_FULL, "storage '%s' is %d%% full; %s", storage, percent, reason), s->id,
+                        (int) percent,
+                        w->forecast.span ? PUBLIC_MSG(NOT_GROWING, "it has not grown recently")
+                                         : PUBLIC_MSG(NO_FORECAST, "there is not enough history for a forecast"));
         if (has_thin_volumes(list->core, s))
                 add_thin_facts(list, s, percent, &p);
         problem_add(list, &p, "%s", summary);
@@ -107,7 +115,7 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
 static void check_array(Problems *list, const StorageConfig *s)
 {
         const Problem p = { "ARRAY_FULL", SEVERITY_ERROR, s->id, .remedy = reason_find_remedy("ARRAY_FULL"),
-                            .reason = "the array has no space" };
+                            .reason = MSG(ARRAY_HAS_NO_SPACE, "the array has no space") };
 
         if (pauses_show_full_array(list->core, s->id) && !strstr(storage_get_status(list->core, s)->reason, p.code))
                 problem_add(list, &p, "%s", p.reason);
@@ -121,7 +129,10 @@ static void add_check(Problems *list, const StorageConfig *s, json_object *check
         p.severity = str_eq(json_get_string(check, "severity"), "error") ? SEVERITY_ERROR : SEVERITY_WARNING;
         p.storage = s->id;
         p.alarm = (ProblemAlarm) { "health-check", .detail = p.code, .is_shared = s->is_shared,
-                                   .text = problem_text(list, "storage '%s' reports %s: %s", s->id, p.code, summary) };
+                                   .text = problem_text(list,
+                                                        PUBLIC_MSG(ALARM_HEALTH, "storage '%s' reports %s: %s", storage,
+                                                                   name, reason),
+                                                        s->id, p.code, summary) };
         problem_add(list, &p, "%s", summary);
 }
 
@@ -140,7 +151,9 @@ static void add_inspected(Problems *list, const StorageConfig *s, const WatchedS
                 problem_undecided(list, "health-check", s->id);
         JSON_EACH (check, inspected) {
                 const char *code = json_get_string(check, "code");
-                Problem p = { .remedy = problem_text(list, "`pvesm health %s` says what to do", s->id),
+                Problem p = { .remedy = problem_text(
+                                      list, PUBLIC_MSG(DO_SHOW_HEALTH, "`pvesm health %s` says what to do", storage),
+                                      s->id),
                               .is_cached = true };
 
                 if (reason_locks_guests_out(code) && (s->contents & STORAGED_CONTENT_IMAGES))
@@ -187,18 +200,25 @@ static void check_holders(Problems *list, const StorageConfig *s)
                 if (!str_eq(h->storage, s->id))
                         continue;
                 p.remedy = problem_text(list,
-                                        "to run its guests elsewhere: `pvesm fence %s`, then `pvesm activate %s "
-                                        "--force` on their new node",
+                                        PUBLIC_MSG(DO_TAKE_OVER,
+                                                   "to run its guests elsewhere: `pvesm fence %s`, then `pvesm "
+                                                   "activate %s --force` on their new node",
+                                                   node, volume),
                                         h->node, command_name_argument(only, "VOLUME"));
                 /*
                  * Name a volume only for the doctor, because the users of other problem lists may lack the right to see
                  * every volume.
                  */
                 if (list->use == PROBLEMS_EXAMINED)
-                        problem_add(list, &p, "node '%s' is away and holds %u volume(s), including '%s'", h->node,
-                                    h->n_volumes, h->volume);
+                        problem_add(list, &p,
+                                    PUBLIC_MSG(DEAD_HOLDER_OF,
+                                               "node '%s' is away and holds %u volume(s), including '%s'", node, count,
+                                               volume),
+                                    h->node, h->n_volumes, h->volume);
                 else
-                        problem_add(list, &p, "node '%s' is away and holds %u volume(s)", h->node, h->n_volumes);
+                        problem_add(list, &p,
+                                    PUBLIC_MSG(DEAD_HOLDER, "node '%s' is away and holds %u volume(s)", node, count),
+                                    h->node, h->n_volumes);
         }
 }
 
@@ -210,7 +230,7 @@ static void check_failure(Problems *list, const StorageConfig *s, const char *ca
                       SEVERITY_ERROR,
                       s->id,
                       .since = status->since,
-                      .remedy = "remove the cause; pvesm status shows when it works again",
+                      .remedy = PUBLIC_MSG(DO_REMOVE_CAUSE, "remove the cause; pvesm status shows when it works again"),
                       .alarm = { "storage-unusable", .is_shared = s->is_shared } };
 
         /* No alarm ends until the storage is active again, not even when one kind of failure turns into another. */
@@ -218,10 +238,12 @@ static void check_failure(Problems *list, const StorageConfig *s, const char *ca
                 problem_undecided(list, alarms[i], s->id);
         if (!s->broken && status->state == STORAGE_UNKNOWN)
                 return;
-        p.alarm.text = problem_text(list, "storage '%s' can't be used on node '%s': %s", s->id, node, reason);
+        p.alarm.text = problem_text(
+                list, PUBLIC_MSG(ALARM_UNUSABLE, "storage '%s' can't be used on node '%s': %s", storage, node, reason),
+                s->id, node, reason);
         if (s->broken) {
                 p.code = "BROKEN";
-                p.remedy = "correct its definition: pvesm set";
+                p.remedy = PUBLIC_MSG(DO_CORRECT_STORAGE, "correct its definition: pvesm set");
                 problem_add(list, &p, "%s", reason);
                 return;
         }

@@ -201,7 +201,9 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
                 if (e->operation > HOOK_PREPARE)
                         return 0;
                 if (now_usec() > end_usec)
-                        return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
+                        return error_set(err, -ETIMEDOUT,
+                                         MSG(STORAGE_DISK_NOT_ANSWER,
+                                             "the storage of disk %s does not answer: see `pvesm status`"),
                                          late->path);
                 r = job_sleep(j, USEC_PER_SEC, err);
                 if (r < 0)

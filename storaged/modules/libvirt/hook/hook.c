@@ -627,8 +627,9 @@ static void queue_start(const Hook *h, struct storaged_error *refusal)
         if (autostart_enqueue(h->core, h->event.uuid, NULL) >= 0)
                 (void) error_set(
                         refusal, why.code,
-                        "%.700s. The start is queued until there is quorum, and the guest will then run even if "
-                        "you asked for a paused start or a snapshot; `pvesm guest stop` cancels it",
+                        MSG(START_QUEUED_UNTIL_QUORUM,
+                            "%.700s. The start is queued until there is quorum, and the guest will then run even if "
+                            "you asked for a paused start or a snapshot; `pvesm guest stop` cancels it"),
                         why.text);
 }
 
@@ -657,7 +658,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 autostart_cancel(h->core, h->event.uuid);
         }
         if (r == -ECANCELED)
-                return error_set(err, -EAGAIN, "storaged is stopping");
+                return error_set(err, -EAGAIN, PUBLIC_MSG(STOPPING, "storaged is stopping"));
         if (r < 0)
                 return r;
         JSON_SET(answer, J_STRING("xml", may_rewrite ? h->definition.xml : NULL));

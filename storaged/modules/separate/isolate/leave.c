@@ -143,7 +143,8 @@ static int prepare(Job *j, const char *node, struct storaged_error *err)
         entry = coroconf_find_node(conf, node);
         if (entry && coroconf_get_votes(entry) > 0)
                 return error_set(err, -EBUSY,
-                                 "node '%s' still has a vote in " FILE_OWN_CONF ": the others could lose their quorum",
+                                 MSG(NODE_STILL_HAS_VOTE, "node '%s' still has a vote in " FILE_OWN_CONF
+                                                          ": the others could lose their quorum"),
                                  node);
         key_file = ring_key_get_file(job_get_core(j), conf);
         r = job_isolate_backup(j, node, err);
@@ -178,15 +179,18 @@ int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err)
         const Core *c = job_get_core(j);
 
         if (!member_file_exists(c, FILE_KEPT_CONF))
-                return membership_is_cluster(c->members) ? 0
-                                                         : error_set(err, -ENOENT,
-                                                                     "node '%s' has dropped the cluster's keys: it can "
-                                                                     "only join anew, with pvecm add",
-                                                                     node);
+                return membership_is_cluster(c->members)
+                               ? 0
+                               : error_set(err, -ENOENT,
+                                           MSG(NODE_DROPPED_CLUSTER_KEYS, "node '%s' has dropped the cluster's keys: "
+                                                                          "it can only join anew, with pvecm add"),
+                                           node);
         TRY(follow(j, &isolate_way_back, err));
         if (job_retry(j, REJOIN_S, runtime_check_writable, NULL, &why) >= 0)
                 return job_member_remove_dir(j, DIR_UNDO_NODE, err);
         TRY(follow(j, &isolate_way_out, err));
-        return error_set(err, -EHOSTDOWN, "the cluster did not take node '%s' back, so it runs alone again: %s", node,
-                         why.text);
+        return error_set(
+                err, -EHOSTDOWN,
+                MSG(CLUSTER_NOT_TAKE_NODE_BACK, "the cluster did not take node '%s' back, so it runs alone again: %s"),
+                node, why.text);
 }

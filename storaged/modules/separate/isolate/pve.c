@@ -71,10 +71,10 @@ void isolate_log_pve_steps(const Job *j, const char *node)
 static int fail_incomplete(const Job *j, const char *node, const char *file, struct storaged_error *err)
 {
         isolate_log_pve_steps(j, node);
-        return error_set(
-                err, -EBUSY,
-                "node '%s' has not left the cluster, according to %s: finish Proxmox VE's steps, which the log lists",
-                node, file);
+        return error_set(err, -EBUSY,
+                         MSG(NODE_NOT_LEFT_CLUSTER_ACCORDING, "node '%s' has not left the cluster, according to %s: "
+                                                              "finish Proxmox VE's steps, which the log lists"),
+                         node, file);
 }
 
 int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *err)

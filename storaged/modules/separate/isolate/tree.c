@@ -65,7 +65,8 @@ int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
         TRY(job_member_write(j, FILE_ARCHIVE, "", 0, 0600, NULL, err));    /* tar keeps the mode of an existing file */
         TRY(job_run(j, argv, TIMEOUT_S, &result, err));
         if (result.status > 1) /* status 1 only means that a file has changed meanwhile */
-                return error_set(err, -EIO, "can't archive %s in %s: %s", c->paths.cluster, path, result.last_error);
+                return error_set(err, -EIO, MSG(CANNOT_ARCHIVE, "can't archive %s in %s: %s"), c->paths.cluster, path,
+                                 result.last_error);
         TRY(job_run(j, (const char *[]) { "sync", path, NULL }, TIMEOUT_S, NULL, err));
         TRY(member_file_rename(c, FILE_ARCHIVE, name, err));
         job_log(j, "archived %s in %s%s on node '%s'", c->paths.cluster, c->paths.root, name, c->node);
@@ -77,7 +78,7 @@ static int remove_entry(Job *j, const char *dir, const char *name, struct storag
         AUTO(freep) char *path = NULL;
 
         if (!name[0] || strchr(name, '/') || str_eq(name, ".."))
-                return error_set(err, -EINVAL, "invalid name '%s' in %s", name, dir);
+                return error_set(err, -EINVAL, MSG(INVALID_NAME_IN, "invalid name '%s' in %s"), name, dir);
         path = xasprintf("%s/%s", dir, name);
         return job_member_remove_dir(j, path, err);
 }
@@ -233,7 +234,9 @@ static int check_alone(Job *j, void *unused, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (membership_is_cluster(c->members) || json_parse(text, len, &members) < 0 || json_get(members, "cluster"))
-                return error_set(err, -EBUSY, "node '%s' is still configured for a cluster: see the log of clusterfs",
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_STILL_CONFIGURED_CLUSTER,
+                                     "node '%s' is still configured for a cluster: see the log of clusterfs"),
                                  c->node);
         return r;
 }
@@ -300,7 +303,7 @@ static int renew_identity(Job *j, struct storaged_error *err)
         int r = cluster_id_make(&id);
 
         if (r < 0)
-                return error_set(err, r, "can't create an identity: %s", strerror(-r));
+                return error_set(err, r, MSG(CANNOT_CREATE_IDENTITY, "can't create an identity: %s"), strerror(-r));
         id.is_confirmed = true;
         (void) cluster_id_format(&id, line);
         r = job_record_write_text(j, &cluster_id_record_kind, NULL, line, NULL, err);
@@ -347,7 +350,10 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
         AUTO_JSON *conf = NULL;
         TRY(job_conf_read(j, &conf, err));
         if (coroconf_find_node(conf, node))
-                return error_set(err, -EBUSY, "node '%s' is a member of the cluster: its files are not removed", node);
+                return error_set(
+                        err, -EBUSY,
+                        MSG(NODE_MEMBER_CLUSTER, "node '%s' is a member of the cluster: its files are not removed"),
+                        node);
         TRY(drop_records(j, node, err));
         TRY(drop_fence_device(j, node, err));
         TRY(forget_node(j, node, err));

@@ -38,8 +38,9 @@ static int check_versions(Job *j, json_object *conf, struct storaged_error *err)
 
                 if (strtoull(version, NULL, 10) != coroconf_get_version(conf))
                         return error_set(err, -EBUSY,
-                                         "node '%s' uses version %s of corosync.conf instead of %" PRIu64
-                                         ": run pvesm cluster reload",
+                                         MSG(USES_VERSION_COROSYNC_CONF_INSTEAD,
+                                             "node '%s' uses version %s of corosync.conf instead of %" PRIu64
+                                             ": run pvesm cluster reload"),
                                          coroconf_get_name(node), version, coroconf_get_version(conf));
         }
         return 0;
@@ -50,11 +51,15 @@ static int check_voters(json_object *conf, const char *leaving, struct storaged_
         json_object *node;
 
         if (!coroconf_find_node(conf, leaving))
-                return error_set(err, -ENOENT, "no such node '%s' in corosync.conf", leaving);
+                return error_set(err, -ENOENT, MSG(NO_SUCH_NODE_COROSYNC_CONF, "no such node '%s' in corosync.conf"),
+                                 leaving);
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
                 if (coroconf_get_votes(node) > 0 && !str_eq(coroconf_get_name(node), leaving))
                         return 0;
-        return error_set(err, -EBUSY, "only node '%s' has a vote: the others would have no quorum without it", leaving);
+        return error_set(
+                err, -EBUSY,
+                MSG(ONLY_NODE_HAS_VOTE, "only node '%s' has a vote: the others would have no quorum without it"),
+                leaving);
 }
 
 int job_isolate_check(Job *j, const char *node, struct storaged_error *err)
@@ -190,7 +195,9 @@ static int check_gone(Job *j, void *node, struct storaged_error *err)
         const Member *m = membership_find(job_get_core(j)->members, node);
 
         if (m && m->is_online)
-                return error_set(err, -EBUSY, "node '%s' has not stopped its Corosync: see the log of storaged there",
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_NOT_STOPPED_COROSYNC,
+                                     "node '%s' has not stopped its Corosync: see the log of storaged there"),
                                  m->name);
         return runtime_check_writable(j, NULL, err);
 }
@@ -202,7 +209,9 @@ static int announce(Job *j, json_object *entry, struct storaged_error *err)
         int r;
 
         if (coroconf_get_votes(entry) > 0)
-                return error_set(err, -EBUSY, "node '%s' has a vote again: set its quorum_votes to 0 in corosync.conf",
+                return error_set(err, -EBUSY,
+                                 MSG(NODE_HAS_VOTE_AGAIN,
+                                     "node '%s' has a vote again: set its quorum_votes to 0 in corosync.conf"),
                                  node);
         r = job_isolate_backup(j, node, err);
         /*
