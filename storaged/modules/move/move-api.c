@@ -99,31 +99,24 @@ static int permit_unmark(const Request *r, struct storaged_error *err)
         return permit_volume(r, request_get(r, "volume"), err);
 }
 
-static void on_plan(void *userdata, const Reply *reply, const struct storaged_error *err)
+static bool shows_plan(const Request *r, json_object *plan)
 {
-        Request *r = userdata;
-
-        for (size_t i = err ? 0 : json_count_rows(reply->data); i > 0; i--)
-                if (!access_may(r->core, r->user, PRIV_TARGET, "/storage",
-                                json_get_string(json_get_row(reply->data, i - 1), "storage")))
-                        (void) json_object_array_del_idx(reply->data, i - 1, 1);
-        request_on_reply(r, reply, err);
+        return access_may(r->core, r->user, PRIV_TARGET, "/storage", json_get_string(plan, "storage"));
 }
 
-static void move(Request *r)
+static int run_move(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
-        int n = read_volumes(r, &volumes, &err);
-        MoveSpec spec = { .volumes = (const char *const *) volumes.items, .user = r->user };
+        MoveSpec spec = { .user = r->user };
 
+        TRY(read_volumes(r, &volumes, err));
+        spec.volumes = (const char *const *) volumes.items;
         PARAMS_DECODE(&r->params, r->route->params, MoveSpec, &spec);
-        if (n < 0)
-                request_fail(r, n, &err);
-        else if (str_eq(r->route->method, "GET"))
-                move_plan(r->core, &spec, on_plan, r);
-        else
-                move_begin(r->core, &spec, request_on_reply, r);
+        if (!str_eq(r->route->method, "GET"))
+                return job_move_as_task(j, &spec, ret, err);
+        TRY(job_move_dry_run(j, &spec, ret, err));
+        rows_keep(r, *ret, shows_plan);
+        return 0;
 }
 
 static bool shows_move_state(const Request *r, json_object *state)
@@ -224,13 +217,15 @@ static const ParamSpec unmark_params[] = {
 
 const Route move_routes[] = {
         { "GET", MOVE_PATH, plan_params, .permission = MOVE,
-          .description = "Whether and how the volume could move to each storage.", .handler = move },
+          .description = "Whether and how the volume could move to each storage.", .job = { "imgmove", "", run_move } },
         { "POST", MOVE_PATH, move_params, .permission = MOVE,
-          .description = "Moves a volume to another storage, also while its guest runs.", .handler = move },
+          .description = "Moves a volume to another storage, also while its guest runs.",
+          .job = { "imgmove", "", run_move } },
         { "GET", "/nodes/{node}/move", source_plan_params, .permission = PERMIT_ROOT,
-          .description = "Whether and how a file, or the disks of guests, could move to a storage.", .handler = move },
+          .description = "Whether and how a file, or the disks of guests, could move to a storage.",
+          .job = { "imgmove", "", run_move } },
         { "POST", "/nodes/{node}/move", source_move_params, .permission = PERMIT_ROOT,
-          .description = "Moves a file, or the disks of guests, to a storage.", .handler = move },
+          .description = "Moves a file, or the disks of guests, to a storage.", .job = { "imgmove", "", run_move } },
         { "GET", "/nodes/{node}/moves", .permission = PERMIT_FILTERED,
           .description = "Volumes of unfinished moves, and old volumes that moves have kept.",
           .job = { "list", "moves", list_moves } },

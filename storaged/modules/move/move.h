@@ -27,9 +27,9 @@ typedef struct MoveSpec {
         bool skip_verify;    /* do not read the copy of a stopped volume back */
         /* The result of job_move_scan(), for planning many volumes. If NULL, the guests are scanned now. */
         const Inventory *guests;
-        /* A cache key for move_plan(), or NULL. Requests with the same key share one scan of the guests. */
+        /* A cache key for job_move_dry_run(), or NULL. Requests with the same key share one scan of the guests. */
         const char *round;
-        /* For move_begin() and move_plan() without `volumes`: the guest whose disks move, or NULL for all guests. */
+        /* For a request without `volumes`: the guest whose disks move, or NULL for all guests. */
         const char *guest;
 } MoveSpec;
 
@@ -66,9 +66,12 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err);
 /* Returns -EACCES unless the user may put a volume on the storage. `name` is the volume's answer from volume_info(). */
 int move_require_target(Core *c, const char *user, json_object *name, const char *storage, struct storaged_error *err);
 
-/* Run job_move() and job_move_plan() in new jobs. move_begin() replies with a UPID. */
-void move_begin(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
-void move_plan(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
+/*
+ * These two serve a request. They call job_move() or job_move_plan(), and also accept a spec without `volumes`. The
+ * first one turns the job into a task.
+ */
+int job_move_as_task(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
+int job_move_dry_run(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
 /* Removes a volume's move state, so that the volume can be used again. Fails while an online node works on the move. */
 int job_move_unmark(Job *j, const char *volid, struct storaged_error *err);
 /*

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Starts a move or its dry run as a new job.
+ * Runs the move or the dry run that a request asks for.
  *
  * Planning a move needs a scan of the guests, which takes longer the more guests there are. So the plan of a drain,
  * which moves all volumes off a storage, uses one scan for all volumes. A drain on another node requests the plan of
@@ -11,7 +11,6 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "modules/guest/guest.h"
-#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 #define CACHE_USEC (60 * USEC_PER_SEC)
@@ -113,84 +112,45 @@ static int plan_with_cached_scan(Job *j, const MoveSpec *spec, json_object **ret
         return job_move_plan(j, &scanned, ret, err);
 }
 
-typedef struct MoveRequest {
-        MoveSpec spec;
-        StrList volumes;
-        json_object *texts; /* owns the other strings of the spec */
-} MoveRequest;
-
-static void request_free(void *data)
+/* Names the job after the first source. If that is a volume, its storage must be usable. */
+static int name_job(Job *j, const MoveSpec *spec, char storage[STORAGE_ID_MAX], const char **ret_volname,
+                    struct storaged_error *err)
 {
-        MoveRequest *q = data;
-
-        strlist_deinit(&q->volumes);
-        json_object_put(q->texts);
-        free(q);
-}
-
-static MoveRequest *copy_request(const MoveSpec *spec)
-{
-        MoveRequest *q = xcalloc(1, sizeof(*q));
-
-        for (size_t i = 0; spec->volumes && spec->volumes[i]; i++)
-                strlist_append(&q->volumes, spec->volumes[i]);
-        q->texts = JSON_OBJECT(J_STRING("storage", spec->storage), J_STRING("format", spec->format),
-                               J_STRING("user", spec->user), J_STRING("round", spec->round),
-                               J_STRING("guest", spec->guest));
-        q->spec = *spec;
-        q->spec.volumes = (const char *const *) q->volumes.items;
-        q->spec.storage = json_get_string(q->texts, "storage");
-        q->spec.format = json_get_string(q->texts, "format");
-        q->spec.user = json_get_string(q->texts, "user");
-        q->spec.round = json_get_string(q->texts, "round");
-        q->spec.guest = json_get_string(q->texts, "guest");
-        return q;
-}
-
-static int request_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        const MoveRequest *q = data;
-
-        if (q->volumes.n == 0)
-                return move_guests(j, &q->spec, !job_get_upid(j), ret, err);
-        if (job_get_upid(j))
-                return job_move(j, &q->spec, ret, err);
-        if (q->spec.round)
-                return plan_with_cached_scan(j, &q->spec, ret, err);
-        return job_move_plan(j, &q->spec, ret, err);
-}
-
-static void request_begin(Core *c, const MoveSpec *spec, bool has_task, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
         const char *guests = spec->guest ?: "all";
-        char storage[STORAGE_ID_MAX];
         const char *volname = NULL, *first = spec->volumes ? spec->volumes[0] : guests;
-        const bool is_volume = spec->volumes && !path_is_local(first);
 
-        if (is_volume && (volid_split(first, storage, &volname, &err) < 0 || !core_find_usable(c, storage, &err))) {
-                fn(userdata, NULL, &err);
-                return;
+        if (spec->volumes && !path_is_local(first)) {
+                TRY(volid_split(first, storage, &volname, err));
+                if (!core_find_usable(job_get_core(j), storage, err))
+                        return err->code;
         }
-        job_begin(c,
-                  &(JobSpec) { .name = "imgmove",
-                               .id = volname ?: volid_get_file_name(first),
-                               .storage = is_volume ? storage : spec->storage,
-                               .volname = volname,
-                               .has_task = has_task,
-                               .user = spec->user,
-                               .run = request_run,
-                               .data = copy_request(spec),
-                               .free_data = request_free },
-                  fn, userdata);
+        job_rename(j, NULL, volname ?: volid_get_file_name(first));
+        *ret_volname = volname;
+        return 0;
 }
 
-void move_begin(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata)
+int job_move_as_task(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
 {
-        request_begin(c, spec, true, fn, userdata);
+        TaskSpec task = { .user = spec->user ?: "root@pam" };
+        char storage[STORAGE_ID_MAX];
+
+        TRY(name_job(j, spec, storage, &task.volname, err));
+        task.storage = task.volname ? storage : spec->storage;
+        TRY(job_become_task(j, &task, err));
+        if (!spec->volumes)
+                return move_guests(j, spec, false, ret, err);
+        return job_move(j, spec, ret, err);
 }
 
-void move_plan(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata)
+int job_move_dry_run(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
 {
-        request_begin(c, spec, false, fn, userdata);
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        TRY(name_job(j, spec, storage, &volname, err));
+        if (!spec->volumes)
+                return move_guests(j, spec, true, ret, err);
+        if (spec->round)
+                return plan_with_cached_scan(j, spec, ret, err);
+        return job_move_plan(j, spec, ret, err);
 }
