@@ -17,6 +17,7 @@
 #include "base/parse.h"
 #include "base/str.h"
 #include "cli/help.h"
+#include "cli/released.h"
 
 static const Param global_params[] = {
         { .name = "root", .flags = PARAM_LOCAL },
@@ -142,6 +143,19 @@ static const Param *params_match(const Param *params, const char *name, size_t l
         return found;
 }
 
+/* Of several options that begin with the abbreviation, returns the one that it meant in an earlier release, or NULL. */
+static const Param *find_released_option(const Verb *verb, const char *abbreviation, size_t len)
+{
+        AUTO(freep) char *name = released_expand_option(verb, abbreviation, len);
+        unsigned n_matches = 0;
+        const Param *own;
+
+        if (!name)
+                return NULL;
+        own = params_match(verb_get_params(verb), name, strlen(name), false, &n_matches);
+        return own ?: param_find(global_params, name);
+}
+
 static const Param *find_option(const Verb *verb, const char *name, size_t len)
 {
         bool is_open = verb && (verb->flags & VERB_OPEN);
@@ -157,6 +171,8 @@ static const Param *find_option(const Verb *verb, const char *name, size_t len)
                 return p;
         p = verb ? params_match(verb_get_params(verb), name, len, true, &matches) : NULL;
         g = params_match(global_params, name, len, true, &matches);
+        if (verb && matches > 1)
+                return find_released_option(verb, name, len);
         return matches == 1 ? (p ? p : g) : NULL;
 }
 

@@ -18,6 +18,14 @@ $(B)/obj/$(GENERATED)/%.o: $(GENERATED)/%.c
 	$(if $(Q),@echo "  CC      $<")
 	$(Q)$(CC) $(CPPFLAGS_OURS) -Istoraged -I. $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) -c -o $@ $<
 
+$(GENERATED)/released-commands.c: cli/released.awk tests/data/old-commands.txt
+	$(Q)mkdir -p $(@D)
+	$(if $(Q),@echo "  GEN     $@")
+	$(Q)awk -f $^ > $@.new && mv $@.new $@
+
+CLI_SRC += $(GENERATED)/released-commands.c
+CLI_OBJ += $(B)/obj/$(GENERATED)/released-commands.o
+
 # libstoraged.a contains the output of command-words, so that program gets only the layers that cli/ may use.
 $(B)/libwire.a: $(filter $(B)/obj/storaged/base/% $(B)/obj/storaged/wire/%,$(LIB_OBJ))
 	$(Q)rm -f $@ && $(AR) rcs $@ $^

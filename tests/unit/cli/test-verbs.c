@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The table of commands, and finding a command in it. */
+#include "base/alloc.h"
+#include "cli/args.h"
+#include "cli/released.h"
 #include "cli/verb.h"
 
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
+#include <strings.h>
 
 #include <cmocka.h>
 
@@ -258,6 +262,67 @@ static void old_lines_keep_their_meaning(void **state)
         assert_true(n > 200);
 }
 
+/* Returns whether `--ABBREVIATION=1` sets the option. */
+static bool sets_option(const Verb *v, const char *option, size_t len)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(args_deinit) Args args = ARGS_INIT;
+        AUTO(freep) char *word = xasprintf("--%.*s=1", (int) len, option);
+
+        (void) args_parse(&args, v, &word, 1, &err); /* the command's arguments are missing */
+        if (str_eq(option, "root"))
+                return args.root != NULL;
+        if (str_eq(option, "output-format"))
+                return args.format != NULL;
+        return args_get(&args, option) != NULL;
+}
+
+static size_t count_matches(const StrList *options, const char *abbreviation, size_t len)
+{
+        size_t n = 0;
+
+        VEC_EACH (option, options)
+                n += strncasecmp(*option, abbreviation, len) == 0;
+        return n;
+}
+
+/* Tries each abbreviation that the line's options had. Returns the number of those that have lost their meaning. */
+static size_t count_lost_abbreviations(const ReleasedCommand *old, size_t *n_tried)
+{
+        AUTO(freep) char *line = xasprintf("%s %s", old->program, old->words);
+        AUTO(strlist_deinit) StrList options = STRLIST_INIT;
+        size_t n_left, n_lost = 0;
+        const Verb *v = resolve(line, &n_left);
+
+        if (v->flags & VERB_OPEN) /* takes no abbreviations */
+                return 0;
+        assert_true(strlist_split(&options, old->options, " ") >= 0);
+        assert_true(strlist_split(&options, "root output-format", " ") >= 0);
+        VEC_EACH (option, &options)
+                for (size_t len = 1; len < strlen(*option); len++) {
+                        if (count_matches(&options, *option, len) > 1)
+                                continue;
+                        ++*n_tried;
+                        if (sets_option(v, *option, len))
+                                continue;
+                        print_error("'%s --%.*s' no longer means --%s\n", line, (int) len, *option, *option);
+                        n_lost++;
+                }
+        return n_lost;
+}
+
+/* This fails if the full name of a new option is a released abbreviation. Choose another name then. */
+static void old_abbreviations_keep_their_meaning(void **state)
+{
+        size_t n_lost = 0, n_tried = 0;
+
+        (void) state;
+        for (const ReleasedCommand *old = released_commands; old->program; old++)
+                n_lost += count_lost_abbreviations(old, &n_tried);
+        assert_int_equal(n_lost, 0);
+        assert_true(n_tried > 10000);
+}
+
 static bool is_one_of(const char *list, const char *word)
 {
         return verb_list_has(list, word, strlen(word));
@@ -367,6 +432,7 @@ int main(void)
                 cmocka_unit_test_teardown(aliases_name_a_row_and_hide_none, be_pvesm),
                 cmocka_unit_test_teardown(nouns_leave_arguments_alone, be_pvesm),
                 cmocka_unit_test_teardown(old_lines_keep_their_meaning, be_pvesm),
+                cmocka_unit_test_teardown(old_abbreviations_keep_their_meaning, be_pvesm),
                 cmocka_unit_test(manual_and_completion_have_every_command),
         };
 
