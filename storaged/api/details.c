@@ -10,6 +10,7 @@
 #include "access/access.h"
 #include "api/routes/volume-api.h"
 #include "api/visible.h"
+#include "base/try.h"
 #include "core/job/job.h"
 #include "core/module.h"
 #include "wire/json-rows.h"
@@ -27,15 +28,11 @@ static bool shows_guest(const Request *r, json_object *guest)
         return guest_is_visible(r, id, guest);
 }
 
-/*
- * Removes the names of guests that the caller may not see. Whoever may see a volume learns its guest's VMID, but not
- * the name.
- */
-static void hide_names(const Request *r, json_object *o)
+void details_hide_guests(const Request *r, json_object *o)
 {
         rows_keep(r, json_get(o, "affects"), shows_guest);
         for (size_t i = 0; i < json_count_rows(o); i++)
-                hide_names(r, json_get_row(o, i));
+                details_hide_guests(r, json_get_row(o, i));
         if (!json_object_is_type(o, json_type_object))
                 return;
         if (json_get(o, "name") && json_get(o, "vmid") && !shows_guest(r, o)) {
@@ -46,14 +43,14 @@ static void hide_names(const Request *r, json_object *o)
         }
         json_object_object_foreach (o, key, value) {
                 (void) key;
-                hide_names(r, value);
+                details_hide_guests(r, value);
         }
 }
 
 void request_on_guests(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         if (!err)
-                hide_names(userdata, reply->data);
+                details_hide_guests(userdata, reply->data);
         request_on_reply(userdata, reply, err);
 }
 
@@ -65,6 +62,24 @@ void request_on_problems(void *userdata, const Reply *reply, const struct storag
                 MODULE_HOOK(add_affected_guests)(r->core, reply->data, request_on_guests, r);
         else
                 request_on_reply(r, reply, err);
+}
+
+int job_add_affected_guests(Job *j, const Request *r, json_object *problems, json_object **ret,
+                            struct storaged_error *err)
+{
+        JobCall *call;
+
+        if (!params_get_bool(&r->params, "affects", false) || !MODULE_HOOK(add_affected_guests)) {
+                *ret = json_object_get(problems);
+                return 0;
+        }
+        call = job_call_new(j, err, "finding the affected guests");
+        if (!call)
+                return err->code;
+        MODULE_HOOK(add_affected_guests)(r->core, problems, job_call_on_reply, call);
+        TRY(job_call_wait(call, NULL, NULL, ret, err));
+        details_hide_guests(r, *ret);
+        return 0;
 }
 
 /* --- paging volume listings and adding details to their rows */
@@ -116,7 +131,7 @@ static int add_batch(Job *j, Page *p, JsonScan *s, struct storaged_error *err)
                         err);
         if (n < 0)
                 return n;
-        hide_names(p->request, rows);
+        details_hide_guests(p->request, rows);
         for (size_t i = 0; i < json_count_rows(rows); i++)
                 jsonw_tree(&p->answer, json_get_row(rows, i));
         return more < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : more;

@@ -56,7 +56,8 @@ typedef struct Route {
         int op; /* which operation, if one handler serves several rows */
         Permission permission;
         const char *description;
-        void (*handler)(Request *r); /* must not wait; NULL if the row has a job */
+        /* Must not wait. If the row also has a job, the handler either answers or calls request_begin_job(). */
+        void (*handler)(Request *r);
         RouteJob job;
 } Route;
 

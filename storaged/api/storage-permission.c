@@ -10,6 +10,7 @@
 
 #include "access/access.h"
 #include "access/login.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "wire/json.h"
@@ -133,24 +134,13 @@ static int permit_targets(Job *j, const Request *r, const char *key, struct stor
         return n;
 }
 
-static int run_permit_links(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int job_permit_storage_links(Job *j, const Request *r, struct storaged_error *err)
 {
-        int n = 0;
-
-        (void) ret;
-        for (const char *const *key = path_keys; n >= 0 && *key; key++)
-                n = permit_targets(j, request, *key, err);
-        return n;
-}
-
-void storage_permit_links(Request *r, reply_fn then)
-{
-        const JobSpec spec = { .name = "check", .id = "path", .run = run_permit_links, .data = r };
-
         if (str_eq(r->user, ROOT_USER))
-                then(r, NULL, NULL);
-        else
-                job_begin(r->core, &spec, then, r);
+                return 0;
+        for (const char *const *key = path_keys; *key; key++)
+                TRY(permit_targets(j, r, *key, err));
+        return 0;
 }
 
 json_object *storage_to_listed_row(const Request *r, const StorageConfig *s)
@@ -177,33 +167,24 @@ static int forget_storage(Job *j, UserConfig *u, void *request, struct storaged_
         return 0;
 }
 
-static int run_forget(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int job_forget_storage_rights(Job *j, Request *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int n = job_edit_users(j, forget_storage, request, &why);
+        const char *id = request_get(r, "storage");
+        const UserConfig *u = access_get_users(r->core);
+        char path[ACL_PATH_MAX];
+        int n;
 
-        (void) ret;
+        (void) snprintf(path, sizeof(path), "/storage/%s", id);
+        /* Keep the ACLs of 'local', because that storage still exists after its definition is removed. */
+        if (!u || !records_find(&u->places, path) || str_eq(id, "local"))
+                return 0;
+        n = job_edit_users(j, forget_storage, r, &why);
         if (n < 0)
                 return error_set(
                         err, n,
                         MSG(STORAGE_REMOVED_BUT_ACLS_REMAIN,
                             "storage '%s' was removed, but its ACLs remain; remove them with pvesm acl remove: %s"),
-                        request_get(request, "storage"), why.text);
+                        id, why.text);
         return 0;
-}
-
-void request_on_storage_removed(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Request *r = userdata;
-        const char *id = request_get(r, "storage");
-        const UserConfig *u = err ? NULL : access_get_users(r->core);
-        char path[ACL_PATH_MAX];
-
-        (void) snprintf(path, sizeof(path), "/storage/%s", id);
-        /* Keep the ACLs of 'local', because that storage still exists after its definition is removed. */
-        if (!u || !records_find(&u->places, path) || str_eq(id, "local"))
-                request_on_reply(r, reply, err);
-        else
-                job_begin(r->core, &(JobSpec) { .name = "remove", .id = id, .run = run_forget, .data = r },
-                          request_on_reply, r);
 }

@@ -20,21 +20,17 @@
 #define LIST_TIMEOUT_S 600
 
 typedef struct Sync {
-        char *realm;
+        const char *realm;
         bool has_users, has_groups, enables_new, is_dry_run;
         bool removes_entries, removes_acls, removes_properties;
         json_object *found;     /* the answer of "ldap-list" */
         json_object *spellings; /* in a realm that ignores case: the names of its users, by their lower case */
 } Sync;
 
-static void sync_free(void *data)
+static void sync_deinit(Sync *s)
 {
-        Sync *s = data;
-
         json_putp(&s->found);
         json_putp(&s->spellings);
-        free(s->realm);
-        free(s);
 }
 
 /*
@@ -274,15 +270,13 @@ static int edit_copy(Job *j, Sync *s, struct storaged_error *err)
         return edit(j, copy, s, err);
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int sync_with_directory(Job *j, Sync *s, struct storaged_error *err)
 {
-        Sync *s = data;
         Core *c = job_get_core(j);
         json_object *realm = realm_find(c, s->realm, err);
         AUTO_JSON *args = realm_make_args(c, s->realm, realm);
         const VerifierCall call = { "ldap-list", args, s->realm, .timeout_s = LIST_TIMEOUT_S };
 
-        (void) ret;
         if (realm)
                 TRY(json_add_bool01(args, "groups", s->has_groups));
         else
@@ -347,24 +341,15 @@ static int read_options(Sync *s, json_object *options, json_object *realm, struc
         return 0;
 }
 
-void realm_sync_begin(Core *c, const char *name, json_object *options, const char *user, reply_fn fn, void *userdata)
+int job_realm_sync(Job *j, const char *name, json_object *options, const char *user, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        json_object *realm = realm_find(c, name, &err);
-        AUTO(freep) Sync *s = calloc(1, sizeof(*s));
-        AUTO(freep) char *copy = strdup(name);
-        JobSpec spec = { .id = copy, .has_task = true, .user = user, .run = run, .free_data = sync_free };
+        AUTO(sync_deinit) Sync s = { .realm = name };
+        json_object *realm = realm_find(job_get_core(j), name, err);
 
-        if (s && copy)
-                s->realm = copy;
-        else
-                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        if (!s || err.code < 0 || read_options(s, options, realm, &err) < 0) {
-                fn(userdata, NULL, &err);
-                return;
-        }
-        s->realm = TAKE(copy);
-        spec.name = s->is_dry_run ? "auth-realm-sync-test" : "auth-realm-sync";
-        spec.data = TAKE(s);
-        job_begin(c, &spec, fn, userdata);
+        if (!realm)
+                return err->code;
+        TRY(read_options(&s, options, realm, err));
+        job_rename(j, s.is_dry_run ? "auth-realm-sync-test" : "auth-realm-sync", name);
+        TRY(job_become_task(j, &(TaskSpec) { user }, err));
+        return sync_with_directory(j, &s, err);
 }

@@ -32,5 +32,8 @@ typedef struct RealmChange {
 int job_realm_change(Job *j, const RealmChange *change, struct storaged_error *err);
 int job_realm_remove(Job *j, const char *name, struct storaged_error *err);
 
-/* Starts a task. `options` has the request's parameters as strings; the realm's defaults fill the gaps. */
-void realm_sync_begin(Core *c, const char *name, json_object *options, const char *user, reply_fn fn, void *userdata);
+/*
+ * Checks the options, turns the job into a task of `user`, and syncs the realm. `options` has the request's parameters
+ * as strings; the realm's defaults fill the gaps.
+ */
+int job_realm_sync(Job *j, const char *name, json_object *options, const char *user, struct storaged_error *err);

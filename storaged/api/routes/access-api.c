@@ -2,7 +2,6 @@
 /* What the routes for users, tokens, groups, roles, ACLs and pools have in common. */
 #include "api/routes/access-api.h"
 
-#include "base/alloc.h"
 #include "core/job/job.h"
 #include "wire/json.h"
 
@@ -20,25 +19,15 @@ static int edit(Job *j, UserConfig *u, void *data, struct storaged_error *err)
         return p->fn(&p->change, err);
 }
 
-static int run_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_change_users(Job *j, const Request *r, users_change_fn fn, json_object **ret, struct storaged_error *err)
 {
-        Pending *p = data;
-        int n = job_edit_users(j, edit, p, err);
-        AUTO_JSON *result = p->change.result;
+        Pending p = { .change.request = r, .fn = fn };
+        int n = job_edit_users(j, edit, &p, err);
+        AUTO_JSON *result = p.change.result;
 
         if (n >= 0)
                 *ret = TAKE(result);
         return n;
-}
-
-void request_change_users(Request *r, users_change_fn fn)
-{
-        Pending *p = xcalloc(1, sizeof(*p));
-
-        *p = (Pending) { .change.request = r, .fn = fn };
-        job_begin(r->core,
-                  &(JobSpec) { .name = "change", .id = "user.cfg", .run = run_change, .data = p, .free_data = free },
-                  request_on_reply, r);
 }
 
 const UserConfig *request_get_users(Request *r)

@@ -15,8 +15,10 @@ typedef struct UsersChange {
 /* Changes the private copy of user.cfg. May return -ENOMEM without setting `err`. */
 typedef int (*users_change_fn)(UsersChange *c, struct storaged_error *err);
 
-/* Changes user.cfg in a job, and answers the request. */
-void request_change_users(Request *r, users_change_fn fn);
+/* Changes user.cfg with `fn`. *ret gets the change's result. */
+int job_change_users(Job *j, const Request *r, users_change_fn fn, json_object **ret, struct storaged_error *err);
+/* The job of a route whose function calls job_change_users(). */
+#define USERS_JOB(run) { "change", "user.cfg", (run) }
 /* Returns the content of user.cfg. If that is not known, fails the request and returns NULL. */
 const UserConfig *request_get_users(Request *r);
 

@@ -191,9 +191,9 @@ static int change(UsersChange *c, struct storaged_error *err)
         return 0;
 }
 
-static void change_acl(Request *r)
+static int change_acl(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        request_change_users(r, change);
+        return job_change_users(j, r, change, ret, err);
 }
 
 /* --- reporting the effective privileges of a user or token */
@@ -293,7 +293,7 @@ const Route acl_routes[] = {
         { "PUT", "/access/acl", change_params,
           .permission = PERMIT_IF(permit_change, "Permissions.Modify on the path; who may allocate a storage, guest or "
                                                  "pool may pass on own privileges there"),
-          .description = "Grants or revokes roles.", .handler = change_acl },
+          .description = "Grants or revokes roles.", .job = USERS_JOB(change_acl) },
         { "GET", "/access/permissions", permissions_params,
           .permission = PERMIT_IF(permit_permissions, "own privileges and those of own tokens, or /access: Sys.Audit"),
           .description = "Effective privileges by path; 1 if the paths below inherit one, else 0.",

@@ -4,6 +4,7 @@
 
 #include "access/access.h"
 #include "api/details.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "api/visible.h"
@@ -28,27 +29,20 @@ static void list_storages(Request *r)
         overview_query(r->core, on_storages, r);
 }
 
-static void tell_identity(Request *r)
+static int run_identify(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        IdentityCall call = { .storage = request_get(r, "storage"),
-                              .text = request_get(r, "config"),
-                              .mark = request_get(r, "mark") ? request_get(r, "mark") : "none",
-                              .name = request_get(r, "name"),
-                              .is_used = params_get_bool(&r->params, "use", false),
-                              .is_undone = params_get_bool(&r->params, "undo", false) };
+        IdentityCall call = { .mark = "none" };
 
-        identity_tell(r->core, &call, request_on_reply, r);
+        PARAMS_DECODE(&r->params, r->route->params, IdentityCall, &call);
+        return job_identify(j, &call, ret, err);
 }
 
-static void try_storage(Request *r)
+static int run_trial(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        DryRunCall call = { .storage = request_get(r, "storage"),
-                            .section = request_get(r, "config"),
-                            .secrets = request_get(r, "secrets"),
-                            .mark = request_get(r, "mark"),
-                            .name = request_get(r, "name") };
+        DryRunCall call = { 0 };
 
-        dry_run_here(r->core, &call, request_on_reply, r);
+        PARAMS_DECODE(&r->params, r->route->params, DryRunCall, &call);
+        return job_dry_run_here(j, &call, ret, err);
 }
 
 /* The body was already passed to the export or import. */
@@ -62,44 +56,31 @@ static const char *const marks[] = { "none", "write", "look", "remove", NULL };
 static const ParamSpec problem_params[] = { AFFECTS_PARAM, { 0 } };
 
 static const ParamSpec identity_params[] = {
-        { .name = "storage", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Storage id." },
-        { .name = "config",
-          .flags = PARAM_MULTILINE,
-          .max_length = 65536,
-          .description = "Section of storage.cfg that defines it; default: the cluster's." },
-        { .name = "mark",
-          .type = PARAM_ENUM,
-          .values = marks,
-          .description = "Write a mark to the storage, look for one, or remove it." },
-        { .name = "name", .max_length = 32, .description = "Name of the mark: 32 hexadecimal digits." },
-        { .name = "use",
-          .type = PARAM_BOOLEAN,
-          .description = "Activate a storage that is about to be added, if it has to be mounted." },
-        { .name = "undo",
-          .type = PARAM_BOOLEAN,
-          .description = "With mark=remove: deactivate the storage, because it was not added." },
+        OPTION(IdentityCall, storage, "storage", PARAM_STRING, "Storage id.", .flags = PARAM_REQUIRED,
+               .max_length = 255),
+        OPTION(IdentityCall, text, "config", PARAM_STRING,
+               "Section of storage.cfg that defines it; default: the cluster's.", .flags = PARAM_MULTILINE,
+               .max_length = 65536),
+        OPTION(IdentityCall, mark, "mark", PARAM_ENUM, "Write a mark to the storage, look for one, or remove it.",
+               .values = marks),
+        OPTION(IdentityCall, name, "name", PARAM_STRING, "Name of the mark: 32 hexadecimal digits.", .max_length = 32),
+        OPTION(IdentityCall, is_used, "use", PARAM_BOOLEAN,
+               "Activate a storage that is about to be added, if it has to be mounted."),
+        OPTION(IdentityCall, is_undone, "undo", PARAM_BOOLEAN,
+               "With mark=remove: deactivate the storage, because it was not added."),
         { 0 },
 };
 
 static const ParamSpec trial_params[] = {
-        { .name = "storage", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Storage id." },
-        { .name = "config",
-          .flags = PARAM_REQUIRED | PARAM_MULTILINE,
-          .max_length = 65536,
-          .description = "Section of storage.cfg that would define it." },
-        { .name = "secrets",
-          .flags = PARAM_REQUIRED,
-          .max_length = 262144,
-          .description = "Its secrets, as a JSON object." },
-        { .name = "mark",
-          .type = PARAM_ENUM,
-          .flags = PARAM_REQUIRED,
-          .values = marks,
-          .description = "Write a mark to the storage, look for one, or remove it." },
-        { .name = "name",
-          .flags = PARAM_REQUIRED,
-          .max_length = 32,
-          .description = "Name of the mark: 32 hexadecimal digits." },
+        OPTION(DryRunCall, storage, "storage", PARAM_STRING, "Storage id.", .flags = PARAM_REQUIRED, .max_length = 255),
+        OPTION(DryRunCall, section, "config", PARAM_STRING, "Section of storage.cfg that would define it.",
+               .flags = PARAM_REQUIRED | PARAM_MULTILINE, .max_length = 65536),
+        OPTION(DryRunCall, secrets, "secrets", PARAM_STRING, "Its secrets, as a JSON object.", .flags = PARAM_REQUIRED,
+               .max_length = 262144),
+        OPTION(DryRunCall, mark, "mark", PARAM_ENUM, "Write a mark to the storage, look for one, or remove it.",
+               .flags = PARAM_REQUIRED, .values = marks),
+        OPTION(DryRunCall, name, "name", PARAM_STRING, "Name of the mark: 32 hexadecimal digits.",
+               .flags = PARAM_REQUIRED, .max_length = 32),
         { 0 },
 };
 
@@ -110,8 +91,10 @@ const Route cluster_routes[] = {
         { "POST", "/nodes/{node}/stream/{token}", .flags = ROUTE_SINK, .permission = PERMIT_NODES,
           .description = "Data of an export or import whose other end is on this node.", .handler = stream_end },
         { "POST", "/nodes/{node}/identity", identity_params, .permission = PERMIT_NODES,
-          .description = "Identity of what a storage reaches from this node.", .handler = tell_identity },
+          .description = "Identity of what a storage reaches from this node.",
+          .job = { "identify", "{storage}", run_identify } },
         { "POST", "/nodes/{node}/trial", trial_params, .permission = PERMIT_NODES,
-          .description = "This node's part of the dry run of adding a storage.", .handler = try_storage },
+          .description = "This node's part of the dry run of adding a storage.",
+          .job = { "try", "{storage}", run_trial } },
         { 0 },
 };

@@ -7,9 +7,11 @@
 #include "access/access.h"
 #include "api/details.h"
 #include "api/http/upload.h"
+#include "api/params-decode.h"
 #include "api/routes/volume-api.h"
 #include "api/visible.h"
 #include "api/volume-permission.h"
+#include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/config/traits.h"
 #include "core/daemon.h"
@@ -21,19 +23,22 @@
 
 #define SECTOR_BYTES 512
 
-static void prune(Request *r)
+static int run_prune(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const char *vmid = request_get(r, "vmid");
-        PruneCall call = {
-                .storage = request_get(r, "storage"),
-                .rule = request_get(r, "prune-backups"),
-                .type = request_get(r, "type"),
-                .vmid = vmid ? (uint32_t) params_get_int(&r->params, "vmid", 0) : 0,
-                .is_dry_run = str_eq(r->route->method, "GET"),
-                .user = r->user,
-        };
+        PruneCall call = { .storage = request_get(r, "storage"),
+                           .is_dry_run = str_eq(r->route->method, "GET"),
+                           .user = r->user };
 
-        prune_call(r->core, &call, call.is_dry_run ? request_on_volumes : request_on_reply, r);
+        (void) ret;
+        PARAMS_DECODE(&r->params, r->route->params, PruneCall, &call);
+        TRY(job_prune(j, &call, err));
+        if (call.is_dry_run) {
+                const StrBuf *rows = job_get_text(j);
+
+                TRY(strbuf_error(rows));
+                request_on_volumes(r, &(Reply) { .raw = rows->data, .raw_len = rows->len }, NULL);
+        }
+        return 0;
 }
 
 static void alloc(Request *r)
@@ -310,13 +315,10 @@ static const ParamSpec copy_params[] = {
         { 0 },
 };
 static const ParamSpec prune_params[] = {
-        { .name = "prune-backups",
-          .description = "What to keep: keep-last=N,keep-daily=N,…; default: the storage's prune-backups." },
-        { .name = "type",
-          .type = PARAM_ENUM,
-          .values = guest_types,
-          .description = "Only backups of this kind of guest." },
-        { .name = "vmid", .type = PARAM_VMID, .description = "Only backups of this guest." },
+        OPTION(PruneCall, rule, "prune-backups", PARAM_STRING,
+               "What to keep: keep-last=N,keep-daily=N,…; default: the storage's prune-backups."),
+        OPTION(PruneCall, type, "type", PARAM_ENUM, "Only backups of this kind of guest.", .values = guest_types),
+        OPTION(PruneCall, vmid, "vmid", PARAM_VMID, "Only backups of this guest."),
         { 0 },
 };
 static const ParamSpec upload_params[] = {
@@ -363,9 +365,11 @@ const Route content_routes[] = {
           .permission = PERMIT_REMOVAL(volume_permit_free), .description = "Removes the volume.",
           .handler = volume_handle },
         { "GET", BASE "/prunebackups", prune_params, .permission = AUDIT,
-          .description = "Shows which backups pruning would remove.", .handler = prune },
+          .description = "Shows which backups pruning would remove.",
+          .job = { "prunebackups", "{storage}", run_prune } },
         { "DELETE", BASE "/prunebackups", prune_params, .permission = PERMIT_REMOVAL(volume_permit_prune),
-          .description = "Removes the backups that the rule does not keep.", .handler = prune },
+          .description = "Removes the backups that the rule does not keep.",
+          .job = { "prunebackups", "{storage}", run_prune } },
         { "POST", BASE "/upload", upload_params, ROUTE_UPLOAD, .permission = TEMPLATE,
           .description = "Uploads a file (multipart/form-data).", .handler = upload },
         { 0 },

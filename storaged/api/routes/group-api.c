@@ -73,9 +73,9 @@ static int change(UsersChange *c, struct storaged_error *err)
         return 0;
 }
 
-static void change_group(Request *r)
+static int change_group(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        request_change_users(r, change);
+        return job_change_users(j, r, change, ret, err);
 }
 
 static const ParamSpec add_params[] = {
@@ -91,12 +91,12 @@ static const ParamSpec modify_params[] = { COMMENT_PARAM, { 0 } };
 const Route group_routes[] = {
         { "GET", BASE, .permission = PERMIT_FILTERED, .description = "Groups.", .handler = list_groups },
         { "POST", BASE, add_params, .op = GROUP_ADD, .permission = ALLOCATE, .description = "Adds a group.",
-          .handler = change_group },
+          .job = USERS_JOB(change_group) },
         { "GET", BASE "/{groupid}", .permission = PERMIT(BASE, PRIV_GROUP_ALLOCATE | PRIV_SYS_AUDIT),
           .description = "One group.", .handler = get_group },
         { "PUT", BASE "/{groupid}", modify_params, .op = GROUP_MODIFY, .permission = ALLOCATE,
-          .description = "Changes a group.", .handler = change_group },
+          .description = "Changes a group.", .job = USERS_JOB(change_group) },
         { "DELETE", BASE "/{groupid}", .op = GROUP_DELETE, .permission = ALLOCATE,
-          .description = "Deletes a group and its ACLs.", .handler = change_group },
+          .description = "Deletes a group and its ACLs.", .job = USERS_JOB(change_group) },
         { 0 },
 };

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Shared by login-api.c, tfa-api.c and realm-api.c. */
+/* Shared by login-api.c and tfa-api.c. */
 #include "api/request.h"
 #include "core/job/job.h"
 
 #define LOGIN_CONFIRMATION(name_) { .name = (name_), .description = "The caller's own password; root@pam needs none." }
 
-/* Starts a job that answers the request. The job's function gets the request as `data`. */
+/*
+ * Starts a job that checks a password, and answers the request. A refusal is sent only after a delay, when the job has
+ * ended. The job's function gets the request as `data`.
+ */
 void login_api_run(Request *r, const char *name,
                    int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err));
 /*

@@ -25,21 +25,16 @@ static bool is_wanted(const Request *r, json_object *disk)
                (str_eq(use, "LVM") || (str_eq(use, "partitions") && json_get_int(disk, "gpt", 0)));
 }
 
-static int run_disks(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_disks(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
 
         TRY(job_act_here(j, &(ActionCall) { .type = LUN_PLUGIN, .action = "disks" }, &answer, err));
         *ret = json_object_get(json_get(answer, "disks"));
         for (size_t i = *ret ? json_object_array_length(*ret) : 0; i > 0; i--)
-                if (!is_wanted(data, json_object_array_get_idx(*ret, i - 1)))
+                if (!is_wanted(r, json_object_array_get_idx(*ret, i - 1)))
                         (void) json_object_array_del_idx(*ret, i - 1, 1);
         return 0;
-}
-
-static void list_disks(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = "disks", .id = "", .run = run_disks, .data = r }, request_on_reply, r);
 }
 
 static void get_disks_index(Request *r)
@@ -67,6 +62,6 @@ const Route machine_routes[] = {
         { "GET", "/nodes/{node}/disks", .permission = PERMIT_USER, .description = "List the paths below.",
           .handler = get_disks_index },
         { "GET", "/nodes/{node}/disks/list", disk_params, .permission = AUDIT,
-          .description = "The node's disks, and what they are used for.", .handler = list_disks },
+          .description = "The node's disks, and what they are used for.", .job = { "disks", "", run_disks } },
         { 0 },
 };

@@ -3,12 +3,14 @@
 #include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "base/try.h"
 #include "core/nodes/nodes.h"
 #include "access/access.h"
 #include "core/storage/identity.h"
 #include "core/storage/resources.h"
 #include "core/storage/status.h"
 #include "core/volume/volume.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/volname-types.h"
 #include "wire/volname.h"
@@ -169,25 +171,18 @@ static int add_identity(json_object *to, const Core *c, const StorageConfig *s, 
         return str_printf(&name, "%s/%s", c->node, s->id) < 0 ? -ENOMEM : json_add_string(to, "id", name);
 }
 
-static void on_identity(void *userdata, const Reply *reply, const struct storaged_error *err)
+static int get_identity(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        Request *r = userdata;
-        const StorageConfig *s = config_find(r->core->config, request_get(r, "storage"));
-        AUTO_JSON *o = json_object_new_object();
+        const IdentityCall call = { .storage = request_get(r, "storage"), .mark = "none" };
+        AUTO_JSON *identity = NULL;
+        const StorageConfig *s;
 
-        if (err || !s)
-                request_fail(r, -ENOENT, err);
-        else if (json_add_string(o, "type", s->type_name) < 0 ||
-                 add_identity(o, r->core, s, json_get_string(reply->data, "id")) < 0)
-                request_fail(r, -ENOMEM, NULL);
-        else
-                request_reply(r, o);
-}
-
-static void get_identity(Request *r)
-{
-        identity_tell(r->core, &(IdentityCall) { .storage = request_get(r, "storage"), .mark = "none" }, on_identity,
-                      r);
+        TRY(job_identify(j, &call, &identity, err));
+        s = config_find(r->core->config, call.storage);
+        if (!s)
+                return -ENOENT;
+        *ret = JSON_OBJECT(J_STRING("type", s->type_name));
+        return add_identity(*ret, r->core, s, json_get_string(identity, "id"));
 }
 
 static int permit_info(const Request *r, struct storaged_error *err)
@@ -270,6 +265,7 @@ const Route node_routes[] = {
         { "GET", "/nodes/{node}/storage/{storage}/status", one_status_params, .permission = AUDIT,
           .description = "State and usage of a storage.", .handler = get_status },
         { "GET", "/nodes/{node}/storage/{storage}/identity", .permission = AUDIT,
-          .description = "Identifies what the storage reaches from this node.", .handler = get_identity },
+          .description = "Identifies what the storage reaches from this node.",
+          .job = { "identify", "{storage}", get_identity } },
         { 0 },
 };

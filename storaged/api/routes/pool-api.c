@@ -118,10 +118,9 @@ static int write_pool(Job *j, const Request *r, const Pool *pool, StrBuf *b, str
         return n;
 }
 
-static int run_get(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_get(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        const Request *r = data;
         const char *id = request_get(r, "poolid");
         const Pool *pool;
 
@@ -163,10 +162,8 @@ static void list_pools(Request *r)
 
 static void get_pools(Request *r)
 {
-        const JobSpec spec = { .name = "pool", .id = request_get(r, "poolid"), .run = run_get, .data = r };
-
-        if (spec.id)
-                job_begin(r->core, &spec, request_on_reply, r);
+        if (request_get(r, "poolid"))
+                request_begin_job(r);
         else
                 list_pools(r);
 }
@@ -312,11 +309,11 @@ static int erase(UsersChange *c, struct storaged_error *err)
         return 0;
 }
 
-static void change_pool(Request *r)
+static int change_pool(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         static const users_change_fn changes[] = { [POOL_ADD] = add, [POOL_MODIFY] = modify, [POOL_DELETE] = erase };
 
-        request_change_users(r, changes[r->route->op]);
+        return job_change_users(j, r, changes[r->route->op], ret, err);
 }
 
 static int permit_change(const Request *r, struct storaged_error *err)
@@ -350,19 +347,20 @@ static const ParamSpec modify_one_params[] = { CHANGES, { 0 } };
 
 const Route pool_routes[] = {
         { "GET", "/pools", list_params, .op = POOL_LIST, .permission = PERMIT_FILTERED,
-          .description = "Resource pools, or one of them with its members.", .handler = get_pools },
+          .description = "Resource pools, or one of them with its members.", .handler = get_pools,
+          .job = { "pool", "{poolid}", run_get } },
         { "POST", "/pools", add_params, .op = POOL_ADD, .permission = ALLOCATE, .description = "Adds a pool.",
-          .handler = change_pool },
+          .job = USERS_JOB(change_pool) },
         { "PUT", "/pools", modify_params, .op = POOL_MODIFY, .permission = ALLOCATE, .description = MODIFY_TEXT,
-          .handler = change_pool },
+          .job = USERS_JOB(change_pool) },
         { "DELETE", "/pools", delete_params, .op = POOL_DELETE, .permission = ALLOCATE,
-          .description = "Deletes an empty pool.", .handler = change_pool },
+          .description = "Deletes an empty pool.", .job = USERS_JOB(change_pool) },
         { "GET", "/pools/{poolid}", get_one_params, .op = POOL_GET,
           .permission = PERMIT("/pool/{poolid}", PRIV_POOL_AUDIT), .description = "A pool with its members.",
-          .handler = get_pools },
+          .job = { "pool", "{poolid}", run_get } },
         { "PUT", "/pools/{poolid}", modify_one_params, .op = POOL_MODIFY, .permission = ALLOCATE_ONE,
-          .description = MODIFY_TEXT, .handler = change_pool },
+          .description = MODIFY_TEXT, .job = USERS_JOB(change_pool) },
         { "DELETE", "/pools/{poolid}", .op = POOL_DELETE, .permission = ALLOCATE_ONE,
-          .description = "Deletes an empty pool.", .handler = change_pool },
+          .description = "Deletes an empty pool.", .job = USERS_JOB(change_pool) },
         { 0 },
 };

@@ -3,7 +3,7 @@
 #include "access/access.h"
 #include "access/login/domains.h"
 #include "access/login/realm.h"
-#include "api/routes/login-api.h"
+#include "api/request.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "wire/json-literal.h"
@@ -162,9 +162,8 @@ static int collect_deleted(const Request *r, RealmChange *change, struct storage
         return n;
 }
 
-static int run_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_change(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         AUTO_JSON *given = json_object_new_object();
         RealmChange change = {
                 .name = request_get(r, "realm"),
@@ -186,14 +185,8 @@ static int run_change(Job *j, void *data, json_object **ret, struct storaged_err
         return 0;
 }
 
-static void change_realm(Request *r)
+static int run_remove(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        login_api_run(r, "realm", run_change);
-}
-
-static int run_remove(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        const Request *r = data;
         int n = job_realm_remove(j, request_get(r, "realm"), err);
 
         (void) ret;
@@ -202,24 +195,18 @@ static int run_remove(Job *j, void *data, json_object **ret, struct storaged_err
         return n;
 }
 
-static void remove_realm(Request *r)
-{
-        login_api_run(r, "realm", run_remove);
-}
-
 static int may_sync(const Request *r, struct storaged_error *err)
 {
         return access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL, err);
 }
 
-static void sync_realm(Request *r)
+static int run_sync(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *given = json_object_new_object();
 
-        if (collect(r, r->route->params, given) < 0)
-                request_fail(r, -ENOMEM, NULL);
-        else
-                realm_sync_begin(r->core, request_get(r, "realm"), given, r->user, request_on_reply, r);
+        (void) ret;
+        TRY(collect(r, r->route->params, given));
+        return job_realm_sync(j, request_get(r, "realm"), given, r->user, err);
 }
 
 static const ParamSpec add_params[] = {
@@ -261,16 +248,18 @@ const Route realm_routes[] = {
         { "GET", "/access/domains", .permission = PERMIT_PUBLIC, .description = "The realms, for a login form.",
           .handler = get },
         { "POST", "/access/domains", add_params, .permission = MAY_CHANGE, .description = "Adds a realm.",
-          .handler = change_realm },
+          .job = { "realm", "{realm}", run_change } },
         { "GET", "/access/domains/{realm}", .permission = PERMIT("/access/realm", PRIV_REALM_ALLOCATE | PRIV_SYS_AUDIT),
           .description = "The options of a realm.", .handler = get },
         { "PUT", "/access/domains/{realm}", update_params, .permission = MAY_CHANGE, .description = "Changes a realm.",
-          .handler = change_realm },
+          .job = { "realm", "{realm}", run_change } },
         { "DELETE", "/access/domains/{realm}", .permission = MAY_CHANGE,
-          .description = "Removes a realm. Its users remain, but can no longer log in.", .handler = remove_realm },
+          .description = "Removes a realm. Its users remain, but can no longer log in.",
+          .job = { "realm", "{realm}", run_remove } },
         { "POST", "/access/domains/{realm}/sync", sync_params,
           .permission = PERMIT_AND("/access/realm/{realm}", PRIV_REALM_ALLOCATE_USER, may_sync,
                                    "User.Modify on /access/groups"),
-          .description = "Copies users and groups from the realm's directory, as a task.", .handler = sync_realm },
+          .description = "Copies users and groups from the realm's directory, as a task.",
+          .job = { "auth-realm-sync", "{realm}", run_sync } },
         { 0 },
 };

@@ -104,9 +104,9 @@ static int change(UsersChange *c, struct storaged_error *err)
         return 0;
 }
 
-static void change_role(Request *r)
+static int change_role(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        request_change_users(r, change);
+        return job_change_users(j, r, change, ret, err);
 }
 
 static const ParamSpec add_params[] = {
@@ -126,12 +126,12 @@ static const ParamSpec modify_params[] = {
 const Route role_routes[] = {
         { "GET", BASE, .permission = PERMIT_USER, .description = "Roles.", .handler = list_roles },
         { "POST", BASE, add_params, .op = ROLE_ADD, .permission = MODIFY, .description = "Adds a role.",
-          .handler = change_role },
+          .job = USERS_JOB(change_role) },
         { "GET", BASE "/{roleid}", .permission = PERMIT_USER, .description = "The privileges of a role.",
           .handler = get_role },
         { "PUT", BASE "/{roleid}", modify_params, .op = ROLE_MODIFY, .permission = MODIFY,
-          .description = "Changes a role.", .handler = change_role },
+          .description = "Changes a role.", .job = USERS_JOB(change_role) },
         { "DELETE", BASE "/{roleid}", .op = ROLE_DELETE, .permission = MODIFY,
-          .description = "Deletes a role and its ACLs.", .handler = change_role },
+          .description = "Deletes a role and its ACLs.", .job = USERS_JOB(change_role) },
         { 0 },
 };

@@ -97,9 +97,10 @@ static void get_openapi(Request *r)
                 request_reply_raw(r, 200, REQUEST_JSON_TYPE, text, len);
 }
 
-static void get_locks(Request *r)
+static int list_locks(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        locks_query(r->core, request_on_reply, r);
+        (void) r;
+        return job_list_cluster_locks(j, ret, err);
 }
 
 static void get_cluster_status(Request *r)
@@ -124,7 +125,7 @@ const Route schema_routes[] = {
           .description = "The sentences that have a fixed code, for translating them.", .handler = list_messages },
         { "GET", "/cluster/locks", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Cluster locks: who holds them, since when and why, and how many wait.",
-          .handler = get_locks },
+          .job = { "locks", NULL, list_locks } },
         { "GET", "/cluster/status", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "The cluster, its quorum, its nodes and whether they are online.",
           .handler = get_cluster_status },

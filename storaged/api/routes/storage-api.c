@@ -8,6 +8,8 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "api/storage-permission.h"
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/config/pairs.h"
 #include "core/module.h"
@@ -22,8 +24,16 @@ static bool means_all_nodes(const Request *r)
         return r->params.is_lenient && str_eq(request_get(r, "nodes"), "");
 }
 
-/* Collects the parameters that are properties of the storage. The strings belong to the request. */
-static int collect_pairs(const Request *r, Pairs *ret)
+/* Properties whose strings belong to the request. */
+typedef VEC(struct storaged_pair) BorrowedPairs;
+
+static void borrowed_pairs_deinit(BorrowedPairs *pairs)
+{
+        VEC_DEINIT(pairs);
+}
+
+/* Collects the parameters that are properties of the storage. */
+static int collect_pairs(const Request *r, BorrowedPairs *ret)
 {
         static const char *const words[] = { "type", "storage", "digest", "delete", "force", NULL };
         bool is_update = r->route->method[1] == 'U';
@@ -41,99 +51,99 @@ static int collect_pairs(const Request *r, Pairs *ret)
         return 0;
 }
 
-static void add_storage(Request *r)
+/* Waits for a function of core/storage that works on a definition in a job of its own. */
+static int await_change(Job *j, void (*begin)(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata),
+                        const DefinitionChange *change, json_object **ret, struct storaged_error *err)
 {
-        DefinitionChange change = { .id = request_get(r, "storage"),
-                                    .type = request_get(r, "type"),
-                                    .user = r->user,
-                                    .is_forced = params_get_bool(&r->params, "force", false) };
-        Pairs pairs = { 0 };
+        JobCall *call = job_call_new(j, err, "waiting for the change of storage.cfg");
 
-        if (collect_pairs(r, &pairs) < 0) {
-                request_fail(r, -ENOMEM, NULL);
-        } else {
-                change.pairs = pairs.items;
-                change.n_pairs = pairs.n;
-                if (params_get_bool(&r->params, "dry-run", false))
-                        dry_run_start(r->core, &change, request_on_reply, r);
-                else if (!change.id)
-                        request_fail_status(
-                                r, 400, "storage",
-                                PUBLIC_MSG(PARAMETER_MISSING, "property is missing and it is not optional"));
-                else if (str_ends_with(r->route->path, "/announce"))
-                        definition_announce(r->core, &change, request_on_reply, r);
-                else
-                        definition_add(r->core, &change, request_on_reply, r);
-        }
-        VEC_DEINIT(&pairs);
+        if (!call)
+                return err->code;
+        begin(job_get_core(j), change, job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, ret, err);
 }
 
-static void update_storage(Request *r)
+/* Fills in what the request says about the change. The properties are stored in `pairs`. */
+static int read_change(const Request *r, BorrowedPairs *pairs, DefinitionChange *ret)
 {
-        DefinitionChange change = { .id = request_get(r, "storage"),
-                                    .digest = request_get(r, "digest"),
-                                    .revision = request_get(r, "revision"),
-                                    .user = r->user,
-                                    .is_forced = params_get_bool(&r->params, "force", false) };
-        AUTO(strlist_deinit) StrList remove = STRLIST_INIT;
-        const char *list = request_get(r, "delete");
-        const StorageConfig *s = config_find(r->core->config, change.id);
-        const char *type = request_get(r, "type");
-        Pairs pairs = { 0 };
-
-        if (s && type && !str_eq(type, s->type_name)) {
-                request_fail_status(r, 400, "type", MSG(STORAGE_TYPE, "storage '%s' is of type '%s', not '%s'"), s->id,
-                                    s->type_name, type);
-        } else if (collect_pairs(r, &pairs) < 0 || (list && strlist_split(&remove, list, ",; ") < 0) ||
-                   (means_all_nodes(r) && !strlist_has(&remove, "nodes") && strlist_adds(&remove, "nodes") < 0)) {
-                request_fail(r, -ENOMEM, NULL);
-        } else {
-                change.pairs = pairs.items;
-                change.n_pairs = pairs.n;
-                change.remove = remove.n > 0 ? &remove : NULL;
-                definition_update(r->core, &change, request_on_reply, r);
-        }
-        VEC_DEINIT(&pairs);
+        TRY(collect_pairs(r, pairs));
+        *ret = (DefinitionChange) {
+                .id = request_get(r, "storage"), .user = r->user, .pairs = pairs->items, .n_pairs = pairs->n
+        };
+        ret->is_forced = params_get_bool(&r->params, "force", false);
+        return 0;
 }
 
-static void on_permitted(void *request, const Reply *reply, const struct storaged_error *err)
+static int run_add(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        Request *r = request;
+        const bool is_announced = str_ends_with(r->route->path, "/announce");
+        AUTO(borrowed_pairs_deinit) BorrowedPairs pairs = { 0 };
+        DefinitionChange change;
 
-        (void) reply;
-        if (err)
-                request_fail(r, err->code, err);
-        else if (str_eq(r->route->method, "POST"))
-                add_storage(r);
-        else
-                update_storage(r);
-}
-
-static void define_storage(Request *r)
-{
-        storage_permit_links(r, on_permitted);
-}
-
-static void preview_removal(Request *r)
-{
-        if (MODULE_HOOK(preview_removal))
-                MODULE_HOOK(preview_removal)(r->core, request_get(r, "storage"), request_on_guests, r);
-        else
-                request_fail(r, -EOPNOTSUPP, NULL);
-}
-
-static void remove_storage(Request *r)
-{
+        if (!is_announced)
+                TRY(job_permit_storage_links(j, r, err));
+        TRY(read_change(r, &pairs, &change));
+        change.type = request_get(r, "type");
         if (params_get_bool(&r->params, "dry-run", false))
-                preview_removal(r);
-        else
-                definition_remove_checked(r->core, request_get(r, "storage"), request_get(r, "digest"),
-                                          request_on_storage_removed, r);
+                return await_change(j, dry_run_start, &change, ret, err);
+        if (!change.id)
+                return error_set_param(err, -EINVAL, "storage",
+                                       PUBLIC_MSG(PARAMETER_MISSING, "property is missing and it is not optional"));
+        return await_change(j, is_announced ? definition_announce : definition_add, &change, ret, err);
 }
 
-static void get_revision(Request *r)
+static int run_update(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        revision_query(r->core, request_get(r, "storage"), request_on_reply, r);
+        AUTO(borrowed_pairs_deinit) BorrowedPairs pairs = { 0 };
+        AUTO(strlist_deinit) StrList remove = STRLIST_INIT;
+        const char *type = request_get(r, "type");
+        DefinitionChange change;
+        const StorageConfig *s;
+
+        TRY(job_permit_storage_links(j, r, err));
+        TRY(read_change(r, &pairs, &change));
+        s = config_find(r->core->config, change.id);
+        if (s && type && !str_eq(type, s->type_name))
+                return error_set_param(err, -EINVAL, "type",
+                                       MSG(STORAGE_TYPE, "storage '%s' is of type '%s', not '%s'"), s->id, s->type_name,
+                                       type);
+        TRY(strlist_split(&remove, request_get(r, "delete") ?: "", ",; "));
+        if (means_all_nodes(r) && !strlist_has(&remove, "nodes"))
+                strlist_append(&remove, "nodes");
+        change.remove = remove.n > 0 ? &remove : NULL;
+        change.digest = request_get(r, "digest");
+        change.revision = request_get(r, "revision");
+        return await_change(j, definition_update, &change, ret, err);
+}
+
+static int preview_removal(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        JobCall *call;
+
+        if (!MODULE_HOOK(preview_removal))
+                return -EOPNOTSUPP;
+        call = job_call_new(j, err, "finding the storage's volumes and guests");
+        if (!call)
+                return err->code;
+        MODULE_HOOK(preview_removal)(r->core, request_get(r, "storage"), job_call_on_reply, call);
+        TRY(job_call_wait(call, NULL, NULL, ret, err));
+        details_hide_guests(r, *ret);
+        return 0;
+}
+
+static int run_remove(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        const DefinitionChange change = { .id = request_get(r, "storage"), .digest = request_get(r, "digest") };
+
+        if (params_get_bool(&r->params, "dry-run", false))
+                return preview_removal(j, r, ret, err);
+        TRY(await_change(j, definition_remove_checked, &change, NULL, err));
+        return job_forget_storage_rights(j, r, err);
+}
+
+static int get_revision(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        return job_describe_revision(j, request_get(r, "storage"), ret, err);
 }
 
 static void get_storage(Request *r)
@@ -264,19 +274,22 @@ const Route storage_routes[] = {
         { "GET", "/storage", list_params, .permission = PERMIT_FILTERED, .description = "All definitions.",
           .handler = list_storages },
         { "POST", "/storage", add_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
-          .description = "Adds a storage. All properties of its type are accepted, too.", .handler = define_storage },
+          .description = "Adds a storage. All properties of its type are accepted, too.",
+          .job = { "add", "{storage}", run_add } },
         { "POST", "/storage/{storage}/announce", announce_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_ROOT,
           .description =
                   "For the plugin: Proxmox VE is adding this storage. One on a SAN or with thin disks becomes managed.",
-          .handler = add_storage },
+          .job = { "add", "{storage}", run_add } },
         { "GET", "/storage/{storage}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition.", .handler = get_storage },
         { "GET", "/storage/{storage}/revision", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
-          .description = "One definition with its revision, and who made that.", .handler = get_revision },
+          .description = "One definition with its revision, and who made that.",
+          .job = { "revision", "{storage}", get_revision } },
         { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
           .description = "Changes a storage. All properties of its type that can be changed are accepted, too.",
-          .handler = define_storage },
+          .job = { "set", "{storage}", run_update } },
         { "DELETE", "/storage/{storage}", remove_params, .permission = ALLOCATE,
-          .description = "Removes the definition of a storage, but not its data.", .handler = remove_storage },
+          .description = "Removes the definition of a storage, but not its data.",
+          .job = { "remove", "{storage}", run_remove } },
         { 0 },
 };

@@ -108,9 +108,8 @@ static void change_factor(Request *r)
         login_api_run(r, "tfa", run_change);
 }
 
-static int run_unlock(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_unlock(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         const char *userid = request_get(r, "userid");
         AUTO_JSON *locks = json_empty_object();
 
@@ -120,11 +119,6 @@ static int run_unlock(Job *j, void *data, json_object **ret, struct storaged_err
         log_info("%s unlocked the second factors of user '%s'", r->user, userid);
         *ret = json_object_new_int(json_object_object_length(locks) > 0);
         return 0;
-}
-
-static void unlock(Request *r)
-{
-        login_api_run(r, "unlock-tfa", run_unlock);
 }
 
 #define DESCRIPTION              \
@@ -174,6 +168,6 @@ const Route tfa_routes[] = {
         { "PUT", "/access/users/{userid}/unlock-tfa",
           .permission = PERMIT_IF(login_api_check_manager, "User.Modify on one of the user's groups"),
           .description = "Ends a lock-out after wrong second factors; answers whether there was one.",
-          .handler = unlock },
+          .job = { "unlock-tfa", "{userid}", run_unlock } },
         { 0 },
 };

@@ -183,11 +183,11 @@ static int erase(UsersChange *c, struct storaged_error *err)
         return n;
 }
 
-static void change_token(Request *r)
+static int change_token(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         static const users_change_fn changes[] = { [TOKEN_ADD] = add, [TOKEN_MODIFY] = modify, [TOKEN_DELETE] = erase };
 
-        request_change_users(r, changes[r->route->op]);
+        return job_change_users(j, r, changes[r->route->op], ret, err);
 }
 
 /*
@@ -259,10 +259,10 @@ const Route token_routes[] = {
         { "GET", BASE, .permission = OWN, .description = "API tokens of a user.", .handler = list_tokens },
         { "GET", BASE "/{tokenid}", .permission = OWN, .description = "One API token.", .handler = get_token },
         { "POST", BASE "/{tokenid}", add_params, .op = TOKEN_ADD, .permission = OWN,
-          .description = "Adds an API token. Only this answer has its secret.", .handler = change_token },
+          .description = "Adds an API token. Only this answer has its secret.", .job = USERS_JOB(change_token) },
         { "PUT", BASE "/{tokenid}", modify_params, .op = TOKEN_MODIFY, .permission = OWN,
-          .description = "Changes an API token.", .handler = change_token },
+          .description = "Changes an API token.", .job = USERS_JOB(change_token) },
         { "DELETE", BASE "/{tokenid}", .op = TOKEN_DELETE, .permission = OWN,
-          .description = "Deletes an API token and its ACLs.", .handler = change_token },
+          .description = "Deletes an API token and its ACLs.", .job = USERS_JOB(change_token) },
         { 0 },
 };

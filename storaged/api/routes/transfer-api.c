@@ -174,9 +174,8 @@ static void download_url(Request *r)
  * Queries a URL for information about its file. The query needs a worker but no particular storage. So it uses a worker
  * for the type of the storage `local`, which every node has.
  */
-static int run_query(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_query(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         AUTO_JSON *args = params_to_args(&r->params, r->route->params);
         const Type *type = schema_find(r->core->schema, CONFIG_LOCAL_TYPE);
         int n = args ? prepare_fetch(j, r, args, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
@@ -188,12 +187,6 @@ static int run_query(Job *j, void *data, json_object **ret, struct storaged_erro
                                  MSG(CANNOT_QUERY_URL, "can't query a URL: the plugin for type '" CONFIG_LOCAL_TYPE
                                                        "' is not installed"));
         return job_worker(j, type, NULL, &(StorageCall) { .op = "query_url", .args = args, .fd = -1 }, ret, err);
-}
-
-static void query_url(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = "query-url", .id = r->core->node, .run = run_query, .data = r },
-                  request_on_reply, r);
 }
 
 /*
@@ -341,6 +334,6 @@ const Route transfer_routes[] = {
           .description = "The guest that an OVA or OVF file describes.", .handler = describe_appliance },
         { "GET", "/nodes/{node}/query-url-metadata", query_params,
           .permission = PERMIT_IF(may_use_network, NETWORK_TEXT),
-          .description = "Name, size and media type of the file at a URL.", .handler = query_url },
+          .description = "Name, size and media type of the file at a URL.", .job = { "query-url", NULL, run_query } },
         { 0 },
 };

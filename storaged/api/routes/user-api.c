@@ -239,24 +239,14 @@ static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
  * The secrets can't be removed while user.cfg is locked. So the job holds a separate lock, which keeps two requests for
  * the same name from running at once.
  */
-static int run_add(Job *j, void *request, json_object **ret, struct storaged_error *err)
+static int run_add(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         (void) ret;
-        TRY(job_edit_users(j, check_new, request, err));
-        TRY(job_login_forget_user(j, request_get(request, "userid"), err));
-        return job_edit_users(j, add, request, err);
-}
-
-static void add_user(Request *r)
-{
-        const JobSpec spec = { .name = "add",
-                               .id = request_get(r, "userid"),
-                               .lock = r->core->locks ? "storaged-new-user" : NULL,
-                               .lock_wait_usec = LOCK_WAIT_BRIEF_USEC,
-                               .run = run_add,
-                               .data = r };
-
-        job_begin(r->core, &spec, request_on_reply, r);
+        if (r->core->locks)
+                TRY(job_hold_lock(j, "storaged-new-user", LOCK_WAIT_BRIEF_USEC, err));
+        TRY(job_edit_users(j, check_new, r, err));
+        TRY(job_login_forget_user(j, request_get(r, "userid"), err));
+        return job_edit_users(j, add, r, err);
 }
 
 static int modify(UsersChange *c, struct storaged_error *err)
@@ -266,9 +256,9 @@ static int modify(UsersChange *c, struct storaged_error *err)
         return user ? set_properties(c, user, err) : -ENOENT;
 }
 
-static void change_user(Request *r)
+static int change_user(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        request_change_users(r, modify);
+        return job_change_users(j, r, modify, ret, err);
 }
 
 static int disable(Job *j, UserConfig *u, void *request, struct storaged_error *err)
@@ -293,24 +283,16 @@ static int erase(Job *j, UserConfig *u, void *request, struct storaged_error *er
  * Deletes a user. The user is disabled first, so that an interruption never leaves an account without its second
  * factor; the deletion can then be repeated.
  */
-static int run_delete(Job *j, void *request, json_object **ret, struct storaged_error *err)
+static int run_delete(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         (void) ret;
-        TRY(job_edit_users(j, disable, request, err));
-        TRY(job_login_forget_user(j, request_get(request, "userid"), err));
-        return job_edit_users(j, erase, request, err);
-}
-
-static void delete_user(Request *r)
-{
-        const JobSpec spec = { .name = "delete", .id = request_get(r, "userid"), .run = run_delete, .data = r };
-
-        if (str_eq(spec.id, ROOT_USER))
-                request_fail_status(
-                        r, 400, "userid",
+        if (str_eq(request_get(r, "userid"), ROOT_USER))
+                return error_set_param(
+                        err, -EINVAL, "userid",
                         MSG(USER_CANNOT_DELETED_ONLY_DISABLED, "user '" ROOT_USER "' can't be deleted, only disabled"));
-        else
-                job_begin(r->core, &spec, request_on_reply, r);
+        TRY(job_edit_users(j, disable, r, err));
+        TRY(job_login_forget_user(j, request_get(r, "userid"), err));
+        return job_edit_users(j, erase, r, err);
 }
 
 /* --- checking who may use the routes for users */
@@ -400,13 +382,14 @@ const Route user_routes[] = {
           .handler = list_users },
         { "POST", "/access/users", add_params,
           .permission = PERMIT_IF(permit_add, ON_REALM "User.Modify on /access/groups or on all given groups"),
-          .description = "Adds a user.", .handler = add_user },
+          .description = "Adds a user.", .job = { "add", "{userid}", run_add } },
         { "GET", "/access/users/{userid}", .permission = PERMIT_IF(permit_read, "User.Modify or Sys.Audit" ON_GROUP),
           .description = "One user.", .handler = get_user },
         { "PUT", "/access/users/{userid}", modify_params,
           .permission = PERMIT_IF(permit_modify, "User.Modify" ON_GROUP), .description = "Changes a user.",
-          .handler = change_user },
+          .job = USERS_JOB(change_user) },
         { "DELETE", "/access/users/{userid}", .permission = PERMIT_IF(permit_delete, ON_REALM "User.Modify" ON_GROUP),
-          .description = "Deletes a user with its password, second factors, tokens and ACLs.", .handler = delete_user },
+          .description = "Deletes a user with its password, second factors, tokens and ACLs.",
+          .job = { "delete", "{userid}", run_delete } },
         { 0 },
 };

@@ -47,13 +47,12 @@ static int merge_row(json_object *rows, json_object *more)
         return r < 0 ? r : json_add_uint(row, "waiting", n_waiting);
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_list_cluster_locks(Job *j, json_object **ret, struct storaged_error *err)
 {
         EverywhereCall call = { .method = "GET", .path = "/locks" };
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = job_ask(j, &call, &answers, err);
 
-        (void) data;
         if (r == -ECANCELED)
                 return r;
         *ret = json_object_new_array();
@@ -66,9 +65,4 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                         r = merge_row(*ret, json_object_array_get_idx(rows, k));
         }
         return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
-}
-
-void locks_query(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "locks", .id = c->node, .run = run }, fn, userdata);
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Shows the cluster locks of all nodes. */
-#include "core/core.h"
+#include "core/job/job.h"
 
 /*
- * Lists the cluster locks, and replies with [{name, local?, node?, reason?, held_for?, age?, waiting}]. An entry
+ * Lists the cluster locks as [{name, local?, node?, reason?, held_for?, age?, waiting}]. An entry
  * without `node` is a lock that another program holds.
  */
-void locks_query(Core *c, reply_fn fn, void *userdata);
+int job_list_cluster_locks(Job *j, json_object **ret, struct storaged_error *err);

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/macro.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 struct DoctorQuestion {
@@ -89,45 +90,24 @@ void doctor_take_answers(Doctor *d)
         d->questions.n = 0;
 }
 
-static int doctor_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static void doctor_deinit(Doctor *d)
 {
-        Doctor *d = data;
-
-        d->job = j;
-        d->run(d);
-        doctor_take_answers(d);
-        if (d->core->is_stopping)
-                return error_set(err, -ECANCELED, "doctor: " PUBLIC_MSG(STOPPING, "storaged is stopping"));
-        doctor_annotate(d);
-        *err = d->err;
-        *ret = json_object_get(d->rows);
-        return err->code;
-}
-
-static void doctor_free(void *data)
-{
-        Doctor *d = data;
-
         VEC_DEINIT(&d->questions);
         json_object_put(d->rows);
-        free(d);
 }
 
-void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata)
+int job_doctor(Job *j, void (*run)(Doctor *d), json_object **ret, struct storaged_error *err)
 {
-        JobSpec spec = { .name = "doctor", .id = c->node, .run = doctor_job, .free_data = doctor_free };
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Doctor *d = calloc(1, sizeof(*d));
+        Core *c = job_get_core(j);
+        AUTO(doctor_deinit) Doctor d = { .core = c, .job = j, .node = c->node, .err = STORAGED_ERROR_INIT };
 
-        if (d)
-                *d = (Doctor) { .core = c, .run = run, .node = c->node, .rows = json_object_new_array() };
-        if (d && d->rows) {
-                d->err = err;
-                spec.data = d;
-                job_begin(c, &spec, fn, userdata);
-                return;
-        }
-        free(d);
-        (void) error_set(&err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
-        fn(userdata, NULL, &err);
+        d.rows = json_array();
+        run(&d);
+        doctor_take_answers(&d);
+        if (c->is_stopping)
+                return error_set(err, -ECANCELED, "doctor: " PUBLIC_MSG(STOPPING, "storaged is stopping"));
+        doctor_annotate(&d);
+        *err = d.err;
+        *ret = json_object_get(d.rows);
+        return err->code;
 }

@@ -25,7 +25,6 @@ struct Doctor {
         VEC(DoctorQuestion) questions;
         char action[STORAGED_ERROR_TEXT];
         struct storaged_error err; /* with a code: the whole examination has failed */
-        void (*run)(Doctor *d);
 };
 
 typedef struct DoctorCheck {
@@ -61,5 +60,5 @@ void doctor_take_answers(Doctor *d);
 bool doctor_is_problem(json_object *row);
 void doctor_annotate(Doctor *d);
 
-/* Runs `run` in a job and answers with its rows. */
-void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata);
+/* Calls `run`, waits for the answers to its questions, and returns the rows. */
+int job_doctor(Job *j, void (*run)(Doctor *d), json_object **ret, struct storaged_error *err);

@@ -883,14 +883,12 @@ void definition_update(Core *c, const DefinitionChange *change, reply_fn fn, voi
 
 void definition_remove(Core *c, const char *id, reply_fn fn, void *userdata)
 {
-        definition_remove_checked(c, id, NULL, fn, userdata);
+        definition_remove_checked(c, &(DefinitionChange) { .id = id }, fn, userdata);
 }
 
-void definition_remove_checked(Core *c, const char *id, const char *digest, reply_fn fn, void *userdata)
+void definition_remove_checked(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)
 {
-        DefinitionChange change = { .id = id, .digest = digest };
-
-        edit_begin(c, locked_edit, EDIT_REMOVE, &change, fn, userdata);
+        edit_begin(c, locked_edit, EDIT_REMOVE, change, fn, userdata);
 }
 
 void definition_announce(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)

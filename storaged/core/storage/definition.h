@@ -25,8 +25,8 @@ typedef struct DefinitionChange {
 void definition_add(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
 void definition_update(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
 void definition_remove(Core *c, const char *id, reply_fn fn, void *userdata);
-/* The same, but only if storage.cfg has that digest; NULL: any. */
-void definition_remove_checked(Core *c, const char *id, const char *digest, reply_fn fn, void *userdata);
+/* The same for `change->id`, but only if storage.cfg has `change->digest`. */
+void definition_remove_checked(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
 /*
  * Proxmox VE has locked storage.cfg, and is about to add this storage. If it has locks or is thin, all that
  * definition_add() does around writing the file is done, and the reply also has "shared". Otherwise the reply is NULL.

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/message.h"
+#include "base/try.h"
 #include "core/nodes/stream.h"
 #include "core/storage/identity.h"
 #include "core/storage/storage.h"
@@ -57,9 +58,8 @@ static json_object *failure_to_json(const char *storage, const struct storaged_e
                            J_STRING("fix", fix_for(why->code) ?: fix));
 }
 
-static int attempt_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int attempt_run(Job *j, const Attempt *a, json_object **ret, struct storaged_error *err)
 {
-        const Attempt *a = data;
         StorageCall call = { .op = "try", .args = a->args, .fd = -1, .timeout_usec = TIMEOUT_USEC };
         uint64_t begin = now_usec();
         int r = job_worker(j, a->type, NULL, &call, ret, err);
@@ -72,13 +72,9 @@ static int attempt_run(Job *j, void *data, json_object **ret, struct storaged_er
         return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
-static void attempt_free(void *data)
+static void attempt_deinit(Attempt *a)
 {
-        Attempt *a = data;
-
-        if (a)
-                json_object_put(a->args);
-        free(a);
+        json_object_put(a->args);
 }
 
 static int attempt_init(Attempt *a, Core *c, const DryRunCall *call, struct storaged_error *err)
@@ -90,7 +86,7 @@ static int attempt_init(Attempt *a, Core *c, const DryRunCall *call, struct stor
 
         if (json_parse(call->secrets, strlen(call->secrets), &secrets) < 0)
                 return error_set_param(err, -EINVAL, "secrets", "expected a JSON object");
-        if (!a || config_parse(c->schema, call->section, strlen(call->section), &parsed) < 0)
+        if (config_parse(c->schema, call->section, strlen(call->section), &parsed) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         s = identity_find_given(c, parsed, call->storage, err);
         if (!s)
@@ -104,16 +100,10 @@ static int attempt_init(Attempt *a, Core *c, const DryRunCall *call, struct stor
         return 0;
 }
 
-void dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata)
+int job_dry_run_here(Job *j, const DryRunCall *call, json_object **ret, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Attempt *a = calloc(1, sizeof(*a));
-        JobSpec spec = { .name = "try", .id = call->storage, .run = attempt_run, .data = a, .free_data = attempt_free };
+        AUTO(attempt_deinit) Attempt a = { 0 };
 
-        if (attempt_init(a, c, call, &err) >= 0) {
-                job_begin(c, &spec, fn, userdata);
-                return;
-        }
-        attempt_free(a);
-        fn(userdata, NULL, &err);
+        TRY(attempt_init(&a, job_get_core(j), call, err));
+        return attempt_run(j, &a, ret, err);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The dry run of adding a storage: every node tests the storage, and no lasting change is made. */
+#include "core/job/job.h"
 #include "core/storage/definition.h"
 
 /*
@@ -18,7 +19,7 @@ typedef struct DryRunCall {
 } DryRunCall;
 
 /*
- * Tries the storage on this node. Replies with the worker's answer to "try", or with {"reason", "fix", "field"?}; both
- * have the duration in "ms". Copies the call.
+ * Tries the storage on this node. Returns the worker's answer to "try", or {"reason", "fix", "field"?}; both
+ * have the duration in "ms".
  */
-void dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata);
+int job_dry_run_here(Job *j, const DryRunCall *call, json_object **ret, struct storaged_error *err);

@@ -12,28 +12,13 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/macro.h"
 #include "base/message.h"
 #include "core/storage/storage.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define TIMEOUT_USEC (8 * USEC_PER_SEC)
-
-typedef struct Tell {
-        char *storage;
-        Config *parsed;    /* of the call's text; NULL: storage.cfg defines it */
-        json_object *args; /* of "identify" */
-        bool is_written, is_used, is_undone;
-} Tell;
-
-static void tell_free(void *data)
-{
-        Tell *t = data;
-
-        (void) config_free(t->parsed);
-        json_object_put(t->args);
-        free(t->storage);
-        free(t);
-}
 
 const StorageConfig *identity_find_given(const Core *c, const Config *parsed, const char *storage,
                                          struct storaged_error *err)
@@ -76,60 +61,32 @@ static void deactivate(Core *c, const StorageConfig *s)
                 log_warning("%s", err.text);
 }
 
-static int tell(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_identify(Job *j, const IdentityCall *call, json_object **ret, struct storaged_error *err)
 {
-        const Tell *t = data;
         Core *c = job_get_core(j);
-        const StorageConfig *s =
-                t->parsed ? identity_find_given(c, t->parsed, t->storage, err) : core_find_usable(c, t->storage, err);
-        StorageCall call = { .op = "identify", .args = t->args, .fd = -1, .timeout_usec = TIMEOUT_USEC };
+        AUTO(config_freep) Config *parsed = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("mark", call->mark), J_STRING("name", call->name));
+        StorageCall identify = { .op = "identify", .args = args, .fd = -1, .timeout_usec = TIMEOUT_USEC };
+        const StorageConfig *s;
         int r;
 
+        if (call->text && config_parse(c->schema, call->text, strlen(call->text), &parsed) < 0)
+                return error_oom(err);
+        s = parsed ? identity_find_given(c, parsed, call->storage, err) : core_find_usable(c, call->storage, err);
         if (!s)
                 return err->code;
         if (!s->type->has_identify)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(STORAGES_TYPE_CANNOT_SAY, "storages of type '%s' can't say what they reach"),
                                  s->type_name);
-        call.needs_activation = t->is_written || (t->is_used && s->type->is_probed);
-        if (!t->parsed)
-                return job_storage(j, s, &call, ret, err);
-        r = job_worker(j, s->type, s, &call, ret, err);
-        if (!c->is_stopping && t->is_undone && s->type->is_probed && !config_find(c->config, t->storage))
+        identify.needs_activation = str_eq(call->mark, "write") || (call->is_used && s->type->is_probed);
+        if (!parsed)
+                return job_storage(j, s, &identify, ret, err);
+        r = job_worker(j, s->type, s, &identify, ret, err);
+        const bool was_rejected = call->is_undone && !config_find(c->config, call->storage);
+        if (!c->is_stopping && was_rejected && s->type->is_probed)
                 deactivate(c, s);
         return r;
-}
-
-static int tell_init(Tell *t, const Core *c, const IdentityCall *call)
-{
-        int r;
-
-        t->is_written = str_eq(call->mark, "write");
-        t->is_used = call->is_used;
-        t->is_undone = call->is_undone;
-        t->storage = strdup(call->storage);
-        t->args = json_object_new_object();
-        r = t->storage && t->args ? json_add_string(t->args, "mark", call->mark) : -ENOMEM;
-        if (r >= 0)
-                r = json_add_string(t->args, "name", call->name);
-        return r >= 0 && call->text ? config_parse(c->schema, call->text, strlen(call->text), &t->parsed) : r;
-}
-
-void identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Tell *t = calloc(1, sizeof(*t));
-
-        if (!t || tell_init(t, c, call) < 0) {
-                if (t)
-                        tell_free(t);
-                (void) error_set(&err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), call->storage);
-                fn(userdata, NULL, &err);
-                return;
-        }
-        job_begin(c,
-                  &(JobSpec) { .name = "identify", .id = t->storage, .run = tell, .data = t, .free_data = tell_free },
-                  fn, userdata);
 }
 
 char *identity_section(const StorageConfig *s)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Which storage this node reaches under a name: the plugin's `identify`, in a worker. */
-#include "core/core.h"
+#include "core/job/job.h"
 
 #define IDENTITY_MARK_SIZE 33
 
@@ -16,8 +16,8 @@ typedef struct IdentityCall {
 
 /* A new name for a mark. */
 void identity_make_mark(char ret[static IDENTITY_MARK_SIZE]);
-/* Reply: {"kind", "id", "detail", "mark"}. Copies everything; fn is called once, maybe before this returns. */
-void identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdata);
+/* Asks the storage what it reaches. *ret gets {"kind", "id", "detail", "mark"}. */
+int job_identify(Job *j, const IdentityCall *call, json_object **ret, struct storaged_error *err);
 /*
  * The section that defines `s`, for a node whose storage.cfg does not have it yet. The caller frees it; NULL: out of
  * memory.

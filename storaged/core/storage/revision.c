@@ -47,7 +47,7 @@ void job_note_revision(Job *j, const char *storage, const StorageConfig *s, cons
                 log_warning("storage '%s': can't note who changed it: %s", storage, why.text);
 }
 
-static int describe(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+int job_describe_revision(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
         const Config *config = job_get_core(j)->config;
         const StorageConfig *s = config_find(config, storage);
@@ -74,7 +74,7 @@ int job_check_revision(Job *j, const char *storage, const char *revision, struct
 
         if (s && add_revision(now, s) >= 0 && str_eq(json_get_string(now, "revision"), revision))
                 return 0; /* the job has not yielded, so the revision is still current for the caller */
-        TRY(describe(j, storage, &theirs, err));
+        TRY(job_describe_revision(j, storage, &theirs, err));
         if (!json_get_string(theirs, "user"))
                 return error_set(
                         err, -EBUSY,
@@ -84,18 +84,4 @@ int job_check_revision(Job *j, const char *storage, const char *revision, struct
                          PUBLIC_MSG(STORAGE_CHANGED_BY, "storage '%s' was changed by %s meanwhile: read it again",
                                     storage, user),
                          storage, json_get_string(theirs, "user"));
-}
-
-static int query_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
-{
-        return storage ? describe(j, storage, ret, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-}
-
-void revision_query(Core *c, const char *storage, reply_fn fn, void *userdata)
-{
-        JobSpec spec = {
-                .name = "revision", .id = storage, .run = query_run, .data = strdup(storage), .free_data = free
-        };
-
-        job_begin(c, &spec, fn, userdata);
 }

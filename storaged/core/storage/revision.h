@@ -6,8 +6,8 @@
  */
 #include "core/job/job.h"
 
-/* Replies with the storage's definition and its last change: {"revision", "config", "user"?, "node"?, "time"?}. */
-void revision_query(Core *c, const char *storage, reply_fn fn, void *userdata);
+/* Returns the storage's definition and its last change: {"revision", "config", "user"?, "node"?, "time"?}. */
+int job_describe_revision(Job *j, const char *storage, json_object **ret, struct storaged_error *err);
 /* Returns -EBUSY if the storage's definition has changed, so that its digest no longer matches `revision`. */
 int job_check_revision(Job *j, const char *storage, const char *revision, struct storaged_error *err);
 /*

@@ -10,7 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
@@ -28,24 +30,16 @@ typedef struct Candidate {
 } Candidate;
 
 typedef struct Prune {
-        char *storage, *user, *type; /* type NULL: any */
-        uint32_t vmid;               /* 0: any */
+        const PruneCall *call;
         PruneRule rule;
-        bool is_dry_run;
         VEC(Candidate) candidates;
 } Prune;
 
-static void prune_free(void *data)
+static void prune_deinit(Prune *p)
 {
-        Prune *p = data;
-
-        for (size_t i = 0; i < p->candidates.n; i++)
-                free(p->candidates.items[i].volid);
+        VEC_EACH (candidate, &p->candidates)
+                free(candidate->volid);
         VEC_DEINIT(&p->candidates);
-        free(p->storage);
-        free(p->user);
-        free(p->type);
-        free(p);
 }
 
 /* --- which backups */
@@ -53,7 +47,7 @@ static void prune_free(void *data)
 static int add_candidate(Prune *p, json_object *row)
 {
         const char *volid = json_get_string(row, "volid"), *slash;
-        const char *volname = volid ? str_skip(volid, p->storage) : NULL;
+        const char *volname = volid ? str_skip(volid, p->call->storage) : NULL;
         Candidate c = { 0 };
         int r;
 
@@ -66,7 +60,8 @@ static int add_candidate(Prune *p, json_object *row)
                 c.name.vmid = (uint32_t) json_get_uint(row, "vmid", 0);
         if (!c.name.is_standard)
                 c.name.ctime = json_get_int(row, "ctime", 0);
-        if ((p->type && strcmp(p->type, c.name.type) != 0) || (p->vmid && p->vmid != c.name.vmid))
+        if ((p->call->type && strcmp(p->call->type, c.name.type) != 0) ||
+            (p->call->vmid && p->call->vmid != c.name.vmid))
                 return 0;
         (void) snprintf(c.group, sizeof(c.group), "%s/%u", c.name.type, c.name.vmid);
         c.volid = strdup(volid);
@@ -130,23 +125,23 @@ static void on_listed(void *userdata, const Reply *reply, const struct storaged_
         else
                 job_call_fail(call, r == -ENOMEM ? r : -EPROTO,
                               "storage '%s': " MSG(CANNOT_READ_LIST_BACKUPS, "can't read its list of backups"),
-                              ((const Prune *) call->place)->storage);
+                              ((const Prune *) call->place)->call->storage);
 }
 
 static int find_candidates(Job *j, Prune *p, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
         JobCall *call;
-        VolumeCall list = { .op = VOLUME_LIST, .storage = p->storage, .args = args, .user = p->user };
+        VolumeCall list = { .op = VOLUME_LIST, .storage = p->call->storage, .args = args, .user = p->call->user };
         int r = json_add(args, "contents", json_object_new_array());
 
         if (r >= 0)
                 r = json_object_array_add(json_get(args, "contents"), json_object_new_string("backup"));
-        if (r >= 0 && p->vmid)
-                r = json_add_uint(args, "vmid", p->vmid);
+        if (r >= 0 && p->call->vmid)
+                r = json_add_uint(args, "vmid", p->call->vmid);
         if (r < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        call = job_call_new(j, err, "listing the backups on %s", p->storage);
+        call = job_call_new(j, err, "listing the backups on %s", p->call->storage);
         if (!call)
                 return err->code;
         call->place = p;
@@ -179,9 +174,9 @@ static void show(const Prune *p, StrBuf *to)
 static int remove_one(Job *j, const Prune *p, const char *volid, struct storaged_error *err)
 {
         VolumeCall call = { .op = VOLUME_FREE,
-                            .storage = p->storage,
-                            .volname = volid + strlen(p->storage) + 1,
-                            .user = p->user,
+                            .storage = p->call->storage,
+                            .volname = volid + strlen(p->call->storage) + 1,
+                            .user = p->call->user,
                             .is_part = true };
         int r = job_volume(j, &call, NULL, err);
 
@@ -223,23 +218,10 @@ static int remove_marked(Job *j, const Prune *p, struct storaged_error *err)
         return 0;
 }
 
-static int prune_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        Prune *p = data;
-        int r = find_candidates(j, p, err);
-
-        (void) ret;
-        if (r < 0 || !p->is_dry_run)
-                return r < 0 ? r : remove_marked(j, p, err);
-        show(p, job_get_text(j));
-        return 0;
-}
-
-static int prune_init(Prune *p, Core *c, const PruneCall *call, struct storaged_error *err)
+static int find_rule(Core *c, const PruneCall *call, PruneRule *ret, struct storaged_error *err)
 {
         const StorageConfig *s = core_find_usable(c, call->storage, err);
         const char *rule = call->rule;
-        int r;
 
         if (!s)
                 return err->code;
@@ -251,42 +233,27 @@ static int prune_init(Prune *p, Core *c, const PruneCall *call, struct storaged_
                                            "storage '%s' has no retention rule: give one, such as "
                                            "keep-last=3, or set the storage's prune-backups"),
                                        call->storage);
-        r = prune_rule_parse(rule, &p->rule, err);
-        if (r < 0)
-                return r;
-        p->vmid = call->vmid;
-        p->is_dry_run = call->is_dry_run;
-        p->storage = strdup(call->storage);
-        p->user = strdup(call->user ? call->user : "root@pam");
-        p->type = call->type ? strdup(call->type) : NULL;
-        return p->storage && p->user && (p->type || !call->type)
-                       ? 0
-                       : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        return prune_rule_parse(rule, ret, err);
 }
 
-void prune_call(Core *c, const PruneCall *call, reply_fn fn, void *userdata)
+static int become_task(Job *j, const PruneCall *call, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Prune *p = calloc(1, sizeof(*p));
-        AUTO(freep) char *id = NULL;
-        int r = p ? prune_init(p, c, call, &err) : error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        AUTO(freep) char *id = call->vmid ? xasprintf("%u@%s", call->vmid, call->storage) : NULL;
 
-        if (r >= 0 && call->vmid && str_printf(&id, "%u@%s", call->vmid, call->storage) < 0)
-                r = error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        if (r >= 0) {
-                job_begin(c,
-                          &(JobSpec) { .name = "prunebackups",
-                                       .id = id ? id : call->storage,
-                                       .storage = call->storage,
-                                       .has_task = !call->is_dry_run,
-                                       .user = call->user,
-                                       .run = prune_run,
-                                       .data = p,
-                                       .free_data = prune_free },
-                          fn, userdata);
-                return;
-        }
-        if (p)
-                prune_free(p);
-        fn(userdata, NULL, &err);
+        job_rename(j, "prunebackups", id ?: call->storage);
+        return job_become_task(j, &(TaskSpec) { call->user, call->storage }, err);
+}
+
+int job_prune(Job *j, const PruneCall *call, struct storaged_error *err)
+{
+        AUTO(prune_deinit) Prune p = { .call = call };
+
+        TRY(find_rule(job_get_core(j), call, &p.rule, err));
+        if (!call->is_dry_run)
+                TRY(become_task(j, call, err));
+        TRY(find_candidates(j, &p, err));
+        if (!call->is_dry_run)
+                return remove_marked(j, &p, err);
+        show(&p, job_get_text(j));
+        return 0;
 }

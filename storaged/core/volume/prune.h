@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Which backups to keep, and removing the others. */
-#include "core/core.h"
+#include "core/job/job.h"
 
 typedef struct PruneRule {
         bool keep_all;
@@ -27,8 +27,12 @@ typedef struct PruneCall {
         const char *rule; /* NULL: the storage's prune-backups */
         const char *type; /* "qemu", "lxc" or NULL */
         uint32_t vmid;    /* 0: all */
-        bool is_dry_run;  /* the reply is an array of {volid, type, vmid, ctime, mark}; else the UPID of a task */
+        bool is_dry_run;
         const char *user;
 } PruneCall;
 
-void prune_call(Core *c, const PruneCall *call, reply_fn fn, void *userdata);
+/*
+ * Checks the call, turns the job into a task, and removes the backups that the rule does not keep. A dry run has no
+ * task, and writes an array of {volid, type, vmid, ctime, mark} to job_get_text().
+ */
+int job_prune(Job *j, const PruneCall *call, struct storaged_error *err);

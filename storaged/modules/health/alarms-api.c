@@ -23,11 +23,11 @@ static bool may_see(const Request *r, json_object *alarm)
                access_may(r->core, r->user, PRIV_DATASTORE_AUDIT, "/storage", json_get_string(alarm, "object"));
 }
 
-static int list_alarms(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int list_alarms(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         json_object *rows;
 
+        TRY(monitor_check(r->core, err));
         job_alarms_read(j);
         rows = alarms_to_json(health_module_state(r->core)->monitor);
         for (size_t i = rows ? json_object_array_length(rows) : 0; i-- > 0;)
@@ -36,18 +36,18 @@ static int list_alarms(Job *j, void *data, json_object **ret, struct storaged_er
         return reply_with(rows, ret, err);
 }
 
-static int acknowledge(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int acknowledge(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
-
         (void) ret;
+        TRY(monitor_check(r->core, err));
         return job_alarms_acknowledge(j, request_get(r, "alarm"), r->user, err);
 }
 
-static int check_now(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int check_now(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        (void) data, (void) ret, (void) err;
-        rounds_begin(health_module_state(job_get_core(j))->monitor);
+        (void) j, (void) ret;
+        TRY(monitor_check(r->core, err));
+        rounds_begin(health_module_state(r->core)->monitor);
         return 0;
 }
 
@@ -61,31 +61,31 @@ static json_object *settings_to_json(const Monitor *m)
                            J_TEXT("metrics-from", networks));
 }
 
-static int get_settings(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int get_settings(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        (void) data;
+        TRY(monitor_check(r->core, err));
         TRY(job_notify_file_read(j, err));
         *ret = settings_to_json(health_module_state(job_get_core(j))->monitor);
         return 0;
 }
 
-static int list_targets(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int list_targets(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const NotifyConfig *c = &health_module_state(job_get_core(j))->monitor->config;
-        (void) data;
+        TRY(monitor_check(r->core, err));
         TRY(job_notify_file_read(j, err));
         *ret = json_array();
-        JSON_EACH (target, c->targets)
+        JSON_EACH (target, health_module_state(r->core)->monitor->config.targets)
                 json_array_append(*ret, notify_target_to_json(target));
         return 0;
 }
 
-static int test_target(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int test_target(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const char *name = request_get(data, "name");
+        const char *name = request_get(r, "name");
         json_object *target;
 
         (void) ret;
+        TRY(monitor_check(r->core, err));
         TRY(job_notify_file_read(j, err));
         target = notify_config_find(&health_module_state(job_get_core(j))->monitor->config, name);
         if (!target)
@@ -118,9 +118,8 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
         return n < 0 ? error_set(err, n, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
-static int edit_config(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int edit_config(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         AUTO_JSON *pairs = json_object_new_object();
         NotifyEdit edit = { .op = r->route->op,
                             .name = request_get(r, "name"),
@@ -129,27 +128,9 @@ static int edit_config(Job *j, void *data, json_object **ret, struct storaged_er
                             .is_root = str_eq(r->user, "root@pam") };
 
         (void) ret;
+        TRY(monitor_check(r->core, err));
         TRY(collect_pairs(r, pairs, err));
         return job_notify_file_edit(j, &edit, err);
-}
-
-enum { OP_ALARMS = NOTIFY_SETTINGS + 1, OP_ACKNOWLEDGE, OP_CHECK, OP_SETTINGS, OP_TARGETS, OP_TEST };
-
-static void handle(Request *r)
-{
-        static int (*const jobs[])(Job *j, void *data, json_object **ret, struct storaged_error *err) = {
-                [NOTIFY_ADD] = edit_config,      [NOTIFY_SET] = edit_config,   [NOTIFY_REMOVE] = edit_config,
-                [NOTIFY_SETTINGS] = edit_config, [OP_ALARMS] = list_alarms,    [OP_ACKNOWLEDGE] = acknowledge,
-                [OP_CHECK] = check_now,          [OP_SETTINGS] = get_settings, [OP_TARGETS] = list_targets,
-                [OP_TEST] = test_target,
-        };
-        const JobSpec spec = { .name = r->route->method, .id = r->route->path, .run = jobs[r->route->op], .data = r };
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
-        if (monitor_check(r->core, &err) < 0)
-                request_fail(r, err.code, &err);
-        else
-                job_begin(r->core, &spec, request_on_reply, r);
 }
 
 static const char *const types[] = { "webhook", "smtp", "script", NULL };
@@ -214,28 +195,35 @@ static const ParamSpec settings_params[] = {
         { 0 },
 };
 
-#define AUDIT .permission = PERMIT("/", PRIV_SYS_AUDIT), .handler = handle
-#define MODIFY .permission = PERMIT("/", PRIV_SYS_MODIFY), .handler = handle
+#define AUDIT .permission = PERMIT("/", PRIV_SYS_AUDIT)
+#define MODIFY .permission = PERMIT("/", PRIV_SYS_MODIFY)
 
 const Route alarms_routes[] = {
-        { "GET", "/cluster/alarms", .op = OP_ALARMS, AUDIT,
-          .description = "Open alarms, without those of storages that the caller may not audit." },
-        { "POST", "/cluster/alarms/{alarm}/acknowledge", .op = OP_ACKNOWLEDGE, MODIFY,
-          .description = "Acknowledge an alarm, so that it is not repeated." },
-        { "GET", "/cluster/monitor", .op = OP_SETTINGS, AUDIT, .description = "Settings of monitoring." },
+        { "GET", "/cluster/alarms", AUDIT,
+          .description = "Open alarms, without those of storages that the caller may not audit.",
+          .job = { "list", "alarms", list_alarms } },
+        { "POST", "/cluster/alarms/{alarm}/acknowledge", MODIFY,
+          .description = "Acknowledge an alarm, so that it is not repeated.",
+          .job = { "acknowledge", "{alarm}", acknowledge } },
+        { "GET", "/cluster/monitor", AUDIT, .description = "Settings of monitoring.",
+          .job = { "read", "notifications.cfg", get_settings } },
         { "PUT", "/cluster/monitor", settings_params, .op = NOTIFY_SETTINGS, MODIFY,
-          .description = "Change settings of monitoring." },
+          .description = "Change settings of monitoring.", .job = { "change", "notifications.cfg", edit_config } },
         /* Listing the targets needs more than audit privileges, because a webhook's URL often contains its secret. */
-        { "GET", "/cluster/monitor/targets", .op = OP_TARGETS, MODIFY, .description = "Notification targets." },
+        { "GET", "/cluster/monitor/targets", MODIFY, .description = "Notification targets.",
+          .job = { "read", "notifications.cfg", list_targets } },
         { "POST", "/cluster/monitor/targets", add_params, .op = NOTIFY_ADD, MODIFY,
-          .description = "Add a notification target. Only root@pam may add a script." },
+          .description = "Add a notification target. Only root@pam may add a script.",
+          .job = { "change", "notifications.cfg", edit_config } },
         { "PUT", "/cluster/monitor/targets/{name}", set_params, .op = NOTIFY_SET, MODIFY,
-          .description = "Change a notification target." },
+          .description = "Change a notification target.", .job = { "change", "notifications.cfg", edit_config } },
         { "DELETE", "/cluster/monitor/targets/{name}", .op = NOTIFY_REMOVE, MODIFY,
-          .description = "Remove a notification target." },
-        { "POST", "/nodes/{node}/monitor/targets/{name}/test", .op = OP_TEST, MODIFY,
-          .description = "Send a test notification from this node, and wait for the result." },
-        { "POST", "/nodes/{node}/monitor/check", .op = OP_CHECK, MODIFY,
-          .description = "Read notifications.cfg again, and begin the next round of checks now." },
+          .description = "Remove a notification target.", .job = { "change", "notifications.cfg", edit_config } },
+        { "POST", "/nodes/{node}/monitor/targets/{name}/test", MODIFY,
+          .description = "Send a test notification from this node, and wait for the result.",
+          .job = { "test", "{name}", test_target } },
+        { "POST", "/nodes/{node}/monitor/check", MODIFY,
+          .description = "Read notifications.cfg again, and begin the next round of checks now.",
+          .job = { "check", NULL, check_now } },
         { 0 },
 };

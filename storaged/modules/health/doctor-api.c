@@ -4,6 +4,8 @@
 #include "api/details.h"
 #include "api/visible.h"
 #include "base/alloc.h"
+#include "base/macro.h"
+#include "base/try.h"
 #include "core/config/cluster-file.h"
 #include "core/config/foreign.h"
 #include "modules/health/doctor/examination.h"
@@ -23,17 +25,19 @@ static void examine_node(Request *r)
         (params_get_bool(&r->params, "shared", true) ? doctor_run : doctor_run_own)(r->core, request_on_problems, r);
 }
 
-static void examine_cluster(Request *r)
+static int examine_cluster(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
+        AUTO_JSON *rows = NULL;
+
         cluster_files_check(r->core);
-        doctor_run_all(r->core, request_on_problems, r);
+        TRY(job_examine_cluster(j, &rows, err));
+        return job_add_affected_guests(j, r, rows, ret, err);
 }
 
 static void on_problems(void *request, const Reply *reply, const struct storaged_error *err)
 {
         const Request *r = request;
-        /* A request for one node needs no further check, because its route already requires Sys.Audit. */
-        bool is_auditor = request_get(r, "node") || access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL);
+        bool is_auditor = access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL);
         AUTO_JSON *rows = err ? NULL : visible_problems(r, reply->data, is_auditor);
 
         if (rows)
@@ -42,9 +46,15 @@ static void on_problems(void *request, const Reply *reply, const struct storaged
                 request_fail(request, -ENOMEM, err);
 }
 
-static void list_node_problems(Request *r)
+static int list_node_problems(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        problems_query(r->core, on_problems, r);
+        AUTO_JSON *all = NULL, *rows = NULL;
+
+        TRY(job_list_problems(j, &all, err));
+        rows = visible_problems(r, all, true); /* the route requires Sys.Audit */
+        if (!rows)
+                return error_oom(err);
+        return job_add_affected_guests(j, r, rows, ret, err);
 }
 
 static void list_problems(Request *r)
@@ -52,9 +62,10 @@ static void list_problems(Request *r)
         problems_query_all(r->core, on_problems, r);
 }
 
-static void check_upgrade(Request *r)
+static int check_upgrade(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        doctor_run_upgrade(r->core, request_on_reply, r);
+        (void) r;
+        return job_check_upgrade(j, ret, err);
 }
 
 static void tell_clock(Request *r)
@@ -62,32 +73,24 @@ static void tell_clock(Request *r)
         request_reply_take(r, doctor_clock_to_json());
 }
 
-static void get_health(Request *r)
+static int get_health(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(r->core->config, request_get(r, "storage"));
-        AUTO_JSON *rows = NULL;
         json_object *row;
 
-        if (!s || !storage_is_foreign(r->core->schema, s)) {
-                health_query(r->core, request_get(r, "storage"), request_on_reply, r);
-                return;
-        }
-        rows = json_object_new_array();
-        row = json_push_object(rows);
+        if (!s || !storage_is_foreign(r->core->schema, s))
+                return job_storage_health(j, request_get(r, "storage"), ret, err);
+        *ret = json_array();
+        row = json_push_object(*ret);
         JSON_SET(row, J_STRING("severity", "info"), J_STRING("code", "SERVED_BY_PVE"));
         alloc_check(message_code_add(row, "summary", FOREIGN_REASON) >= 0);
         JSON_SET(row, J_BOOL01("repairable", false));
-        request_reply(r, rows);
+        return 0;
 }
 
-static void list_cluster_work(Request *r)
+static int list_work(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        work_query(r->core, true, request_on_reply, r);
-}
-
-static void list_node_work(Request *r)
-{
-        work_query(r->core, false, request_on_reply, r);
+        return job_list_work(j, !request_get(r, "node"), ret, err);
 }
 
 static const ParamSpec problem_params[] = { AFFECTS_PARAM, { 0 } };
@@ -108,23 +111,26 @@ const Route doctor_routes[] = {
         { "GET", "/nodes/{node}/doctor", doctor_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Problems of this node, and what to do.", .handler = examine_node },
         { "GET", "/cluster/doctor", problem_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "Problems of all nodes, and differences between them.", .handler = examine_cluster },
+          .description = "Problems of all nodes, and differences between them.",
+          .job = { "doctor", NULL, examine_cluster } },
         { "GET", "/nodes/{node}/problems", problem_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
-          .description = "Problems that this node knows of, without an examination.", .handler = list_node_problems },
+          .description = "Problems that this node knows of, without an examination.",
+          .job = { "list", "problems", list_node_problems } },
         { "GET", "/cluster/problems", problem_params, .permission = PERMIT_FILTERED,
           .description = "Problems that the nodes know of, without an examination.", .handler = list_problems },
         { "GET", "/cluster/upgrade-check", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Whether this node may restart its daemons now: not if there is a warning or an error.",
-          .handler = check_upgrade },
+          .job = { "doctor", NULL, check_upgrade } },
         { "GET", "/nodes/{node}/clock", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Time and version of the node, for comparisons.", .handler = tell_clock },
         { "GET", "/nodes/{node}/storage/{storage}/health",
           .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
-          .description = "What is wrong with the storage, and what to do.", .handler = get_health },
+          .description = "What is wrong with the storage, and what to do.",
+          .job = { "health", "{storage}", get_health } },
         { "GET", "/cluster/work", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Unfinished work of all nodes, and the commands that continue or undo it.",
-          .handler = list_cluster_work },
+          .job = { "list", "work", list_work } },
         { "GET", "/nodes/{node}/work", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
-          .description = "Unfinished work whose journals are on this node.", .handler = list_node_work },
+          .description = "Unfinished work whose journals are on this node.", .job = { "list", "work", list_work } },
         { 0 },
 };

@@ -84,23 +84,25 @@ static void on_resources(void *userdata, const Reply *reply, const struct storag
                 request_reply(r, rows);
 }
 
-static int run_with_ha(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_with_ha(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
+        AUTO_JSON *rows = NULL;
         JobCall *call = job_call_new(j, err, "asking the nodes");
 
+        (void) ret;
         if (!call)
                 return err->code;
         resources_query(r->core, request_get(r, "type"), job_call_on_reply, call);
-        TRY(job_call_wait(call, NULL, NULL, ret, err));
-        return job_ha_add_node_states(j, *ret, err);
+        TRY(job_call_wait(call, NULL, NULL, &rows, err));
+        TRY(job_ha_add_node_states(j, rows, err));
+        on_resources(r, &(Reply) { .data = rows }, NULL);
+        return 0;
 }
 
 static void list_resources(Request *r)
 {
         if (ha_is_used(r->core))
-                job_begin(r->core, &(JobSpec) { .name = "resources", .id = "", .run = run_with_ha, .data = r },
-                          on_resources, r);
+                request_begin_job(r);
         else
                 resources_query(r->core, request_get(r, "type"), on_resources, r);
 }
@@ -145,9 +147,8 @@ static void list_tasks(Request *r)
 
 /* --- reading and changing datacenter.cfg, and finding the next free VMID */
 
-static int run_options(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_options(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         int n = job_read_options(j, ret, err);
 
         if (n < 0)
@@ -161,12 +162,6 @@ static int run_options(Job *j, void *data, json_object **ret, struct storaged_er
                         json_object_object_del(*ret, key);
         }
         return 0;
-}
-
-static void get_options(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = "options", .id = "", .run = run_options, .data = r }, request_on_reply,
-                  r);
 }
 
 /* The options that can be set. `delete` must stay the last row. */
@@ -184,9 +179,8 @@ static const ParamSpec option_params[] = {
         { 0 },
 };
 
-static int run_set_options(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_set_options(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         struct storaged_pair pairs[ELEMENTSOF(option_params)];
         AUTO(strlist_deinit) StrList unset = STRLIST_INIT;
         size_t n = 0;
@@ -217,12 +211,6 @@ static int run_set_options(Job *j, void *data, json_object **ret, struct storage
         }
         TRY(node_check_quorum(r->core, NULL, err));
         return job_change_options(j, pairs, n, err);
-}
-
-static void set_options(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = "options", .id = "", .run = run_set_options, .data = r },
-                  request_on_reply, r);
 }
 
 /* Lists the VMIDs that have a configuration, as the keys of `numbers`. */
@@ -270,9 +258,8 @@ static int list_libvirt_ids(Job *j, json_object *numbers, struct storaged_error 
         return r;
 }
 
-static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_next_id(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         AUTO_JSON *options = NULL, *used = json_object_new_object();
 
         TRY(job_read_options(j, &options, err));
@@ -298,12 +285,6 @@ static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_er
                         (long long) upper);
         *ret = json_object_new_string(text); /* reply with a string, because the client go-proxmox fails on a number */
         return *ret ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-}
-
-static void get_next_id(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = "nextid", .id = "", .run = run_next_id, .data = r }, request_on_reply,
-                  r);
 }
 
 /* --- empty replies for the features that storaged does not manage */
@@ -335,16 +316,18 @@ static const ParamSpec next_id_params[] = {
 
 const Route resource_routes[] = {
         { "GET", "/cluster/resources", resource_params, .permission = PERMIT_FILTERED,
-          .description = "Nodes, their storages, and pools.", .handler = list_resources },
+          .description = "Nodes, their storages, and pools.", .handler = list_resources,
+          .job = { "resources", "", run_with_ha } },
         { "GET", "/cluster/tasks", .permission = PERMIT_FILTERED,
           .description = "The running tasks of all nodes, then the latest 50 of each.", .handler = list_tasks },
         { "GET", "/cluster/options", .permission = PERMIT_FILTERED, .description = "The options in datacenter.cfg.",
-          .handler = get_options },
+          .job = { "options", "", run_options } },
         { "PUT", "/cluster/options", option_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
-          .description = "Sets the options of migration and high availability.", .handler = set_options },
+          .description = "Sets the options of migration and high availability.",
+          .job = { "options", "", run_set_options } },
         { "GET", "/cluster/nextid", next_id_params, .permission = PERMIT_USER,
           .description = "The lowest id that no guest's configuration has. It is not reserved.",
-          .handler = get_next_id },
+          .job = { "nextid", "", run_next_id } },
         EMPTY("/cluster/backup-info/not-backed-up", json_type_array, "backup jobs"),
         EMPTY("/cluster/log", json_type_array, "the cluster log"),
         EMPTY("/nodes/{node}/qemu", json_type_array, "virtual machines"),

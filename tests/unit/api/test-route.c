@@ -184,7 +184,7 @@ static void every_route_is_complete_and_reachable(void **state)
 
                 n++;
                 assert_non_null(o);
-                assert_true(!route->handler != !route->job.run);
+                assert_true(route->handler || route->job.run);
                 assert_int_equal(permission_verify(&route->permission, route->path), 0);
                 assert_non_null(route->description);
                 if (str_ends_with(path, "{link}")) /* the only number */

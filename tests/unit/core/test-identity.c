@@ -62,9 +62,15 @@ static void prepare(Core *c)
         play_storages(c, STORED);
 }
 
+static int identify(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_identify(j, &question, ret, err);
+}
+
 static void begin(Core *c)
 {
-        identity_tell(c, &question, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "play", .id = "", .run = identify }, play_on_end, NULL);
 }
 
 static void run(const IdentityCall *call, const char *calls)

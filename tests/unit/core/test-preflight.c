@@ -54,11 +54,15 @@ static void answer(reply_fn fn, void *userdata, const char *node, const char *ma
 }
 
 /* Fakes the local node's answer. */
-void __wrap_identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdata);
-void __wrap_identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdata)
+int __wrap_job_identify(Job *j, const IdentityCall *call, json_object **ret, struct storaged_error *err);
+int __wrap_job_identify(Job *j, const IdentityCall *call, json_object **ret, struct storaged_error *err)
 {
-        (void) c;
-        answer(fn, userdata, "n1", call->mark, call->is_undone ? " undo" : "");
+        JobCall *wait = job_call_new(j, err, "asking");
+
+        if (!wait)
+                return err->code;
+        answer(job_call_on_reply, wait, "n1", call->mark, call->is_undone ? " undo" : "");
+        return job_call_wait(wait, NULL, NULL, ret, err);
 }
 
 /* A pending request to another node. */
@@ -253,14 +257,14 @@ static void prepare_new(Core *c)
 static void check_end(Core *c)
 {
         (void) c;
-        assert_int_equal(play->code, play->cut_at < 8 ? -ECANCELED : 0);
+        assert_int_equal(play->code, play->cut_at < 9 ? -ECANCELED : 0);
         json_object_put(rows);
 }
 
 static void cut_off_at_every_wait(void **state)
 {
         (void) state;
-        assert_int_equal(play_cuts(PLAY_END, prepare_new, begin, check_end), 10);
+        assert_int_equal(play_cuts(PLAY_END, prepare_new, begin, check_end), 12);
 }
 
 int main(void)

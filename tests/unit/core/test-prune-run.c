@@ -43,7 +43,7 @@ static void prepare(Core *c)
 {
         prepare_storages(c);
         list = three;
-        call = (PruneCall) { .storage = "s1" };
+        call = (PruneCall) { .storage = "s1", .user = "root@pam" };
 }
 
 static int setup(void **state)
@@ -53,9 +53,15 @@ static int setup(void **state)
         return 0;
 }
 
+static int prune(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return job_prune(j, &call, err);
+}
+
 static void begin(Core *c)
 {
-        prune_call(c, &call, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "play", .id = "", .run = prune }, play_on_end, NULL);
 }
 
 static void run(const char *calls, const char *text)
@@ -169,7 +175,7 @@ static void refused_before_the_start(void **state)
         play_run(begin);
         assert_int_equal(play->code, -EINVAL);
         play->n_replies = 0;
-        call = (PruneCall) { .storage = "s2" };
+        call = (PruneCall) { .storage = "s2", .user = "root@pam" };
         play_run(begin);
         assert_int_equal(play->code, -EINVAL);
         assert_non_null(strstr(play->text, "no retention rule"));

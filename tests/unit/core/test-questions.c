@@ -28,14 +28,17 @@ static char *nodes_answer(unsigned node, const char *request)
         return strdup(strstr(request, "mark=write") ? "{\"mark\":\"write\"}" : "{}");
 }
 
-void __wrap_dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata);
-void __wrap_dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata)
+int __wrap_job_dry_run_here(Job *j, const DryRunCall *call, json_object **ret, struct storaged_error *err);
+int __wrap_job_dry_run_here(Job *j, const DryRunCall *call, json_object **ret, struct storaged_error *err)
 {
+        JobCall *wait = job_call_new(j, err, "asking");
         char request[32];
 
-        (void) c;
+        if (!wait)
+                return err->code;
         (void) snprintf(request, sizeof(request), "trial mark=%s", call->mark);
-        nodes_request(1, request, fn, userdata);
+        nodes_request(1, request, job_call_on_reply, wait);
+        return job_call_wait(wait, NULL, NULL, ret, err);
 }
 
 void __wrap_volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);

@@ -205,9 +205,15 @@ static void examine_node(Core *c)
         doctor_run(c, play_on_end, NULL);
 }
 
+static int run_examine_cluster(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_examine_cluster(j, ret, err);
+}
+
 static void examine_cluster(Core *c)
 {
-        doctor_run_all(c, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "play", .id = "", .run = run_examine_cluster }, play_on_end, NULL);
 }
 
 /* Compares the rows that are not "ok": node, check, severity, code, object. */
@@ -353,9 +359,15 @@ static void many_callers_share_a_run(void **state)
         assert_int_equal(n_answers, 16);
 }
 
+static int run_query_locks(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_list_cluster_locks(j, ret, err);
+}
+
 static void query_locks(Core *c)
 {
-        locks_query(c, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "play", .id = "", .run = run_query_locks }, play_on_end, NULL);
 }
 
 static void locks_of_all_nodes(void **state)

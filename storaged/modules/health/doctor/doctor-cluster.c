@@ -269,7 +269,7 @@ static void examine_cluster(Doctor *d)
         check_initiators(d);
 }
 
-void doctor_run_all(Core *c, reply_fn fn, void *userdata)
+int job_examine_cluster(Job *j, json_object **ret, struct storaged_error *err)
 {
-        doctor_begin(c, examine_cluster, fn, userdata);
+        return job_doctor(j, examine_cluster, ret, err);
 }

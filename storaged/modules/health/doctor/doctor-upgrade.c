@@ -98,7 +98,7 @@ static void check_upgrade(Doctor *d)
         check_work_before_upgrade(d);
 }
 
-void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata)
+int job_check_upgrade(Job *j, json_object **ret, struct storaged_error *err)
 {
-        doctor_begin(c, check_upgrade, fn, userdata);
+        return job_doctor(j, check_upgrade, ret, err);
 }

@@ -51,17 +51,17 @@ void doctor_run(Core *c, reply_fn fn, void *userdata);
 /* Like doctor_run(), but skips the records that all nodes share. */
 void doctor_run_own(Core *c, reply_fn fn, void *userdata);
 /* Examines all nodes, and compares their clocks, their versions, and what their storages reach. */
-void doctor_run_all(Core *c, reply_fn fn, void *userdata);
+int job_examine_cluster(Job *j, json_object **ret, struct storaged_error *err);
 /*
- * Checks whether the daemons may be restarted for an upgrade, and replies with rows like doctor_run(). If any row is a
+ * Checks whether the daemons may be restarted for an upgrade, and returns rows like doctor_run(). If any row is a
  * warning or an error, no node should restart its daemons now.
  */
-void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata);
+int job_check_upgrade(Job *j, json_object **ret, struct storaged_error *err);
 /*
- * Replies with the unfinished work (job/work.h) of the whole cluster. Without `is_cluster`, lists only the work that is
+ * Returns the unfinished work (job/work.h) of the whole cluster. Without `is_cluster`, lists only the work that is
  * recorded in this node's own journals. Defined in work-list.c.
  */
-void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata);
+int job_list_work(Job *j, bool is_cluster, json_object **ret, struct storaged_error *err);
 /*
  * Lists the files that clusterfs has set aside because this node changed them while it was cut off from the majority.
  * Returns a new array [{"time", "path"}], oldest first, or NULL if out of memory.

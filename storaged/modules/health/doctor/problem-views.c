@@ -68,11 +68,10 @@ void job_problems_refresh(Job *j, const char *storage)
 
 /* --- listing the problems of this node, or of all nodes */
 
-static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_list_problems(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(problems_deinit) Problems list = { job_get_core(j), j, PROBLEMS_SHOWN };
 
-        (void) data;
         refresh_status(j, NULL, false);
         TRY(problems_find(&list, modules_get_problem_checks(), err));
         *ret = json_object_new_array();
@@ -80,11 +79,6 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
                 if (json_push(*ret, problem_to_json(p, list.core->node)) < 0)
                         return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
-}
-
-void problems_query(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "list", .id = "problems", .run = list_run }, fn, userdata);
 }
 
 /*
@@ -142,9 +136,8 @@ static int explain_failure(const Problems *list, struct storaged_error *err)
         return plain.code;
 }
 
-static int health_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_storage_health(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
-        const char *storage = data;
         const VolumeCall call = { .op = VOLUME_HEALTH, .storage = storage };
         AUTO(problems_deinit) Problems list = { job_get_core(j), .use = PROBLEMS_SHOWN };
         AUTO_JSON *findings = NULL;
@@ -176,19 +169,4 @@ static int health_run(Job *j, void *data, json_object **ret, struct storaged_err
         }
         *ret = TAKE(findings);
         return 0;
-}
-
-void health_query(Core *c, const char *storage, reply_fn fn, void *userdata)
-{
-        const JobSpec spec = {
-                .name = "health", .id = storage, .run = health_run, .data = strdup(storage), .free_data = free
-        };
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
-        if (spec.data) {
-                job_begin(c, &spec, fn, userdata);
-                return;
-        }
-        (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        fn(userdata, NULL, &err);
 }

@@ -39,6 +39,18 @@ static void on_examined(void *userdata, const Reply *reply, const struct storage
         run_for_waiting();
 }
 
+static int examine_all(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_doctor(j, doctor_examine, ret, err);
+}
+
+static int examine_own(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_doctor(j, doctor_examine_own, ret, err);
+}
+
 static void run_for_waiting(void)
 {
         static bool is_own; /* alternates between runs that check the cluster's shared records and runs that don't */
@@ -49,7 +61,9 @@ static void run_for_waiting(void)
         is_own = !waiting || (waiting_for_own && !is_own);
         callers = is_own ? TAKE(waiting_for_own) : TAKE(waiting);
         n_runs++;
-        doctor_begin(callers->core, is_own ? doctor_examine_own : doctor_examine, on_examined, callers);
+        job_begin(callers->core,
+                  &(JobSpec) { .name = "doctor", .id = callers->core->node, .run = is_own ? examine_own : examine_all },
+                  on_examined, callers);
 }
 
 static void add_caller(Caller **list, Core *c, reply_fn fn, void *userdata)

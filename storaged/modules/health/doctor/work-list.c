@@ -107,7 +107,7 @@ static int list_all(Job *j, WorkList *list, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
-static int list_run(Job *j, void *is_cluster, json_object **ret, struct storaged_error *err)
+int job_list_work(Job *j, bool is_cluster, json_object **ret, struct storaged_error *err)
 {
         AUTO(work_list_deinit) WorkList list = { 0 };
 
@@ -116,12 +116,6 @@ static int list_run(Job *j, void *is_cluster, json_object **ret, struct storaged
         else
                 TRY(load_own(job_get_core(j), &list, err));
         return (*ret = work_list_to_json(&list)) ? 0 : error_oom(err);
-}
-
-void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "list", .id = "work", .run = list_run, .data = is_cluster ? c : NULL }, fn,
-                  userdata);
 }
 
 /* --- the doctor's checks for damaged records and stuck work */
