@@ -1,44 +1,43 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The routes that back up and restore the cluster's configuration. */
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "base/try.h"
 #include "modules/backup/backup.h"
 
-static void on_packed(void *r, const Reply *reply, const struct storaged_error *err)
+static int back_up(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        if (err) {
-                request_on_reply(r, reply, err);
-                return;
-        }
+        AUTO(strbuf_deinit) StrBuf archive = STRBUF_INIT;
+
+        (void) ret;
+        TRY(job_backup_pack(j, &archive, err));
         request_name_attachment(r, "config-backup.tar.gz");
-        request_reply_raw(r, 200, "application/gzip", reply->raw, reply->raw_len);
+        request_reply_raw(r, 200, "application/gzip", archive.data, archive.len);
+        return 0;
 }
 
-static void back_up(Request *r)
+static int restore(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        backup_create(r->core, on_packed, r);
-}
+        RestoreSpec spec = { .archive = r->input.data ?: "", .len = r->input.len };
 
-static void restore(Request *r)
-{
-        const RestoreSpec spec = { .archive = r->input.data ?: "",
-                                   .len = r->input.len,
-                                   .only = request_get(r, "only"),
-                                   .is_dry_run = params_get_bool(&r->params, "dry-run", false) };
-
-        backup_restore(r->core, &spec, request_on_reply, r);
+        PARAMS_DECODE(&r->params, r->route->params, RestoreSpec, &spec);
+        return job_backup_restore(j, &spec, ret, err);
 }
 
 static const ParamSpec restore_params[] = {
-        { .name = "only", .flags = PARAM_LIST, .description = "Only these files or directories below /etc/pve." },
-        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only say what would happen." },
+        OPTION(RestoreSpec, only, "only", PARAM_STRING, "Only these files or directories below /etc/pve.",
+               .flags = PARAM_LIST),
+        OPTION(RestoreSpec, is_dry_run, "dry-run", PARAM_BOOLEAN, "Only say what would happen."),
         { 0 },
 };
 
 const Route backup_routes[] = {
         { "GET", "/cluster/config-backup", .permission = PERMIT_ROOT,
-          .description = "A backup of the cluster's configuration, with its secrets.", .handler = back_up },
+          .description = "A backup of the cluster's configuration, with its secrets.",
+          .job = { "backup", "configuration", back_up } },
         { "POST", "/cluster/config-backup", restore_params, ROUTE_BYTES | ROUTE_LARGE, .permission = PERMIT_ROOT,
-          .description = "Restores the backup in the body. Starts no work, and removes no file.", .handler = restore },
+          .description = "Restores the backup in the body. Starts no work, and removes no file.",
+          .job = { "configrestore", "", restore } },
         { 0 },
 };

@@ -158,14 +158,3 @@ int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err)
                 r = job_thread(j, "compressing the backup", compress_all, &p, err);
         return r >= 0 && (p.plain.len > BACKUP_PLAIN_MAX || ret->len > BACKUP_PACKED_MAX) ? refuse_size(j, err) : r;
 }
-
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        (void) data, (void) ret;
-        return job_backup_pack(j, job_get_text(j), err);
-}
-
-void backup_create(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "backup", .id = "configuration", .run = run }, fn, userdata);
-}

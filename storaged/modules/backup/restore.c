@@ -56,10 +56,8 @@ typedef struct Restore {
         unsigned n[RESTORE_SKIP + 1]; /* the number of files for each action */
 } Restore;
 
-static void restore_free(void *data)
+static void restore_deinit(Restore *x)
 {
-        Restore *x = data;
-
         tar_deinit(&x->tar);
         strlist_deinit(&x->only);
         strlist_deinit(&x->redefined);
@@ -68,7 +66,6 @@ static void restore_free(void *data)
         present_guests_deinit(&x->present);
         json_object_put(x->guests);
         json_object_put(x->rows);
-        free(x);
 }
 
 /* --- gathering the facts that decide whether a file is restored */
@@ -641,10 +638,10 @@ static int add_warning(const Restore *x, json_object *result)
         return json_add_string(result, "warning", text.len > 0 ? text.data : NULL);
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run(Job *j, Restore *x, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *result = json_object_new_object();
-        Restore *x = data;
+
         TRY(job_thread(j, "unpacking the backup", unpack, x, err));
         TRY(check_only(x, err));
         TRY(restore_all(j, x, false, err));
@@ -657,26 +654,13 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         return 0;
 }
 
-void backup_restore(Core *c, const RestoreSpec *spec, reply_fn fn, void *userdata)
+int job_backup_restore(Job *j, const RestoreSpec *spec, json_object **ret, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Restore *x = calloc(1, sizeof(*x));
+        AUTO(restore_deinit) Restore x = { .spec = *spec };
 
-        if (!x) {
-                (void) error_oom(&err);
-                fn(userdata, NULL, &err);
-                return;
+        if (!spec->is_dry_run) {
+                TRY(job_become_task(j, &(TaskSpec) { .user = "root@pam", .is_sync = true }, err));
+                TRY(job_hold_lock(j, "storaged-restore", FILE_WAIT_USEC, err));
         }
-        x->spec = *spec;
-        job_begin(c,
-                  &(JobSpec) { .name = "configrestore",
-                               .id = "",
-                               .has_task = !spec->is_dry_run,
-                               .is_sync = true,
-                               .lock = spec->is_dry_run ? NULL : "storaged-restore",
-                               .lock_wait_usec = FILE_WAIT_USEC,
-                               .run = run,
-                               .data = x,
-                               .free_data = restore_free },
-                  fn, userdata);
+        return run(j, &x, ret, err);
 }
