@@ -680,7 +680,7 @@ static int open_request(TempExtension *l, Job *j, const char *volid, struct stor
         return s ? lock(l) : err->code;
 }
 
-static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
+int job_temp_extension_begin(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
 {
         AUTO(temp_extension_deinit) TempExtension l;
         AUTO_JSON *answer = NULL;
@@ -701,29 +701,11 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
         return describe(&l, answer, ret);
 }
 
-static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
+int job_temp_extension_end(Job *j, const char *volid, struct storaged_error *err)
 {
         AUTO(temp_extension_deinit) TempExtension l;
 
-        (void) ret;
         TRY(open_request(&l, j, volid, err));
         TRY(act(&l, "thin-trim", NULL, NULL, NULL));
         return job_record_remove(j, &temp_extension_record_kind, volid, NULL, err);
-}
-
-static void begin(Core *c, JobSpec spec, const char *volname, reply_fn fn, void *userdata)
-{
-        spec.data = xasprintf("%s:%s", spec.id, volname);
-        spec.free_data = free;
-        job_begin(c, &spec, fn, userdata);
-}
-
-void temp_extension_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
-{
-        begin(c, (JobSpec) { .name = "lend", .id = storage, .run = begin_run }, volname, fn, userdata);
-}
-
-void temp_extension_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
-{
-        begin(c, (JobSpec) { .name = "return", .id = storage, .run = end_run }, volname, fn, userdata);
 }

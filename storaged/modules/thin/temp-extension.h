@@ -9,15 +9,12 @@
 #include "modules/thin/rules.h"
 
 /*
- * Extends a thin volume temporarily for the process that has activated it on this node. Replies with {"size",
- * "warning"?}. The string arguments are copied.
+ * Extends a thin volume temporarily for the process that has activated it on this node. *ret is {"size",
+ * "warning"?}.
  */
-void temp_extension_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
-/*
- * Shrinks a thin volume again once the process no longer needs its temporary extension. The string arguments are
- * copied.
- */
-void temp_extension_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
+int job_temp_extension_begin(Job *j, const char *volid, json_object **ret, struct storaged_error *err);
+/* Shrinks a thin volume again once the process no longer needs its temporary extension. */
+int job_temp_extension_end(Job *j, const char *volid, struct storaged_error *err);
 /*
  * Shrinks the thin disk of a running guest as far as thin_get_cut() allows, as soon as no other operation uses the
  * disk.
