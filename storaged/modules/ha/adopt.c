@@ -18,65 +18,45 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-typedef struct Adoption {
-        HaGuest guest;
-        bool is_dry_run, with_definition;
-} Adoption;
-
-static void adoption_free(void *data)
-{
-        Adoption *a = data;
-
-        ha_guest_deinit(&a->guest);
-        free(a);
-}
-
-static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int adopt(Job *j, const HaAdoption *a, HaGuest *guest, json_object **ret, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         AUTO_JSON *storages = json_array();
         AUTO(domain_deinit) Domain domain = { 0 };
         AUTO(strlist_deinit) StrList lasting = STRLIST_INIT;
         HaSighting seen = { 0 };
-        Adoption *a = data;
+        const bool needs_definition = a->with_definition && !a->is_dry_run;
         const char *locked;
 
-        TRY(a->guest.runner->find(j, &a->guest, false, &seen, err));
-        TRY(a->guest.runner->adopt(j, &a->guest, a->is_dry_run, &profile, err));
-        if (a->with_definition && profile.is_known && a->guest.runner == &ha_domain_runner)
-                TRY(job_domain_read(j, a->guest.name, &domain, err));
+        TRY(guest->runner->find(j, guest, false, &seen, err));
+        TRY(guest->runner->adopt(j, guest, a->is_dry_run, &profile, err));
+        if (needs_definition && profile.is_known && guest->runner == &ha_domain_runner)
+                TRY(job_domain_read(j, guest->name, &domain, err));
         VEC_EACH (storage, &profile.storages)
                 alloc_check(json_push_unique(storages, *storage) >= 0);
         ha_list_lasting_locks(job_get_core(j), &lasting);
         locked = ha_find_lasting_lock(job_get_core(j), &lasting,
-                                      a->guest.runner == &ha_domain_runner ? &profile.volumes : &a->guest.volumes);
+                                      guest->runner == &ha_domain_runner ? &profile.volumes : &guest->volumes);
         *ret = JSON_OBJECT(J_VALUE("storages", TAKE(storages)), J_STRING("lasting-lock", locked),
                            J_STRING("xml", domain.xml), J_BOOL01("found", profile.is_known),
                            J_BOOL01("running", seen.pid > 0), J_UINT("memory", profile.memory));
         return 0;
 }
 
-void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userdata)
+int job_ha_adopt_here(Job *j, const HaAdoption *adoption, json_object **ret, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        AUTO(ha_guest_deinit) HaGuest guest = { 0 };
         AUTO(freep) char *id = NULL;
-        Adoption *a;
 
-        if (ha_resource_id_parse(adoption->id, &id, &err) < 0) {
-                fn(userdata, NULL, &err);
-                return;
-        }
+        TRY(ha_resource_id_parse(adoption->id, &id, err));
+        job_rename(j, NULL, id);
         alloc_check(strlist_split(&volumes, adoption->volumes ?: "", ",") >= 0);
-        a = xcalloc(1, sizeof(*a));
-        ha_guest_set(&a->guest, &(HaSection) { .type = str_skip(id, "unit:") ? HA_TYPE_UNIT : HA_TYPE_VM,
-                                               .id = id,
-                                               .domain = (char *) adoption->domain,
-                                               .volumes = volumes });
-        a->is_dry_run = adoption->is_dry_run;
-        a->with_definition = adoption->with_definition && !adoption->is_dry_run;
-        job_begin(c, &(JobSpec) { .name = "adopt", .id = id, .run = adopt_run, .data = a, .free_data = adoption_free },
-                  fn, userdata);
+        ha_guest_set(&guest, &(HaSection) { .type = str_skip(id, "unit:") ? HA_TYPE_UNIT : HA_TYPE_VM,
+                                            .id = id,
+                                            .domain = (char *) adoption->domain,
+                                            .volumes = volumes });
+        return adopt(j, adoption, &guest, ret, err);
 }
 
 /*
@@ -98,12 +78,12 @@ static int was_removed(Job *j, const char *id, struct storaged_error *err)
 
 static int give_back_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        const Adoption *a = data;
+        const HaGuest *guest = data;
 
         (void) ret;
-        if (TRY(was_removed(j, a->guest.id, err)) == 0)
+        if (TRY(was_removed(j, guest->id, err)) == 0)
                 return 0;
-        return job_domain_do(j, a->guest.name, DOMAIN_AUTOSTART_ON, err);
+        return job_domain_do(j, guest->name, DOMAIN_AUTOSTART_ON, err);
 }
 
 static void on_given_back(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -113,15 +93,21 @@ static void on_given_back(void *userdata, const Reply *reply, const struct stora
                 log_warning("a former HA guest will not start at a boot: %s", err->text);
 }
 
+static void free_guest(void *guest)
+{
+        ha_guest_deinit(guest);
+        free(guest);
+}
+
 void ha_give_back(Core *c, const char *id, const char *name)
 {
         const HaSection section = { .type = HA_TYPE_VM, .id = (char *) id, .domain = (char *) name };
-        Adoption *a = xcalloc(1, sizeof(*a));
+        HaGuest *guest = xcalloc(1, sizeof(*guest));
 
-        ha_guest_set(&a->guest, &section);
+        ha_guest_set(guest, &section);
         job_begin(c,
                   &(JobSpec) {
-                          .name = "autostart", .id = id, .run = give_back_run, .data = a, .free_data = adoption_free },
+                          .name = "autostart", .id = id, .run = give_back_run, .data = guest, .free_data = free_guest },
                   on_given_back, NULL);
 }
 

@@ -11,15 +11,15 @@
  */
 int job_ha_adopt(Job *j, const HaSection *resource, StrList *warnings, char **ret_xml, struct storaged_error *err);
 
-/* A request to adopt a guest on one node. The texts are copied; `domain` and `volumes` may be NULL. */
+/* A request to adopt a guest on one node. `domain` and `volumes` may be NULL. */
 typedef struct HaAdoption {
         const char *id, *domain, *volumes;
         bool is_dry_run;
         bool with_definition; /* return the domain's XML, which contains passwords */
 } HaAdoption;
 
-/* Checks and adopts a guest on this node. Replies {"found", "running", "storages", "memory", "xml"?}. */
-void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userdata);
+/* Checks and adopts a guest on this node. *ret is {"found", "running", "storages", "memory", "xml"?}. */
+int job_ha_adopt_here(Job *j, const HaAdoption *adoption, json_object **ret, struct storaged_error *err);
 /*
  * Turns libvirt's autostart back on for a domain that should run here and is no longer in resources.cfg. This is done
  * only if a command has removed the resource.

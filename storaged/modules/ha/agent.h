@@ -17,8 +17,8 @@ void ha_agent_end(Core *c);
 bool ha_agent_is_behind(const Core *c);
 /* Fails unless the domain may start here. */
 int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err);
-/* Replies whether a domain or unit may start here, as a unit's ExecStartPre asks. The name is copied. */
-void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata);
+/* Fails unless the systemd unit may start here, as its ExecStartPre asks. */
+int job_ha_admit_unit(Job *j, const char *name, struct storaged_error *err);
 
 /* Records the code with which libvirt's hook has refused the domain, because libvirt passes on only the text. */
 void ha_agent_note_refusal(const Core *c, const char *name, int code);
@@ -30,6 +30,6 @@ enum ha_shutdown_phase {
 };
 
 /* Runs one phase of this node's shutdown. The node then starts no HA guest until its next boot. */
-void ha_agent_shut_down(Core *c, enum ha_shutdown_phase phase, reply_fn fn, void *userdata);
+int job_ha_shut_down(Job *j, enum ha_shutdown_phase phase, struct storaged_error *err);
 /* Whether the agent itself is starting that domain. */
 bool ha_agent_is_starting(Core *c, const char *name);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The routes of one node's HA agent. */
 #include "access/access.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "base/macro.h"
@@ -16,36 +17,51 @@ static const char *const phases[] = {
         [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL
 };
 
-static void gate(Request *r)
+/* An earlier release's libvirt hook relies on this call to update the leases, so do that even if no job can start. */
+static void begin_gate(Request *r)
+{
+        if (request_get(r, "domain"))
+                background_task_schedule(r->core, &follow_background_task, 0);
+        request_begin_job(r);
+}
+
+static int run_gate(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         const char *domain = request_get(r, "domain"), *unit = request_get(r, "unit");
 
-        if (domain) /* an earlier release's libvirt hook relies on this call to update the leases */
-                background_task_schedule(r->core, &follow_background_task, 0);
+        (void) ret;
         if (!domain == !unit)
-                request_fail_status(r, 400, "domain", MSG(GIVE_EITHER_DOMAIN_UNIT, "give either domain or unit"));
-        else
-                ha_agent_admit(r->core, domain ? HA_TYPE_VM : HA_TYPE_UNIT, domain ?: unit, request_on_reply, r);
+                return error_set_param(err, -EINVAL, "domain",
+                                       MSG(GIVE_EITHER_DOMAIN_UNIT, "give either domain or unit"));
+        job_rename(j, NULL, domain ?: unit);
+        return domain ? job_ha_admit_domain(j, domain, err) : job_ha_admit_unit(j, unit, err);
 }
 
-static void adopt(Request *r)
+static int run_adopt(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const HaAdoption adoption = { request_get(r, "sid"), request_get(r, "domain"), request_get(r, "volumes"),
-                                      params_get_bool(&r->params, "dry-run", false),
-                                      .with_definition = str_eq(r->user, ROOT_USER) };
+        HaAdoption adoption = { .with_definition = str_eq(r->user, ROOT_USER) };
 
-        ha_adopt_here(r->core, &adoption, request_on_reply, r);
+        PARAMS_DECODE(&r->params, r->route->params, HaAdoption, &adoption);
+        return job_ha_adopt_here(j, &adoption, ret, err);
 }
 
-static void shut_down(Request *r)
+/* Notes the shutdown even if the node refuses further jobs. */
+static void begin_shutdown(Request *r)
+{
+        claim_idle_note_shutdown();
+        request_begin_job(r);
+}
+
+static int run_shutdown(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         enum ha_shutdown_phase phase = HA_PHASE_POWEROFF;
 
+        (void) ret;
         for (size_t i = 0; phases[i]; i++)
                 if (str_eq(phases[i], request_get(r, "phase")))
                         phase = i;
-        claim_idle_note_shutdown();
-        ha_agent_shut_down(r->core, phase, request_on_reply, r);
+        TRY(job_become_task(j, &(TaskSpec) { .user = ROOT_USER }, err));
+        return job_ha_shut_down(j, phase, err);
 }
 
 static int run_join(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -75,10 +91,12 @@ static const ParamSpec gate_params[] = {
 };
 
 static const ParamSpec adopt_params[] = {
-        { .name = "sid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The id of the resource." },
-        { .name = "domain", .max_length = 255, .description = "The name of its libvirt domain." },
-        { .name = "volumes", .max_length = 65536, .description = "The volumes of its unit, separated by commas." },
-        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only check." },
+        OPTION(HaAdoption, id, "sid", PARAM_STRING, "The id of the resource.", .flags = PARAM_REQUIRED,
+               .max_length = 255),
+        OPTION(HaAdoption, domain, "domain", PARAM_STRING, "The name of its libvirt domain.", .max_length = 255),
+        OPTION(HaAdoption, volumes, "volumes", PARAM_STRING, "The volumes of its unit, separated by commas.",
+               .max_length = 65536),
+        OPTION(HaAdoption, is_dry_run, "dry-run", PARAM_BOOLEAN, "Only check."),
         { 0 },
 };
 
@@ -93,15 +111,16 @@ static const ParamSpec shutdown_params[] = {
 
 const Route ha_agent_routes[] = {
         { "POST", "/nodes/{node}/ha-gate", gate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
-          .description = "Fails unless high availability lets the guest start on this node.", .handler = gate },
+          .description = "Fails unless high availability lets the guest start on this node.", .handler = begin_gate,
+          .job = { "hagate", "{domain}", run_gate } },
         { "POST", "/nodes/{node}/ha-adopt", adopt_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Checks that a guest of this node can fail over, and turns its autostart off.",
-          .handler = adopt },
+          .job = { "adopt", "{sid}", run_adopt } },
         { "POST", "/nodes/{node}/ha-join", join_params, .permission = PERMIT_NODES,
           .description = "Records the return of another node, which can't write to the cluster directory.",
           .job = { "hajoin", "{member}", run_join } },
         { "POST", "/nodes/{node}/ha-shutdown", shutdown_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Announces that this node shuts down. It starts no HA guest until its next boot.",
-          .handler = shut_down },
+          .handler = begin_shutdown, .job = { "hashutdown", NULL, run_shutdown } },
         { 0 },
 };

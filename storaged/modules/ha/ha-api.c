@@ -44,17 +44,6 @@ static int check_request(Request *r, struct storaged_error *err)
         return str_eq(r->route->method, "GET") ? 0 : node_check_quorum(r->core, NULL, err);
 }
 
-static void begin(Request *r, int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err))
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        int n = check_request(r, &err);
-
-        if (n < 0)
-                request_fail(r, n, &err);
-        else
-                job_begin(r->core, &(JobSpec) { .name = "ha", .id = "", .run = run, .data = r }, request_on_reply, r);
-}
-
 /* Reads the section's id from the request. The caller frees *ret, which stays NULL if the request has no id. */
 static int get_id(const Request *r, enum ha_file file, char **ret, const char **ret_domain, struct storaged_error *err)
 {
@@ -74,16 +63,14 @@ static int get_id(const Request *r, enum ha_file file, char **ret, const char **
 
 /* --- reading and editing resources, groups and rules; the route's `op` selects the configuration file */
 
-static int run_read(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_read(Job *j, const Request *r, struct storaged_error *err)
 {
-        const Request *r = data;
         enum ha_file file = (enum ha_file) r->route->op;
         const char *resource = request_get(r, "resource");
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(freep) char *id = NULL;
         AUTO(freep) char *sid = NULL;
 
-        (void) ret;
         TRY(get_id(r, file, &id, NULL, err));
         if (resource)
                 TRY(ha_resource_id_resolve(resource, &sid, NULL, err));
@@ -138,9 +125,8 @@ static void set_warnings(const Request *r, const StrList *warnings, json_object 
                 json_array_append(json_get(*ret, "warnings"), json_string(*text));
 }
 
-static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_edit(Job *j, const Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         AUTO(strlist_deinit) StrList warnings = STRLIST_INIT;
         struct storaged_pair pairs[16];
         AUTO(freep) char *id = NULL, *resources = NULL;
@@ -182,9 +168,10 @@ static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error
         return 0;
 }
 
-static void on_sections(Request *r)
+static int run_sections(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        begin(r, str_eq(r->route->method, "GET") ? run_read : run_edit);
+        TRY(check_request(r, err));
+        return str_eq(r->route->method, "GET") ? run_read(j, r, err) : run_edit(j, r, ret, err);
 }
 
 /* --- showing HA's status and running its commands; the route's `op` is an enum op */
@@ -217,15 +204,13 @@ static int set_maintenance(Job *j, const Request *r, json_object **ret, struct s
         return 0;
 }
 
-static int run_op(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_op(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
         enum op op = (enum op) r->route->op;
         AUTO(freep) char *id = NULL;
-        int n = get_id(r, HA_FILE_RESOURCES, &id, NULL, err);
 
-        if (n < 0)
-                return n;
+        TRY(check_request(r, err));
+        TRY(get_id(r, HA_FILE_RESOURCES, &id, NULL, err));
         switch (op) {
         case PLAN:
                 return job_ha_failure_plan(j, request_get(r, "fail"), ret, err);
@@ -247,11 +232,6 @@ static int run_op(Job *j, void *data, json_object **ret, struct storaged_error *
         default:
                 return write_status(j, op, err);
         }
-}
-
-static void on_op(Request *r)
-{
-        begin(r, run_op);
 }
 
 static int run_probe(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -358,54 +338,46 @@ static const ParamSpec plan_params[] = {
         { 0 },
 };
 
-#define READ(path, params, op_, handler_, text)      \
-        { "GET",                                     \
-          "/cluster/ha" path,                        \
-          params,                                    \
-          .op = op_,                                 \
-          .permission = PERMIT("/", PRIV_SYS_AUDIT), \
-          .description = text,                       \
-          .handler = handler_ }
-#define WRITE(method, path, params, op_, handler_, text) \
-        { method,                                        \
-          "/cluster/ha" path,                            \
-          params,                                        \
-          .op = op_,                                     \
-          .permission = PERMIT("/", PRIV_SYS_CONSOLE),   \
-          .description = text,                           \
-          .handler = handler_ }
+/* clang-format off */
+#define ROW(method, path, params, op_, privilege, run_, text) \
+        { method, "/cluster/ha" path, params, .op = op_, .permission = PERMIT("/", privilege), .description = text, \
+          .job = { "ha", "", run_ } }
+#define READ(path, params, op_, run_, text) ROW("GET", path, params, op_, PRIV_SYS_AUDIT, run_, text)
+#define WRITE(method, path, params, op_, run_, text) ROW(method, path, params, op_, PRIV_SYS_CONSOLE, run_, text)
+/* clang-format on */
 
 const Route ha_routes[] = {
-        READ("", NULL, 0, list_index, "Index."),
+        { "GET", "/cluster/ha", .permission = PERMIT("/", PRIV_SYS_AUDIT), .description = "Index.",
+          .handler = list_index },
         { "GET", "/cluster/ha/status", .op = 1, .permission = PERMIT_USER, .description = "Index.",
           .handler = list_index },
-        READ("/status/current", NULL, STATUS, on_op, "The state of the manager, the nodes and the resources."),
-        READ("/status/manager_status", NULL, MANAGER_STATUS, on_op, "The same by node and resource."),
-        WRITE("POST", "/status/disarm-ha", disarm_params, DISARM, on_op, "Disarms HA: no guest is recovered."),
-        WRITE("POST", "/status/arm-ha", NULL, ARM, on_op, "Arms HA again."),
-        READ("/plan", plan_params, PLAN, on_op, "What would happen if nodes failed now."),
-        READ("/resources", resource_list, HA_FILE_RESOURCES, on_sections, "The HA resources."),
-        WRITE("POST", "/resources", resource_add, HA_FILE_RESOURCES, on_sections, "Puts a guest under HA."),
-        READ("/resources/{sid}", NULL, HA_FILE_RESOURCES, on_sections, "One HA resource."),
-        WRITE("PUT", "/resources/{sid}", resource_set, HA_FILE_RESOURCES, on_sections, "Changes an HA resource."),
-        WRITE("DELETE", "/resources/{sid}", resource_remove, HA_FILE_RESOURCES, on_sections,
+        READ("/status/current", NULL, STATUS, run_op, "The state of the manager, the nodes and the resources."),
+        READ("/status/manager_status", NULL, MANAGER_STATUS, run_op, "The same by node and resource."),
+        WRITE("POST", "/status/disarm-ha", disarm_params, DISARM, run_op, "Disarms HA: no guest is recovered."),
+        WRITE("POST", "/status/arm-ha", NULL, ARM, run_op, "Arms HA again."),
+        READ("/plan", plan_params, PLAN, run_op, "What would happen if nodes failed now."),
+        READ("/resources", resource_list, HA_FILE_RESOURCES, run_sections, "The HA resources."),
+        WRITE("POST", "/resources", resource_add, HA_FILE_RESOURCES, run_sections, "Puts a guest under HA."),
+        READ("/resources/{sid}", NULL, HA_FILE_RESOURCES, run_sections, "One HA resource."),
+        WRITE("PUT", "/resources/{sid}", resource_set, HA_FILE_RESOURCES, run_sections, "Changes an HA resource."),
+        WRITE("DELETE", "/resources/{sid}", resource_remove, HA_FILE_RESOURCES, run_sections,
               "Removes an HA resource. The guest stays as it is."),
-        WRITE("POST", "/resources/{sid}/migrate", move_params, MIGRATE, on_op, "Requests a live migration."),
-        WRITE("POST", "/resources/{sid}/relocate", move_params, RELOCATE, on_op,
+        WRITE("POST", "/resources/{sid}/migrate", move_params, MIGRATE, run_op, "Requests a live migration."),
+        WRITE("POST", "/resources/{sid}/relocate", move_params, RELOCATE, run_op,
               "Requests a stop, and a start on another node."),
-        WRITE("POST", "/resources/{sid}/stop", stop_params, STOP, on_op, "Requests a stop with a timeout."),
-        READ("/groups", NULL, HA_FILE_GROUPS, on_sections, "The HA groups."),
-        WRITE("POST", "/groups", group_add, HA_FILE_GROUPS, on_sections, "Adds an HA group."),
-        READ("/groups/{group}", NULL, HA_FILE_GROUPS, on_sections, "One HA group."),
-        WRITE("PUT", "/groups/{group}", group_set, HA_FILE_GROUPS, on_sections, "Changes an HA group."),
-        WRITE("DELETE", "/groups/{group}", NULL, HA_FILE_GROUPS, on_sections, "Removes an HA group."),
-        READ("/rules", rule_list, HA_FILE_RULES, on_sections, "The HA rules."),
-        WRITE("POST", "/rules", rule_add, HA_FILE_RULES, on_sections, "Adds an HA rule."),
-        READ("/rules/{rule}", NULL, HA_FILE_RULES, on_sections, "One HA rule."),
-        WRITE("PUT", "/rules/{rule}", rule_set, HA_FILE_RULES, on_sections, "Changes an HA rule."),
-        WRITE("DELETE", "/rules/{rule}", NULL, HA_FILE_RULES, on_sections, "Removes an HA rule."),
-        WRITE("PUT", "/nodes/{member}", node_params, MAINTENANCE, on_op, "Begins or ends the maintenance of a node."),
-        WRITE("POST", "/nodes/{member}/confirm-off", NULL, CONFIRM_OFF, on_op,
+        WRITE("POST", "/resources/{sid}/stop", stop_params, STOP, run_op, "Requests a stop with a timeout."),
+        READ("/groups", NULL, HA_FILE_GROUPS, run_sections, "The HA groups."),
+        WRITE("POST", "/groups", group_add, HA_FILE_GROUPS, run_sections, "Adds an HA group."),
+        READ("/groups/{group}", NULL, HA_FILE_GROUPS, run_sections, "One HA group."),
+        WRITE("PUT", "/groups/{group}", group_set, HA_FILE_GROUPS, run_sections, "Changes an HA group."),
+        WRITE("DELETE", "/groups/{group}", NULL, HA_FILE_GROUPS, run_sections, "Removes an HA group."),
+        READ("/rules", rule_list, HA_FILE_RULES, run_sections, "The HA rules."),
+        WRITE("POST", "/rules", rule_add, HA_FILE_RULES, run_sections, "Adds an HA rule."),
+        READ("/rules/{rule}", NULL, HA_FILE_RULES, run_sections, "One HA rule."),
+        WRITE("PUT", "/rules/{rule}", rule_set, HA_FILE_RULES, run_sections, "Changes an HA rule."),
+        WRITE("DELETE", "/rules/{rule}", NULL, HA_FILE_RULES, run_sections, "Removes an HA rule."),
+        WRITE("PUT", "/nodes/{member}", node_params, MAINTENANCE, run_op, "Begins or ends the maintenance of a node."),
+        WRITE("POST", "/nodes/{member}/confirm-off", NULL, CONFIRM_OFF, run_op,
               "States that a lost node is powered off, so that its guests restart."),
         { "GET", "/nodes/{node}/ha/setup", .permission = PERMIT_NODES,
           .description = "What on this node decides whether HA is safe.", .job = { "ha", "setup", run_probe } },

@@ -612,27 +612,12 @@ static int leave(Job *j, HaAgent *a, struct storaged_error *err)
         return 0;
 }
 
-static int shut_down_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_ha_shut_down(Job *j, enum ha_shutdown_phase phase, struct storaged_error *err)
 {
-        enum ha_shutdown_phase phase = *(const enum ha_shutdown_phase *) data;
         Core *c = job_get_core(j);
         HaAgent *a = ha_is_used(c) ? ha_agent_get(c) : NULL;
 
-        (void) ret;
         if (!a)
                 return ha_is_used(c) ? error_oom(err) : 0;
         return phase == HA_PHASE_LEAVE ? leave(j, a, err) : stop_guests(j, a, phase == HA_PHASE_REBOOT, err);
-}
-
-void ha_agent_shut_down(Core *c, enum ha_shutdown_phase phase, reply_fn fn, void *userdata)
-{
-        static enum ha_shutdown_phase phases[] = { HA_PHASE_POWEROFF, HA_PHASE_REBOOT, HA_PHASE_LEAVE };
-
-        job_begin(c,
-                  &(JobSpec) { .name = "hashutdown",
-                               .id = c->node,
-                               .has_task = true,
-                               .run = shut_down_run,
-                               .data = &phases[phase] },
-                  fn, userdata);
 }

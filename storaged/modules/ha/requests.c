@@ -188,35 +188,17 @@ void ha_agent_note_refusal(const Core *c, const char *name, int code)
                 r->start.refusal = code;
 }
 
-static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)
-{
-        (void) ret;
-        return job_ha_admit_domain(j, name, err);
-}
-
 /*
  * Checks whether a systemd unit may start on this node. systemd treats `web` and `web.service` as one unit, so the
  * resource may have either name.
  */
-static int admit_unit(Job *j, void *name, json_object **ret, struct storaged_error *err)
+int job_ha_admit_unit(Job *j, const char *name, struct storaged_error *err)
 {
-        AUTO(freep) char *id = xasprintf("unit:%s", (char *) name), *other = NULL;
+        AUTO(freep) char *id = xasprintf("unit:%s", name), *other = NULL;
 
-        (void) ret;
         other = str_ends_with(id, SERVICE) ? xstrndup(id, strlen(id) - strlen(SERVICE)) : xasprintf("%s" SERVICE, id);
         TRY(admit(j, id, HA_ENTRY_START, err));
         return admit(j, other, HA_ENTRY_START, err);
-}
-
-void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata)
-{
-        job_begin(c,
-                  &(JobSpec) { .name = "hagate",
-                               .id = name,
-                               .run = type == HA_TYPE_UNIT ? admit_unit : admit_domain,
-                               .data = xstrdup(name),
-                               .free_data = free },
-                  fn, userdata);
 }
 
 /* --- callbacks for the live migration of HA guests */
