@@ -5,13 +5,12 @@
  * the guest's id.
  */
 #include "api/permission.h"
-
-typedef void (*guest_handler_fn)(Request *r, const char *guest);
+#include "core/job/job.h"
 
 /* Makes the part of the permission check that does not need to find the guest. */
 int guest_permit(const Request *r, Privileges any, struct storaged_error *err);
 /*
- * Finds the guest, on the route's node or else in the cluster. Calls `handler` if the caller has one of the privileges
- * on it, and fails the request otherwise.
+ * Finds the guest, on the route's node or else in the cluster, and fails unless the caller has one of the privileges on
+ * it. *ret is the name or id under which the route must use the guest. The caller frees it.
  */
-void guest_handle_if_permitted(Request *r, Privileges any, guest_handler_fn handler);
+int job_guest_permit(Job *j, const Request *r, Privileges any, char **ret, struct storaged_error *err);

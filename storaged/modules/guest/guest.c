@@ -2,6 +2,7 @@
 #include "modules/guest/guest.h"
 
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/try.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/in-use.h"
@@ -70,39 +71,21 @@ int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err)
         return job_inventory_of_configs(j, NULL, ret, err);
 }
 
-static int list_run(Job *j, void *query, json_object **ret, struct storaged_error *err)
+int job_guests_write_here(Job *j, const InventoryQuery *q, StrBuf *text, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
-        StrBuf *text = job_get_text(j);
 
-        (void) ret;
-        if (!query)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        TRY(job_inventory_here(j, query, &v, err));
+        TRY(job_inventory_here(j, q, &v, err));
         jsonw_array_begin(text);
         INVENTORY_EACH (g, &v) {
                 AUTO_JSON *row = guest_to_json(g);
 
                 if (!row)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+                        return error_oom(err);
                 jsonw_tree(text, row);
         }
         jsonw_array_end(text);
-        return 0;
-}
-
-void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata)
-{
-        const char *subject = q->volid ?: q->name;
-        InventoryQuery *copy = xcalloc(1, sizeof(*copy) + strlen(subject ?: "") + 1);
-
-        *copy = (InventoryQuery) { q->depth, q->with_layers, .part = q->part, .with_others = q->with_others };
-        if (q->volid)
-                copy->volid = memcpy(copy + 1, q->volid, strlen(q->volid) + 1);
-        else if (q->name)
-                copy->name = memcpy(copy + 1, q->name, strlen(q->name) + 1);
-        job_begin(c, &(JobSpec) { .name = "list", .id = "guests", .run = list_run, .data = copy, .free_data = free },
-                  fn, userdata);
+        return strbuf_error(text) < 0 ? error_oom(err) : 0;
 }
 
 /* --- finding the guest that uses a volume */

@@ -6,8 +6,8 @@
  */
 #include "modules/guest/inventory.h"
 
-/* Replies with the guests of this node. Copies the query. */
-void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata);
+/* Appends the guests of this node to `text`, as a JSON array. */
+int job_guests_write_here(Job *j, const InventoryQuery *q, StrBuf *text, struct storaged_error *err);
 
 /*
  * Finds the guest that uses the volume, on any node. Returns -EBUSY if several guests use it, or if the in-use check

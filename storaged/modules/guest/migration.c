@@ -29,7 +29,7 @@ typedef struct Proof {
 } Proof;
 
 typedef struct Check {
-        char *name, *target; /* the guest and the target node, as the user gave them */
+        const char *target;
         const Guest *guest;
         const char *source;
         bool compares_bases; /* the caller compares local backing files itself */
@@ -40,16 +40,9 @@ typedef struct Check {
         char storage[STORAGE_ID_MAX];
 } Check;
 
-static void check_free(void *data)
+static void check_deinit(Check *c)
 {
-        Check *c = data;
-
-        if (c) {
-                free(c->name);
-                free(c->target);
-                VEC_DEINIT(&c->proofs);
-        }
-        free(c);
+        VEC_DEINIT(&c->proofs);
 }
 
 static int check_managed(Job *j, Check *c, struct storaged_error *err)
@@ -293,7 +286,7 @@ static const char *check_disk(Job *j, Check *c, const DiskRef *disk, struct stor
 int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const StrList *copied_slots,
                             struct storaged_error *err)
 {
-        Check c = { .target = (char *) target, .guest = g, .source = g->node, .compares_bases = true };
+        Check c = { .target = target, .guest = g, .source = g->node, .compares_bases = true };
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = 0;
 
@@ -357,49 +350,36 @@ static size_t count_running(const Inventory *v, const char *name)
         return n;
 }
 
-static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_migrate_check(Job *j, const char *name, const char *target, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *result = json_object_new_object();
-        Check *c = data;
+        AUTO(check_deinit) Check c = { .target = target };
 
-        if (!c || !c->name || !c->target)
-                return error_oom(err);
-        if (!membership_find(job_get_core(j)->members, c->target))
+        if (!membership_find(job_get_core(j)->members, target))
                 return error_set_param(err, -EINVAL, "target",
                                        PUBLIC_MSG(NODE_NOT_MEMBER, "node '%s' is not a member of the cluster", node),
-                                       c->target);
-        TRY(job_inventory_of_online_nodes(j, c->name, &guests, err));
-        c->guest = inventory_find_named(&guests, c->name);
-        c->source = c->guest ? c->guest->node : NULL;
-        if (!c->source)
+                                       target);
+        TRY(job_inventory_of_online_nodes(j, name, &guests, err));
+        c.guest = inventory_find_named(&guests, name);
+        c.source = c.guest ? c.guest->node : NULL;
+        if (!c.source)
                 return error_set(err, -ENOENT,
                                  MSG(NO_ONLINE_NODE_GUEST, "no online node has a guest '%s': see 'pvesm guest list'"),
-                                 c->name);
-        TRY(name_conflict_check(&guests, c->guest, c->name, err));
-        if (count_running(&guests, c->name) > 1)
+                                 name);
+        TRY(name_conflict_check(&guests, c.guest, name, err));
+        if (count_running(&guests, name) > 1)
                 return error_set_param(err, -EINVAL, "guest",
                                        MSG(SEVERAL_RUNNING_GUESTS_NAMED,
                                            "several running guests are named '%s': see 'pvesm guest list'"),
-                                       c->name);
-        if (str_eq(c->source, c->target))
+                                       name);
+        if (str_eq(c.source, target))
                 return error_set_param(err, -EINVAL, "target",
-                                       MSG(GUEST_ALREADY_NODE, "guest %s is already on node %s"), c->name, c->target);
-        if (check_all(j, c, result) < 0)
+                                       MSG(GUEST_ALREADY_NODE, "guest %s is already on node %s"), name, target);
+        if (check_all(j, &c, result) < 0)
                 return error_oom(err);
         *ret = TAKE(result);
         return job_check_stop(j, err);
-}
-
-void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata)
-{
-        Check *check = xcalloc(1, sizeof(*check));
-        JobSpec spec = {
-                .name = "migrate-check", .id = guest, .run = check_run, .data = check, .free_data = check_free
-        };
-
-        *check = (Check) { .name = xstrdup(guest), .target = xstrdup(target) };
-        job_begin(c, &spec, fn, userdata);
 }
 
 /*
@@ -477,14 +457,13 @@ static void describe_guest(Core *c, const Inventory *guests, const char *volume,
                 (void) json_add_new(row, "guest", guest_to_summary(guest));
 }
 
-static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_migrate_list(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(listing_deinit) Listing listing = { 0 };
         AUTO_JSON *rows = json_object_new_array();
         int r = rows ? job_in_io_thread(j, read_tickets, &listing, err) : error_oom(err);
 
-        (void) data;
         if (r >= 0 && listing.n > 0)
                 r = job_guests_recorded(j, &guests, err);
         if (r < 0)
@@ -498,9 +477,4 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
         }
         *ret = TAKE(rows);
         return 0;
-}
-
-void migrate_list(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "list", .id = "migrations", .run = list_run }, fn, userdata);
 }

@@ -4,10 +4,10 @@
 #include "wire/guest.h"
 
 /*
- * A dry run of the storage's part of a live migration, for a guest on any node. Replies {"guest", "node", "target",
- * "possible", "reason"?, "disks": [{"key", "volume"?, "path"?, "possible", "code"?, "reason"?}]}. Copies the texts.
+ * A dry run of the storage's part of a live migration, for a guest on any node. *ret is {"guest", "node", "target",
+ * "possible", "reason"?, "disks": [{"key", "volume"?, "path"?, "possible", "code"?, "reason"?}]}.
  */
-void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata);
+int job_migrate_check(Job *j, const char *name, const char *target, json_object **ret, struct storaged_error *err);
 /*
  * Checks whether the disks of a guest of this node, which need not run, allow a migration. Fails with the first disk
  * that does not. The caller has to compare local backing files.
@@ -20,10 +20,10 @@ int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords
 
 /*
  * Lists the migration tickets of unfinished migrations. Such a ticket lets the target node activate a volume that the
- * source node still uses. The reply is [{"volume", "state", "source", "target", "created", "expires", "vmid"?,
+ * source node still uses. *ret is [{"volume", "state", "source", "target", "created", "expires", "vmid"?,
  * "guest"?}].
  */
-void migrate_list(Core *c, reply_fn fn, void *userdata);
+int job_migrate_list(Job *j, json_object **ret, struct storaged_error *err);
 /* Whether the drive is a read-only file of this node, such as an ISO image, of which another node may have a copy. */
 bool guest_is_local_medium(const Core *c, const DiskRef *drive);
 /*

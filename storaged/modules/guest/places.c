@@ -415,13 +415,13 @@ int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err)
  * Looks up the volume id for a file name. Any file may lie in a storage's directory, but only a file with a valid name
  * is a volume.
  */
-static int locate_run(Job *j, void *name, json_object **ret, struct storaged_error *err)
+int job_guest_find_volid(Job *j, const char *name, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *info = NULL;
         AUTO(disk_ref_deinit) DiskRef n = { 0 };
         Core *c = job_get_core(j);
-        int r = name ? job_guest_locate(j, name, &n, err) : -ENOMEM;
+        int r = job_guest_locate(j, name, &n, err);
 
         if (r >= 0)
                 r = drop_watchers_without_lease(j, &n);
@@ -431,12 +431,4 @@ static int locate_run(Job *j, void *name, json_object **ret, struct storaged_err
                 return r == -ENOMEM ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : r;
         *ret = json_object_new_string(n.volid);
         return *ret ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-}
-
-void guest_locate(Core *c, const char *name, reply_fn fn, void *userdata)
-{
-        job_begin(
-                c,
-                &(JobSpec) { .name = "locate", .id = name, .run = locate_run, .data = strdup(name), .free_data = free },
-                fn, userdata);
 }

@@ -87,5 +87,5 @@ int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err);
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);
 /* 1 if the volume is a symbolic link, else 0. */
 int job_is_link(Job *j, const char *volid, struct storaged_error *err);
-/* Replies with the id of the volume that has this file name of QEMU, or with null. */
-void guest_locate(Core *c, const char *name, reply_fn fn, void *userdata);
+/* Returns the id of the volume that has this file name of QEMU, as a JSON string. Without one, *ret is not set. */
+int job_guest_find_volid(Job *j, const char *name, json_object **ret, struct storaged_error *err);

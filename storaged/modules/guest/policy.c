@@ -79,22 +79,6 @@ int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
         return 0;
 }
 
-typedef struct Update {
-        PolicyChange change;
-        char *order, *skip; /* the copies that `change` points to */
-} Update;
-
-static void update_free(void *data)
-{
-        Update *u = data;
-
-        if (u) {
-                free(u->order);
-                free(u->skip);
-        }
-        free(u);
-}
-
 static int store_change(Job *j, ResumePolicy *p, const PolicyChange *change, struct storaged_error *err)
 {
         AUTO_JSON *record = NULL;
@@ -108,45 +92,17 @@ static int store_change(Job *j, ResumePolicy *p, const PolicyChange *change, str
         return job_record_write(j, &policy_record_kind, NULL, record, job_get_lock(j), err);
 }
 
-static int update_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_update_policy(Job *j, const PolicyChange *change, json_object **ret, struct storaged_error *err)
 {
+        const bool is_empty = !change->order && !change->skip && !change->has_auto && !change->has_delay;
         AUTO(policy_deinit) ResumePolicy p = { 0 };
-        const Update *u = data;
-        int r = u ? job_read_policy(j, &p, err) : error_oom(err);
 
-        if (r >= 0 && job_get_lock(j))
-                r = store_change(j, &p, &u->change, err);
-        if (r < 0)
-                return r;
+        if (!is_empty)
+                TRY(job_hold_lock(j, "storaged-resume", 10 * USEC_PER_SEC, err));
+        TRY(job_read_policy(j, &p, err));
+        if (!is_empty)
+                TRY(store_change(j, &p, change, err));
         json_object_put(TAKE(p.rest));
         *ret = json_struct_new(policy_fields, &p);
         return *ret ? 0 : error_oom(err);
-}
-
-static Update *update_new(const PolicyChange *change)
-{
-        Update *u = calloc(1, sizeof(*u));
-
-        if (!u || str_set(&u->order, change->order) < 0 || str_set(&u->skip, change->skip) < 0) {
-                update_free(u);
-                return NULL;
-        }
-        u->change = *change;
-        u->change.order = u->order;
-        u->change.skip = u->skip;
-        return u;
-}
-
-void policy_update(Core *c, const PolicyChange *change, reply_fn fn, void *userdata)
-{
-        bool is_empty = !change->order && !change->skip && !change->has_auto && !change->has_delay;
-        JobSpec spec = { .name = "policy",
-                         .id = "guests",
-                         .lock = is_empty ? NULL : "storaged-resume",
-                         .lock_wait_usec = 10 * USEC_PER_SEC,
-                         .run = update_run,
-                         .data = update_new(change),
-                         .free_data = update_free };
-
-        job_begin(c, &spec, fn, userdata);
 }

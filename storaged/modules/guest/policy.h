@@ -32,5 +32,8 @@ int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b);
 
 /* Fills a zeroed policy; with the defaults if none is stored. */
 int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err);
-/* Applies the change, which is copied and may be empty. Replies {"auto", "order", "skip", "delay"}. */
-void policy_update(Core *c, const PolicyChange *change, reply_fn fn, void *userdata);
+/*
+ * Applies the change, which may be empty. Otherwise the job keeps the policy's lock until its end. *ret is {"auto",
+ * "order", "skip", "delay"}.
+ */
+int job_update_policy(Job *j, const PolicyChange *change, json_object **ret, struct storaged_error *err);

@@ -155,25 +155,16 @@ static int removal_preview_run(Job *j, void *storage, json_object **ret, struct 
         return 0;
 }
 
-static int guests_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+int job_removal_preview_guests(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *o = json_object_new_object();
 
         TRY(job_guests_recorded(j, &guests, err));
-        if (!storage || add_guests(&guests, storage, o) < 0)
+        if (add_guests(&guests, storage, o) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = json_object_get(json_get(o, "guests"));
         return 0;
-}
-
-void removal_preview_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata)
-{
-        JobSpec spec = {
-                .name = "guests", .id = storage, .run = guests_run, .data = strdup(storage), .free_data = free
-        };
-
-        job_begin(c, &spec, fn, userdata);
 }
 
 void removal_preview_query(Core *c, const char *storage, reply_fn fn, void *userdata)

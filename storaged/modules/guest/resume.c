@@ -394,9 +394,9 @@ static int handle_all(Job *j, Round *round, struct storaged_error *err)
         return 0;
 }
 
-static int request_run(Job *j, void *mode, json_object **ret, struct storaged_error *err)
+int job_resume_guests(Job *j, enum resume_mode mode, json_object **ret, struct storaged_error *err)
 {
-        AUTO(round_deinit) Round round = { .mode = *(const enum resume_mode *) mode };
+        AUTO(round_deinit) Round round = { .mode = mode };
         AUTO_JSON *rows = json_object_new_array();
 
         TRY(job_read_policy(j, &round.policy, err));
@@ -411,14 +411,6 @@ static int request_run(Job *j, void *mode, json_object **ret, struct storaged_er
         }
         *ret = TAKE(rows);
         return *ret ? 0 : error_oom(err);
-}
-
-void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata)
-{
-        static enum resume_mode modes[] = { RESUME_NOW, RESUME_DRY_RUN }; /* static, since the job outlives this call */
-
-        job_begin(c, &(JobSpec) { .name = "resume", .id = "guests", .run = request_run, .data = &modes[mode] }, fn,
-                  userdata);
 }
 
 /*

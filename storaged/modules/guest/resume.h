@@ -10,10 +10,10 @@
 enum resume_mode { RESUME_NOW, RESUME_DRY_RUN };
 
 /*
- * Resumes the paused guests, and replies with them in order: [{"guest", "state": "resumed", "ready" or "waiting",
+ * Resumes the paused guests, and returns them in order: [{"guest", "state": "resumed", "ready" or "waiting",
  * "reason"?}].
  */
-void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata);
+int job_resume_guests(Job *j, enum resume_mode mode, json_object **ret, struct storaged_error *err);
 /* Resumes guests whenever one may be able to continue, unless the policy forbids it. */
 extern const BackgroundTask resume_background_task;
 /* Adds the guests that stay paused to the list of problems (problem/problem.h). */

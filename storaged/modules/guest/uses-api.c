@@ -2,6 +2,7 @@
 /* The routes that show which guests use the volumes of a storage. */
 #include "api/details.h"
 #include "api/visible.h"
+#include "base/try.h"
 #include "modules/guest/removal-preview.h"
 #include "modules/guest/volume-details.h"
 #include "wire/json.h"
@@ -17,32 +18,26 @@ static bool shows_use(const Request *r, json_object *use)
         return volid_is_visible(r, json_get_string(use, "volid"));
 }
 
-static int uses_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+static int list_uses(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        int n = job_list_volume_uses(j, request_get(request, "storage"), ret, err);
-
-        if (n >= 0)
-                rows_keep(request, *ret, shows_use);
-        return n;
+        TRY(job_list_volume_uses(j, request_get(r, "storage"), ret, err));
+        rows_keep(r, *ret, shows_use);
+        return 0;
 }
 
-static void list_uses(Request *r)
+static int list_guests(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const JobSpec spec = { .name = "uses", .id = request_get(r, "storage"), .run = uses_run, .data = r };
-
-        job_begin(r->core, &spec, request_on_reply, r);
-}
-
-static void list_guests(Request *r)
-{
-        removal_preview_query_guests(r->core, request_get(r, "storage"), request_on_guests, r);
+        TRY(job_removal_preview_guests(j, request_get(r, "storage"), ret, err));
+        details_hide_guests(r, *ret);
+        return 0;
 }
 
 const Route uses_routes[] = {
         { "GET", "/nodes/{node}/storage/{storage}/uses", .permission = PERMIT("/storage/{storage}", PRIV_SEE_STORAGE),
-          .description = "Which guests have the volumes, in which slots, and whether they run.", .handler = list_uses },
+          .description = "Which guests have the volumes, in which slots, and whether they run.",
+          .job = { "uses", "{storage}", list_uses } },
         { "GET", "/storage/{storage}/guests", .permission = PERMIT("/storage", PRIV_DATASTORE_ALLOCATE),
           .description = "The guests whose VMID.conf names a volume of this storage, also after its removal.",
-          .handler = list_guests },
+          .job = { "guests", "{storage}", list_guests } },
         { 0 },
 };

@@ -8,8 +8,6 @@
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/store.h"
 #include "modules/libvirt/export.h"
-#include "wire/json-build.h"
-#include "wire/json-rows.h"
 
 #define SHUTDOWN_S 180
 
@@ -44,30 +42,25 @@ static int check_not_managed(Job *j, const Guest *g, const char *state, struct s
                          g->id, store.policy.resources[resource].section->id, state);
 }
 
-static int run(Job *j, void *args, json_object **ret, struct storaged_error *err)
+int job_guest_command(Job *j, enum guest_command command, const char *name, const char *directory,
+                      struct storaged_error *err)
 {
-        const enum guest_command command = (enum guest_command) json_get_uint(args, "command", 0);
-        const char *name = json_get_string(args, "guest");
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        int r = name ? job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name }, &guests, err)
-                     : error_oom(err);
-        const Guest *g = r < 0 ? NULL : inventory_find_named(&guests, name);
+        const Guest *g;
 
-        (void) ret;
-        if (!g) {
-                if (r != 0)
-                        return r;
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name }, &guests, err));
+        g = inventory_find_named(&guests, name);
+        if (!g)
                 return error_set(err, -ENOENT,
                                  MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
                                  job_get_core(j)->node, name);
-        }
         if (g->owner != GUEST_LIBVIRT)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(GUEST_NOT_BELONG_LIBVIRT,
                                      "guest %s does not belong to libvirt: use the tools of its own manager"),
                                  g->id);
         if (command == GUEST_EXPORT)
-                return job_guest_export(j, g, json_get_string(args, "directory"), err);
+                return job_guest_export(j, g, directory, err);
         TRY(check_not_managed(j, g, command == GUEST_START ? "started" : "stopped", err));
         const bool is_paused = g->is_running && g->state && !str_eq(g->state, "running");
         if (command == GUEST_START && is_paused)
@@ -80,22 +73,4 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
         if (command == GUEST_START)
                 return job_domain_start(j, g->name, err);
         return job_domain_do(j, g->name, DOMAIN_KILL, err);
-}
-
-void guest_command_begin(Core *c, enum guest_command command, const char *guest, const char *directory,
-                         const char *user, reply_fn fn, void *userdata)
-{
-        static const char *const names[] = { "qmstart", "qmshutdown", "qmstop", "qmexport" };
-        json_object *args =
-                json_with(TEXTS("guest", guest, "directory", directory), "command", json_object_new_uint64(command));
-
-        job_begin(c,
-                  &(JobSpec) { .name = names[command],
-                               .id = guest,
-                               .has_task = true,
-                               .user = user,
-                               .run = run,
-                               .data = args,
-                               .free_data = json_release },
-                  fn, userdata);
 }

@@ -5,6 +5,6 @@
 
 enum guest_command { GUEST_START, GUEST_SHUTDOWN, GUEST_STOP, GUEST_EXPORT };
 
-/* Starts the command's task, and replies with its UPID. `directory` is the target of an export, or NULL. */
-void guest_command_begin(Core *c, enum guest_command command, const char *guest, const char *directory,
-                         const char *user, reply_fn fn, void *userdata);
+/* Runs the command on the guest with this name or id. `directory` is the target of an export, or NULL. */
+int job_guest_command(Job *j, enum guest_command command, const char *name, const char *directory,
+                      struct storaged_error *err);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The routes that list, start, stop, export, recover and resume guests, and that libvirt's hook calls. */
 #include "access/access.h"
+#include "api/params-decode.h"
 #include "api/route.h"
 #include "api/visible.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/stranded.h"
 #include "modules/guest/guest-permission.h"
@@ -42,41 +44,38 @@ static bool shows_guest(const Request *r, json_object *guest)
         return guest_is_visible(r, json_get_string(guest, "id"), guest);
 }
 
-static void on_guests(void *request, const Reply *reply, const struct storaged_error *err)
+static int list_guests(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        if (err)
-                request_on_reply(request, NULL, err);
-        else
-                request_reply_filtered(request, reply, shows_guest);
-}
+        InventoryQuery q = { .depth = INVENTORY_ALL, .with_layers = true };
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
 
-static void list_guests(Request *r)
-{
-        InventoryQuery q = { INVENTORY_ALL, params_get_bool(&r->params, "layers", true), request_get(r, "volume") };
-
-        q.name = request_get(r, "name");
-        q.with_others = params_get_bool(&r->params, "others", false) &&
-                        access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", r->core->node);
+        PARAMS_DECODE(&r->params, r->route->params, InventoryQuery, &q);
+        if (q.volid)
+                q.name = NULL;
+        q.with_others = q.with_others && access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", r->core->node);
         for (size_t i = 0; inventory_depths[i]; i++)
                 if (str_eq(inventory_depths[i], request_get(r, "depth")))
                         q.depth = i;
         for (size_t i = 0; inventory_parts[i]; i++)
                 if (str_eq(inventory_parts[i], request_get(r, "part")))
                         q.part = i;
-        if (q.volid && !storage_is_visible(r, q.volid))
-                request_reply_take(r, json_object_new_array());
-        else
-                guests_list_here(r->core, &q, on_guests, r);
+        if (q.volid && !storage_is_visible(r, q.volid)) {
+                *ret = json_array();
+                return 0;
+        }
+        TRY(job_guests_write_here(j, &q, &text, err));
+        request_reply_filtered(r, &(Reply) { .raw = text.data, .raw_len = text.len }, shows_guest);
+        return 0;
 }
 
-static void locate(Request *r)
+static int locate(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        guest_locate(r->core, request_get(r, "file"), request_on_reply, r);
+        return job_guest_find_volid(j, request_get(r, "file"), ret, err);
 }
 
-static void report_event(Request *r)
+static int report_event(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        hook_call(r->core, request_get(r, "event"), request_on_reply, r);
+        return job_hook_handle(j, request_get(r, "event"), ret, err);
 }
 
 static int permit_check(const Request *r, struct storaged_error *err)
@@ -84,20 +83,19 @@ static int permit_check(const Request *r, struct storaged_error *err)
         return guest_permit(r, PRIV_VM_AUDIT, err);
 }
 
-static void check_guest(Request *r, const char *guest)
+static int check_migration(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        migrate_check(r->core, guest, request_get(r, "target"), request_on_reply, r);
+        AUTO(freep) char *guest = NULL;
+
+        TRY(job_guest_permit(j, r, PRIV_VM_AUDIT, &guest, err));
+        return job_migrate_check(j, guest, request_get(r, "target"), ret, err);
 }
 
-static void check_migration(Request *r)
+static int resume(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        guest_handle_if_permitted(r, PRIV_VM_AUDIT, check_guest);
-}
+        const bool is_dry_run = params_get_bool(&r->params, "dry-run", false);
 
-static void resume(Request *r)
-{
-        resume_guests(r->core, params_get_bool(&r->params, "dry-run", false) ? RESUME_DRY_RUN : RESUME_NOW,
-                      request_on_reply, r);
+        return job_resume_guests(j, is_dry_run ? RESUME_DRY_RUN : RESUME_NOW, ret, err);
 }
 
 static int keep_visible_guests(const Request *r, json_object *policy, const char *key)
@@ -117,38 +115,24 @@ static int keep_visible_guests(const Request *r, json_object *policy, const char
  * Replies with the guest policy, without the guests that the user may not see. A user who may replace the policy's
  * lists gets them unfiltered, or would unknowingly drop the hidden guests.
  */
-static void on_policy(void *request, const Reply *reply, const struct storaged_error *err)
+static int update_policy(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        Request *r = request;
+        PolicyChange change = { 0 };
 
-        const bool is_filtered = !err && !access_may(r->core, r->user, PRIV_SYS_MODIFY, "/", NULL);
-
-        if (is_filtered &&
-            (keep_visible_guests(r, reply->data, "order") < 0 || keep_visible_guests(r, reply->data, "skip") < 0))
-                request_fail(r, -ENOMEM, NULL);
-        else
-                request_on_reply(r, reply, err);
-}
-
-static void update_policy(Request *r)
-{
-        const PolicyChange change = {
-                .order = request_get(r, "order"),
-                .skip = request_get(r, "skip"),
-                .has_auto = request_get(r, "auto"),
-                .is_auto = params_get_bool(&r->params, "auto", true),
-                .has_delay = request_get(r, "delay"),
-                .delay_s = (uint64_t) params_get_int(&r->params, "delay", 0),
-        };
-
-        policy_update(r->core, &change, on_policy, r);
+        PARAMS_DECODE(&r->params, r->route->params, PolicyChange, &change);
+        TRY(job_update_policy(j, &change, ret, err));
+        if (access_may(r->core, r->user, PRIV_SYS_MODIFY, "/", NULL))
+                return 0;
+        if (keep_visible_guests(r, *ret, "order") < 0 || keep_visible_guests(r, *ret, "skip") < 0)
+                return error_oom(err);
+        return 0;
 }
 
 static const ParamSpec list_params[] = {
-        { .name = "volume", .max_length = 1024, .description = "Only the guests that need this volume." },
-        { .name = "name",
-          .max_length = 255,
-          .description = "Wait for libvirtd only if it has a guest with this name, id or UUID." },
+        OPTION(InventoryQuery, volid, "volume", PARAM_STRING, "Only the guests that need this volume.",
+               .max_length = 1024),
+        OPTION(InventoryQuery, name, "name", PARAM_STRING,
+               "Wait for libvirtd only if it has a guest with this name, id or UUID.", .max_length = 255),
         { .name = "depth",
           .type = PARAM_ENUM,
           .values = inventory_depths,
@@ -158,12 +142,10 @@ static const ParamSpec list_params[] = {
           .type = PARAM_ENUM,
           .values = inventory_parts,
           .description = "libvirt: only what libvirt says, of all its guests; others: all but that; default: all." },
-        { .name = "layers",
-          .type = PARAM_BOOLEAN,
-          .description = "Read the backing files of stopped guests from their images; default: 1." },
-        { .name = "others",
-          .type = PARAM_BOOLEAN,
-          .description = "Also list the other processes, loop devices and mounts that have a volume open." },
+        OPTION(InventoryQuery, with_layers, "layers", PARAM_BOOLEAN,
+               "Read the backing files of stopped guests from their images; default: 1."),
+        OPTION(InventoryQuery, with_others, "others", PARAM_BOOLEAN,
+               "Also list the other processes, loop devices and mounts that have a volume open."),
         { 0 },
 };
 
@@ -175,16 +157,9 @@ static const ParamSpec locate_params[] = {
         { 0 },
 };
 
-static int run_disk_xml(Job *j, void *request, json_object **ret, struct storaged_error *err)
+static int describe_disk(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        return job_new_disk_describe(j, request_get(request, "volume"), request_get(request, "target") ?: "vda", ret,
-                                     err);
-}
-
-static void describe_disk(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { "describe", request_get(r, "volume"), .run = run_disk_xml, .data = r },
-                  request_on_reply, r);
+        return job_new_disk_describe(j, request_get(r, "volume"), request_get(r, "target") ?: "vda", ret, err);
 }
 
 static const ParamSpec disk_xml_params[] = {
@@ -267,18 +242,14 @@ static const ParamSpec resume_params[] = {
 };
 
 static const ParamSpec policy_params[] = {
-        { .name = "auto",
-          .type = PARAM_BOOLEAN,
-          .description = "Resume guests when their storage is back; default: 1." },
-        { .name = "order",
-          .flags = PARAM_LIST | PARAM_EMPTY,
-          .description = "VMIDs or names of the guests to resume first, in this order." },
-        { .name = "skip", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Guests that are never resumed." },
-        { .name = "delay",
-          .type = PARAM_INTEGER,
-          .min = 0,
-          .max = 600,
-          .description = "Seconds between two guests (default: 0)." },
+        OPTION(PolicyChange, is_auto, "auto", PARAM_BOOLEAN, "Resume guests when their storage is back; default: 1.",
+               OPTION_GIVEN(PolicyChange, has_auto)),
+        OPTION(PolicyChange, order, "order", PARAM_STRING,
+               "VMIDs or names of the guests to resume first, in this order.", .flags = PARAM_LIST | PARAM_EMPTY),
+        OPTION(PolicyChange, skip, "skip", PARAM_STRING, "Guests that are never resumed.",
+               .flags = PARAM_LIST | PARAM_EMPTY),
+        OPTION_INTEGER(PolicyChange, delay_s, "delay", 0, 600, "Seconds between two guests (default: 0).",
+                       OPTION_GIVEN(PolicyChange, has_delay)),
         { 0 },
 };
 
@@ -287,43 +258,47 @@ static int permit_power(const Request *r, struct storaged_error *err)
         return guest_permit(r, PRIV_VM_POWER, err);
 }
 
-static void run_command(Request *r, const char *guest)
+static int run_command(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
+        const enum guest_command command = (enum guest_command) r->route->op;
         const char *directory = request_get(r, "directory");
+        AUTO(freep) char *guest = NULL;
 
-        if (r->route->op == GUEST_STOP || r->route->op == GUEST_SHUTDOWN)
+        (void) ret;
+        TRY(job_guest_permit(j, r, PRIV_VM_POWER, &guest, err));
+        if (command == GUEST_STOP || command == GUEST_SHUTDOWN)
                 autostart_cancel(r->core, guest);
         if (directory && directory[0] != '/')
-                request_fail_status(r, 400, "directory", PUBLIC_MSG(EXPECTED_PATH, "expected an absolute path"));
-        else
-                guest_command_begin(r->core, (enum guest_command) r->route->op, guest, directory, r->user,
-                                    request_on_reply, r);
+                return error_set_param(err, -EINVAL, "directory",
+                                       PUBLIC_MSG(EXPECTED_PATH, "expected an absolute path"));
+        job_rename(j, NULL, guest);
+        TRY(job_become_task(j, &(TaskSpec) { .user = r->user }, err));
+        return job_guest_command(j, command, guest, directory, err);
 }
 
-static void handle_command(Request *r)
+static int list_stranded(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        guest_handle_if_permitted(r, PRIV_VM_POWER, run_command);
+        TRY(job_stranded_list(j, ret, err));
+        rows_keep(r, *ret, shows_guest);
+        return 0;
 }
 
-static void list_stranded(Request *r)
+static int recover(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        stranded_list(r->core, on_guests, r);
-}
+        RecoverOptions options = { 0 };
 
-static void recover(Request *r)
-{
-        const RecoverOptions options = { .is_forced = params_get_bool(&r->params, "force", false),
-                                         .only_defines = !params_get_bool(&r->params, "start", true) };
-
-        recover_begin(r->core, request_get(r, "guest"), options, r->user, request_on_reply, r);
+        (void) ret;
+        PARAMS_DECODE(&r->params, r->route->params, RecoverOptions, &options);
+        TRY(job_become_task(j, &(TaskSpec) { .user = r->user }, err));
+        return job_recover_guest(j, request_get(r, "guest"), options, err);
 }
 
 static const ParamSpec recover_params[] = {
-        { .name = "force",
-          .type = PARAM_BOOLEAN,
-          .description = "State that its node is powered off, and that it has not switched to a copy of a disk. If the "
-                         "node still runs, the disks can be corrupted." },
-        { .name = "start", .type = PARAM_BOOLEAN, .description = "0: only define it and take its disks; default: 1." },
+        OPTION(RecoverOptions, is_forced, "force", PARAM_BOOLEAN,
+               "State that its node is powered off, and that it has not switched to a copy of a disk. If the "
+               "node still runs, the disks can be corrupted."),
+        OPTION(RecoverOptions, only_defines, "start", PARAM_BOOLEAN,
+               "0: only define it and take its disks; default: 1.", OPTION_NEGATED),
         { 0 },
 };
 
@@ -340,7 +315,7 @@ static const ParamSpec export_params[] = {
           "/nodes/{node}/qemu/{guest}/status/" verb,                           \
           .permission = PERMIT_IF(permit_power, "/vms/{guest}: VM.PowerMgmt"), \
           .description = (text),                                               \
-          .handler = handle_command,                                           \
+          .job = { "qm" verb, "{guest}", run_command },                        \
           .op = (command) }
 
 const Route guest_routes[] = {
@@ -349,23 +324,26 @@ const Route guest_routes[] = {
         POWER("stop", GUEST_STOP, "Switches a libvirt guest off."),
         { "POST", "/nodes/{node}/qemu/{guest}/export", export_params, .permission = PERMIT_ROOT,
           .description = "Writes the definition and the disks of a running libvirt guest to a directory.",
-          .handler = handle_command, .op = GUEST_EXPORT },
+          .job = { "qmexport", "{guest}", run_command }, .op = GUEST_EXPORT },
         { "POST", "/nodes/{node}/qemu/{guest}/status/recover", recover_params,
           .permission = PERMIT("/", PRIV_SYS_MODIFY),
-          .description = "Starts the libvirt guest of an offline node on this one.", .handler = recover },
+          .description = "Starts the libvirt guest of an offline node on this one.",
+          .job = { "qmstart", "{guest}", recover } },
         { "GET", "/cluster/guests/stranded", .permission = PERMIT_FILTERED,
-          .description = "The libvirt guests of offline nodes, except those under HA.", .handler = list_stranded },
+          .description = "The libvirt guests of offline nodes, except those under HA.",
+          .job = { "list", "stranded", list_stranded } },
         { "GET", "/nodes/{node}/guests", list_params, .permission = PERMIT_FILTERED,
           .description = "The guests of a node: their owners and states, and what they need from the storages.",
-          .handler = list_guests },
+          .job = { "list", "guests", list_guests } },
         { "GET", "/nodes/{node}/guests/locate", locate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
-          .description = "The volume that a file name of QEMU stands for, or null.", .handler = locate },
+          .description = "The volume that a file name of QEMU stands for, or null.",
+          .job = { "locate", "{file}", locate } },
         { "POST", "/nodes/{node}/guests/disk-xml", disk_xml_params, .permission = PERMIT_ROOT,
           .description = "A volume as a disk in libvirt's XML. For RBD, libvirt also gets the storage's key.",
-          .handler = describe_disk },
+          .job = { "describe", "{volume}", describe_disk } },
         { "POST", "/nodes/{node}/guests/hook", hook_params, .permission = PERMIT_ROOT,
           .description = "For libvirt's hook: checks a guest, and takes or releases its leases.",
-          .handler = report_event },
+          .job = { "hook", "", report_event } },
         { "GET", "/nodes/{node}/guests/saved", uuid_params, .permission = PERMIT_ROOT,
           .description = "For other nodes: this node's note about a guest's saved memory, or null.",
           .handler = show_saved },
@@ -378,14 +356,15 @@ const Route guest_routes[] = {
           .job = { "copy", "{uuid}", run_copy_action } },
         { "POST", "/nodes/{node}/guests/resume", resume_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Resumes the guests that an I/O error has paused, if their storages are back.",
-          .handler = resume },
+          .job = { "resume", "guests", resume } },
         { "GET", "/cluster/guests/policy", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "How guests are resumed after an I/O error.", .handler = update_policy },
+          .description = "How guests are resumed after an I/O error.", .job = { "policy", "guests", update_policy } },
         { "PUT", "/cluster/guests/policy", policy_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
-          .description = "Changes how guests are resumed after an I/O error.", .handler = update_policy },
+          .description = "Changes how guests are resumed after an I/O error.",
+          .job = { "policy", "guests", update_policy } },
         { "GET", "/cluster/migrate/check", check_params,
           .permission = PERMIT_AND("/", PRIV_SYS_AUDIT, permit_check, "VM.Audit on the guest"),
           .description = "Whether each disk of a guest allows a live migration to a node.",
-          .handler = check_migration },
+          .job = { "migrate-check", "{guest}", check_migration } },
         { 0 },
 };

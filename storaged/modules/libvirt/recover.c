@@ -29,7 +29,7 @@
 #include "wire/json-rows.h"
 
 typedef struct Recovery {
-        char *wanted; /* the name or UUID in the command */
+        const char *wanted; /* the name or UUID in the command */
         RecoverOptions options;
         Inventory stranded;
         const Guest *guest;  /* points into `stranded`; its node is the offline one */
@@ -40,18 +40,12 @@ typedef struct Recovery {
         bool is_defined_here; /* the guest is already defined here; many sites define each guest on all nodes */
 } Recovery;
 
-static void recovery_free(void *data)
+static void recovery_deinit(Recovery *rec)
 {
-        Recovery *rec = data;
-
-        if (!rec)
-                return;
-        free(rec->wanted);
         inventory_deinit(&rec->stranded);
         json_object_put(rec->record);
         portable_deinit(&rec->portable);
         guest_volumes_deinit(&rec->volumes);
-        free(rec);
 }
 
 /* --- finding the guest and loading its records */
@@ -296,34 +290,17 @@ static int recover_locked(Job *j, Recovery *rec, struct storaged_error *err)
         return bring_here(j, rec, err);
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_recover_guest(Job *j, const char *guest, RecoverOptions options, struct storaged_error *err)
 {
-        Recovery *rec = data;
-        int r;
+        AUTO(recovery_deinit) Recovery rec = { .wanted = guest, .options = options };
 
-        (void) ret;
-        if (!rec || !rec->wanted)
-                return error_oom(err);
-        r = find_guest(j, rec, err);
-        if (r >= 0)
-                r = recover_locked(j, rec, err);
-        if (r < 0 || rec->options.only_defines)
-                return r;
-        TRY(job_domain_start(j, rec->guest->name, err));
-        if (!json_get(rec->record, "autostart"))
+        TRY(find_guest(j, &rec, err));
+        TRY(recover_locked(j, &rec, err));
+        if (options.only_defines)
+                return 0;
+        TRY(job_domain_start(j, rec.guest->name, err));
+        if (!json_get(rec.record, "autostart"))
                 return 0;
         /* Autostart is set after the start, because the hook refuses a guest with autostart until its turn has come. */
-        return job_domain_do(j, rec->guest->name, DOMAIN_AUTOSTART_ON, err);
-}
-
-void recover_begin(Core *c, const char *guest, RecoverOptions options, const char *user, reply_fn fn, void *userdata)
-{
-        Recovery *rec = malloc(sizeof(*rec));
-
-        if (rec)
-                *rec = (Recovery) { strdup(guest), options };
-        job_begin(c,
-                  &(JobSpec) { "qmstart", guest, .has_task = true, .user = user, .run = run, .data = rec,
-                               .free_data = recovery_free },
-                  fn, userdata);
+        return job_domain_do(j, rec.guest->name, DOMAIN_AUTOSTART_ON, err);
 }

@@ -11,5 +11,5 @@ typedef struct RecoverOptions {
         bool only_defines; /* the guest is not started, so that its definition can be corrected first */
 } RecoverOptions;
 
-/* Begins the task, and replies with its UPID. `guest` is a name or a UUID. */
-void recover_begin(Core *c, const char *guest, RecoverOptions options, const char *user, reply_fn fn, void *userdata);
+/* `guest` is a name or a UUID. */
+int job_recover_guest(Job *j, const char *guest, RecoverOptions options, struct storaged_error *err);

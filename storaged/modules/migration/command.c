@@ -13,76 +13,30 @@
 
 #define PAUSE_USEC (100 * USEC_PER_MSEC)
 
-typedef struct Command {
-        MigrationRequest request; /* its texts are in `texts` */
-        StrList texts;
-        unsigned max_workers;
-        migration_permit_fn permit;
-} Command;
-
-static void command_free(void *data)
+/* Validates the request, so that an invalid one is refused without creating a task. */
+static int check_request(const Core *c, const MigrationRequest *request, struct storaged_error *err)
 {
-        Command *c = data;
-
-        if (c)
-                strlist_deinit(&c->texts);
-        free(c);
+        TRY(migration_check_target(c, request->target, err));
+        return migration_choose_route(request, NULL, &(MigrationRoute) { 0 }, err);
 }
 
-static Command *command_new(const MigrationRequest *request, unsigned max_workers, migration_permit_fn permit)
+static int become_task(Job *j, const MigrationRequest *request, struct storaged_error *err)
 {
-        Command *c = calloc(1, sizeof(*c));
-
-        if (!c)
-                return NULL;
-        *c = (Command) { .request = *request, .max_workers = max_workers, .permit = permit };
-        const char **texts[] = { &c->request.guest, &c->request.target, &c->request.type, &c->request.network,
-                                 &c->request.user };
-        for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
-                if (!*texts[i])
-                        continue;
-                if (strlist_adds(&c->texts, *texts[i]) < 0) {
-                        command_free(c);
-                        return NULL;
-                }
-                *texts[i] = c->texts.items[c->texts.n - 1];
-        }
-        return c;
-}
-
-/* Validates the request and starts its task. An invalid request is refused without creating a task. */
-static void start(Core *c, JobSpec spec, const MigrationRequest *request, unsigned max_workers,
-                  migration_permit_fn permit, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = migration_check_target(c, request->target, &err);
-
-        if (r == 0)
-                r = migration_choose_route(request, NULL, &(MigrationRoute) { 0 }, &err);
-        spec.has_task = true;
-        spec.user = request->user;
-        spec.free_data = command_free;
-        if (r >= 0 && !(spec.data = command_new(request, max_workers, permit)))
-                r = error_oom(&err);
-        if (r < 0)
-                fn(userdata, NULL, &err);
-        else
-                job_begin(c, &spec, fn, userdata);
+        TRY(check_request(job_get_core(j), request, err));
+        return job_become_task(j, &(TaskSpec) { .user = request->user ?: "root@pam" }, err);
 }
 
 /* --- migrating one guest */
 
-static int migrate_one(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int migrate_one(Job *j, const MigrationRequest *request, struct storaged_error *err)
 {
         const InventoryQuery q = { .depth = INVENTORY_VISIBLE };
-        const MigrationRequest *request = &((Command *) data)->request;
         const GuestManager *manager = migration_get_manager();
         AUTO(inventory_deinit) Inventory guests = { 0 };
         int r = job_inventory_here(j, &q, &guests, err);
         const Guest *g = inventory_find_named(&guests, request->guest);
         enum migration_outcome outcome;
 
-        (void) ret;
         if (r >= 0 && g && g->owner == GUEST_LIBVIRT)
                 r = manager->has(j, g->name, err);
         if (r <= 0) {
@@ -101,13 +55,28 @@ static int migrate_one(Job *j, void *data, json_object **ret, struct storaged_er
         return manager->migrate(j, g->name, request->target, err);
 }
 
-void migration_start(Core *c, const MigrationRequest *request, reply_fn fn, void *userdata)
+int job_migration_run_one(Job *j, const MigrationRequest *request, struct storaged_error *err)
 {
-        start(c, (JobSpec) { .name = "qmigrate", .id = request->guest, .run = migrate_one }, request, 0, NULL, fn,
-              userdata);
+        job_rename(j, NULL, request->guest);
+        TRY(become_task(j, request, err));
+        return migrate_one(j, request, err);
 }
 
 /* --- migrating all guests of this node */
+
+typedef struct Command {
+        MigrationRequest request;
+        Request *origin; /* owns the strings of `request` */
+        unsigned max_workers;
+        migration_permit_fn permit;
+} Command;
+
+/* The task for one of the guests. It may outlive the task that has started it. */
+typedef struct Subtask {
+        MigrationRequest request;
+        Request *origin; /* a reference; it owns the strings of `request`, except for the guest */
+        char *guest;
+} Subtask;
 
 static int compare_guests(const void *a, const void *b, void *policy)
 {
@@ -163,6 +132,47 @@ static void on_started(void *row, const Reply *reply, const struct storaged_erro
         (void) (err ? json_add_string(row, "error", err->text) : json_add(row, "upid", json_object_get(reply->data)));
 }
 
+static void subtask_free(void *data)
+{
+        Subtask *s = data;
+
+        (void) request_unref(s->origin);
+        free(s->guest);
+        free(s);
+}
+
+static int run_subtask(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Subtask *s = data;
+
+        (void) ret;
+        return migrate_one(j, &s->request, err);
+}
+
+/* Starts the task for the row's guest. When this returns, the row has the task's UPID or an error. */
+static void start_subtask(Core *core, const Command *c, json_object *row)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Subtask *s;
+
+        if (check_request(core, &c->request, &err) < 0) {
+                on_started(row, NULL, &err);
+                return;
+        }
+        s = xcalloc(1, sizeof(*s));
+        *s = (Subtask) { c->request, request_ref(c->origin), xstrdup(json_get_string(row, "guest")) };
+        s->request.guest = s->guest;
+        job_begin(core,
+                  &(JobSpec) { .name = "qmigrate",
+                               .id = s->guest,
+                               .has_task = true,
+                               .user = s->request.user,
+                               .run = run_subtask,
+                               .data = s,
+                               .free_data = subtask_free },
+                  on_started, row);
+}
+
 typedef struct Batch {
         json_object *rows;
         size_t n_started, n_ended, n_failed;
@@ -201,12 +211,10 @@ static int run_batch(Job *j, const Command *c, Batch *b, struct storaged_error *
         while (b->n_ended < json_count_rows(b->rows)) {
                 while (b->n_started < json_count_rows(b->rows) && b->running.n < c->max_workers) {
                         json_object *row = json_get_row(b->rows, b->n_started++);
-                        MigrationRequest one = c->request;
 
                         VEC_APPEND(&b->running, row);
-                        one.guest = json_get_string(row, "guest");
-                        job_log(j, "migrating guest %s", one.guest);
-                        migration_start(job_get_core(j), &one, on_started, row);
+                        job_log(j, "migrating guest %s", json_get_string(row, "guest"));
+                        start_subtask(job_get_core(j), c, row);
                 }
                 TRY(job_sleep(j, PAUSE_USEC, err));
                 TRY(collect(j, b, err));
@@ -227,11 +235,10 @@ static void stop_batch(Job *j, const Batch *b)
         }
 }
 
-static int migrate_all(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int migrate_all(Job *j, Command *c, json_object **ret, struct storaged_error *err)
 {
         AUTO(batch_deinit) Batch b = { .rows = json_object_new_array() };
         AUTO_JSON *options = NULL;
-        Command *c = data;
         int r = b.rows ? job_read_options(j, &options, err) : error_oom(err);
 
         if (c->max_workers == 0)
@@ -251,9 +258,11 @@ static int migrate_all(Job *j, void *data, json_object **ret, struct storaged_er
         return 0;
 }
 
-void migration_start_all(Core *c, const MigrationRequest *request, unsigned max_workers, migration_permit_fn permit,
-                         reply_fn fn, void *userdata)
+int job_migration_run_all(Job *j, Request *origin, const MigrationRequest *request, unsigned max_workers,
+                          migration_permit_fn permit, json_object **ret, struct storaged_error *err)
 {
-        start(c, (JobSpec) { .name = "migrateall", .id = "", .run = migrate_all }, request, max_workers, permit, fn,
-              userdata);
+        Command c = { *request, origin, max_workers, permit };
+
+        TRY(become_task(j, request, err));
+        return migrate_all(j, &c, ret, err);
 }

@@ -2,8 +2,10 @@
 /* Migration of libvirt's guests, with the routes, parameters and privileges of Proxmox VE. */
 #include "access/access.h"
 #include "api/hidden.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "base/try.h"
 #include "modules/guest/guest-permission.h"
 #include "modules/migration/command.h"
 #include "modules/migration/preconditions.h"
@@ -33,50 +35,46 @@ static int permit_all(const Request *r, struct storaged_error *err)
         return n < 0 || guests.n > 0 ? n : permit_guest(r->core, r->user, &(Guest) { 0 }, err);
 }
 
-static MigrationRequest read_request(const Request *r, const char *guest, bool is_online)
+static MigrationRequest read_request(const Request *r)
 {
-        return (MigrationRequest) { .guest = guest,
-                                    .target = request_get(r, "target"),
-                                    .type = request_get(r, "migration_type"),
-                                    .network = request_get(r, "migration_network"),
-                                    .user = r->user,
-                                    .is_online = is_online,
-                                    .is_forced = params_get_bool(&r->params, "force", false),
-                                    .with_local_disks = params_get_bool(&r->params, "with-local-disks", false),
-                                    .has_bwlimit = request_get(r, "bwlimit"),
-                                    .bwlimit_kib = (uint64_t) params_get_int(&r->params, "bwlimit", 0) };
+        MigrationRequest request = { .user = r->user };
+
+        PARAMS_DECODE(&r->params, r->route->params, MigrationRequest, &request);
+        return request;
 }
 
-static void migrate_one(Request *r, const char *guest)
+static int migrate_one(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const MigrationRequest request = read_request(r, guest, params_get_bool(&r->params, "online", false));
+        MigrationRequest request = read_request(r);
+        AUTO(freep) char *guest = NULL;
 
+        (void) ret;
+        TRY(job_guest_permit(j, r, PRIV_VM_MIGRATE, &guest, err));
         if (request_get(r, "targetstorage"))
-                request_fail_status(r, 400, "targetstorage",
-                                    MSG(MIGRATION_KEEPS_EACH_DISK_STORAGE,
-                                        "a migration keeps each disk's storage: use 'pvesm move' to change it"));
-        else
-                migration_start(r->core, &request, request_on_reply, r);
+                return error_set_param(err, -EINVAL, "targetstorage",
+                                       MSG(MIGRATION_KEEPS_EACH_DISK_STORAGE,
+                                           "a migration keeps each disk's storage: use 'pvesm move' to change it"));
+        request.guest = guest;
+        return job_migration_run_one(j, &request, err);
 }
 
-static void migrate_all(Request *r)
+static int migrate_all(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const MigrationRequest request = read_request(r, request_get(r, "vms"), true);
+        MigrationRequest request = read_request(r);
         int64_t n = params_get_int(&r->params, "max-workers", params_get_int(&r->params, "maxworkers", 0));
 
-        migration_start_all(r->core, &request, (unsigned) n, permit_guest, request_on_reply, r);
+        request.is_online = true;
+        return job_migration_run_all(j, r, &request, (unsigned) n, permit_guest, ret, err);
 }
 
-static void get_preconditions(Request *r, const char *guest)
+static int get_preconditions(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        preconditions_get(r->core, guest, request_get(r, "target"),
-                          params_get_bool(&r->params, "with-local-disks", false), request_on_reply, r);
-}
+        MigrationRequest request = read_request(r);
+        AUTO(freep) char *guest = NULL;
 
-static void handle_one(Request *r)
-{
-        guest_handle_if_permitted(r, PRIV_VM_MIGRATE,
-                                  str_eq(r->route->method, "GET") ? get_preconditions : migrate_one);
+        TRY(job_guest_permit(j, r, PRIV_VM_MIGRATE, &guest, err));
+        request.guest = guest;
+        return job_migration_preconditions(j, &request, ret, err);
 }
 
 static void list(Request *r)
@@ -90,61 +88,49 @@ static void list(Request *r)
                 request_reply_take(r, rows);
 }
 
-static void receive(Request *r)
+static int receive(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        receive_call(r->core, request_get(r, "op"), request_get(r, "migration"), request_get(r, "args"),
-                     request_on_reply, r);
+        return job_receive_step(j, request_get(r, "op"), request_get(r, "migration"), request_get(r, "args"), ret, err);
 }
 
 static const char *const types[] = { "secure", "insecure", NULL };
 
-#define COMMON_PARAMS                                                                                                \
-        { .name = "target",                                                                                          \
-          .type = PARAM_NAME,                                                                                        \
-          .flags = PARAM_REQUIRED,                                                                                   \
-          .max_length = 63,                                                                                          \
-          .complete = "node",                                                                                        \
-          .description = "Target node." },                                                                           \
-                { .name = "migration_type",                                                                          \
-                  .type = PARAM_ENUM,                                                                                \
-                  .flags = PARAM_ROOT,                                                                               \
-                  .values = types,                                                                                   \
-                  .description = "Whether the memory is encrypted; default: as in datacenter.cfg, else secure." },   \
-                { .name = "migration_network",                                                                       \
-                  .flags = PARAM_ROOT,                                                                               \
-                  .max_length = 64,                                                                                  \
-                  .description =                                                                                     \
-                          "The network to use, as CIDR; default: as in datacenter.cfg, else that of the cluster." }, \
-                { .name = "bwlimit",                                                                                 \
-                  .type = PARAM_INTEGER,                                                                             \
-                  .min = 0,                                                                                          \
-                  .max = INT32_MAX,                                                                                  \
-                  .description = "Bandwidth limit in KiB/s; 0: none; default: as in datacenter.cfg." },              \
-                { .name = "with-local-disks",                                                                        \
-                  .type = PARAM_BOOLEAN,                                                                             \
-                  .description = "Take a running guest's local volumes along, encrypted." }
+/* clang-format off */
+#define COMMON_PARAMS \
+        OPTION(MigrationRequest, target, "target", PARAM_NAME, "Target node.", \
+               .flags = PARAM_REQUIRED, .max_length = 63, .complete = "node"), \
+        OPTION(MigrationRequest, type, "migration_type", PARAM_ENUM, \
+               "Whether the memory is encrypted; default: as in datacenter.cfg, else secure.", \
+               .flags = PARAM_ROOT, .values = types), \
+        OPTION(MigrationRequest, network, "migration_network", PARAM_STRING, \
+               "The network to use, as CIDR; default: as in datacenter.cfg, else that of the cluster.", \
+               .flags = PARAM_ROOT, .max_length = 64), \
+        OPTION_INTEGER(MigrationRequest, bwlimit_kib, "bwlimit", 0, INT32_MAX, \
+                       "Bandwidth limit in KiB/s; 0: none; default: as in datacenter.cfg.", \
+                       OPTION_GIVEN(MigrationRequest, has_bwlimit)), \
+        OPTION(MigrationRequest, with_local_disks, "with-local-disks", PARAM_BOOLEAN, \
+               "Take a running guest's local volumes along, encrypted.")
+/* clang-format on */
 
 static const ParamSpec one_params[] = {
         COMMON_PARAMS,
-        { .name = "online", .type = PARAM_BOOLEAN, .description = "Migrate it live if it runs." },
-        { .name = "force",
-          .type = PARAM_BOOLEAN,
-          .flags = PARAM_ROOT,
-          .description = "Also if it uses devices of its node." },
+        OPTION(MigrationRequest, is_online, "online", PARAM_BOOLEAN, "Migrate it live if it runs."),
+        OPTION(MigrationRequest, is_forced, "force", PARAM_BOOLEAN, "Also if it uses devices of its node.",
+               .flags = PARAM_ROOT),
         { .name = "with-conntrack-state", .type = PARAM_BOOLEAN, .description = "Has no effect." },
         { .name = "targetstorage", .description = "Is refused: a disk stays on the storage of the same id." },
         { 0 },
 };
 
 static const ParamSpec precondition_params[] = {
-        { .name = "target", .type = PARAM_NAME, .max_length = 63, .description = "Only this node." },
-        { .name = "with-local-disks", .type = PARAM_BOOLEAN, .description = "If its local volumes go along." },
+        OPTION(MigrationRequest, target, "target", PARAM_NAME, "Only this node.", .max_length = 63),
+        OPTION(MigrationRequest, with_local_disks, "with-local-disks", PARAM_BOOLEAN, "If its local volumes go along."),
         { 0 },
 };
 
 static const ParamSpec all_params[] = {
         COMMON_PARAMS,
-        { .name = "vms", .flags = PARAM_LIST, .description = "Only these guests." },
+        OPTION(MigrationRequest, guest, "vms", PARAM_STRING, "Only these guests.", .flags = PARAM_LIST),
         { .name = "max-workers",
           .type = PARAM_INTEGER,
           .min = 1,
@@ -171,17 +157,18 @@ static const ParamSpec receive_params[] = {
 const Route guest_migrate_routes[] = {
         { "GET", "/nodes/{node}/qemu/{guest}/migrate", precondition_params,
           .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate"),
-          .description = "The nodes that a guest's disks and devices allow it to migrate to.", .handler = handle_one },
+          .description = "The nodes that a guest's disks and devices allow it to migrate to.",
+          .job = { "migrate-check", "{guest}", get_preconditions } },
         { "POST", "/nodes/{node}/qemu/{guest}/migrate", one_params,
           .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate"),
-          .description = "Migrates a libvirt guest to another node.", .handler = handle_one },
+          .description = "Migrates a libvirt guest to another node.", .job = { "qmigrate", "{guest}", migrate_one } },
         { "POST", "/nodes/{node}/migrateall", all_params,
           .permission = PERMIT_IF(permit_all, "/vms: VM.Migrate, or on each guest in vms"),
           .description = "Migrates the guests of a node to another one; those that run, live.",
-          .handler = migrate_all },
+          .job = { "migrateall", "", migrate_all } },
         { "GET", "/nodes/{node}/guests/migrations", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "The unfinished migrations of guests from and to a node.", .handler = list },
         { "POST", "/nodes/{node}/guests/migrations", receive_params, .permission = PERMIT_NODES,
-          .description = "A step of a migration on its target.", .handler = receive },
+          .description = "A step of a migration on its target.", .job = { "receive", "", receive } },
         { 0 },
 };

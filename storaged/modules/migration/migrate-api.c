@@ -4,8 +4,10 @@
 
 #include "access/access.h"
 #include "api/details.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "base/try.h"
 #include "core/volume/migrate.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/migration.h"
@@ -32,33 +34,35 @@ static int permit_migration(const Request *r, struct storaged_error *err)
         return access_require(r->core, r->user, PRIV_VM_AUDIT, "/vms", guest, err);
 }
 
-static void migrate(Request *r)
+static int migrate(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const char *op = request_get(r, "op"), *volume = request_get(r, "volume"), *target = request_get(r, "target");
-        MigrateCall call = {
-                .volume = volume,
-                .vmid = (uint32_t) params_get_int(&r->params, "vmid", 0),
-                .target = target,
-                .life_s = (uint64_t) params_get_int(&r->params, "timeout", 0),
-                .user = r->user,
-                .permit = permit_volume,
-        };
+        MigrateCall what = { .user = r->user, .permit = permit_volume };
+        const char *uuid = request_get(r, "uuid");
+        JobCall *call;
 
-        while (!str_eq(ops[call.op], op)) /* params.c has checked it */
-                call.op++;
-        if (!volume == !call.vmid)
-                request_fail_status(r, 400, "volume", "give either a volume or the vmid of a guest");
-        else if (call.op == MIGRATE_PREPARE && !target)
-                request_fail_status(r, 400, "target", MSG(NO_TARGET_NODE_GIVEN, "no target node was given"));
-        else if (request_get(r, "uuid") && domain_is_staying(r->core, request_get(r, "uuid")))
+        PARAMS_DECODE(&r->params, r->route->params, MigrateCall, &what);
+        while (!str_eq(ops[what.op], request_get(r, "op"))) /* params.c has checked it */
+                what.op++;
+        if (!what.volume == !what.vmid)
+                return error_set_param(err, -EINVAL, "volume", "give either a volume or the vmid of a guest");
+        if (what.op == MIGRATE_PREPARE && !what.target)
+                return error_set_param(err, -EINVAL, "target", MSG(NO_TARGET_NODE_GIVEN, "no target node was given"));
+        if (uuid && domain_is_staying(r->core, uuid)) {
                 request_fail_status(r, 409, "uuid", "it runs on another node, which is not migrating it");
-        else
-                migrate_call(r->core, &call, request_on_reply, r);
+                return 0;
+        }
+        call = job_call_new(j, err, "handing over volumes");
+        if (!call)
+                return err->code;
+        migrate_call(r->core, &what, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, ret, err);
 }
 
-static void list_migrations(Request *r)
+static int list_migrations(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        migrate_list(r->core, request_on_guests, r);
+        TRY(job_migrate_list(j, ret, err));
+        details_hide_guests(r, *ret);
+        return 0;
 }
 
 static const ParamSpec migrate_params[] = {
@@ -67,22 +71,15 @@ static const ParamSpec migrate_params[] = {
           .flags = PARAM_REQUIRED,
           .values = ops,
           .description = "prepare on the source; commit or abort on source and target." },
-        { .name = "volume", .description = "Volume id." },
-        { .name = "vmid", .type = PARAM_VMID, .description = "All disks of this guest, instead of one volume." },
-        { .name = "target",
-          .type = PARAM_NAME,
-          .max_length = 63,
-          .complete = "node",
-          .description = "Target node; commit and abort only check it." },
+        OPTION(MigrateCall, volume, "volume", PARAM_STRING, "Volume id."),
+        OPTION(MigrateCall, vmid, "vmid", PARAM_VMID, "All disks of this guest, instead of one volume."),
+        OPTION(MigrateCall, target, "target", PARAM_NAME, "Target node; commit and abort only check it.",
+               .max_length = 63, .complete = "node"),
         { .name = "uuid",
           .max_length = 36,
           .description = "Refuse if this guest of libvirt runs on the node, and libvirt is not migrating it." },
-        { .name = "timeout",
-          .type = PARAM_INTEGER,
-          .min = 10,
-          .max = 604800,
-          .description =
-                  "Seconds until a prepared migration expires unless it is committed or aborted; default: 3600." },
+        OPTION_INTEGER(MigrateCall, life_s, "timeout", 10, 604800,
+                       "Seconds until a prepared migration expires unless it is committed or aborted; default: 3600."),
         { 0 },
 };
 
@@ -92,10 +89,11 @@ static const ParamSpec migrate_params[] = {
 
 const Route migrate_routes[] = {
         { "GET", "/cluster/migrate", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "Migrations that are not finished.", .handler = list_migrations },
+          .description = "Migrations that are not finished.", .job = { "list", "migrations", list_migrations } },
         { "POST", "/cluster/migrate", migrate_params, .permission = MIGRATE,
-          .description = "Migrates volumes to another node.", .handler = migrate },
+          .description = "Migrates volumes to another node.", .job = { "migrate", "{volume}", migrate } },
         { "POST", "/nodes/{node}/migrate", migrate_params, .permission = MIGRATE,
-          .description = "Migrates volumes, on that node: a target asks the source to prepare.", .handler = migrate },
+          .description = "Migrates volumes, on that node: a target asks the source to prepare.",
+          .job = { "migrate", "{volume}", migrate } },
         { 0 },
 };

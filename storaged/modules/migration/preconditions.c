@@ -11,21 +11,6 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-typedef struct Question {
-        char *guest;
-        char target[NODE_NAME_MAX]; /* empty for all nodes */
-        bool with_local_disks;
-} Question;
-
-static void question_free(void *data)
-{
-        Question *q = data;
-
-        if (q)
-                free(q->guest);
-        free(q);
-}
-
 static int add_local_disks(const Core *c, const Guest *g, json_object *answer)
 {
         json_object *rows = json_ensure(answer, "local_disks", json_object_new_array);
@@ -91,7 +76,7 @@ static int check_node(Job *j, const Guest *g, const MigrationRequest *request, s
         return r;
 }
 
-static int add_node(Job *j, const Question *q, const Guest *g, const char *node, json_object *answer)
+static int add_node(Job *j, const MigrationRequest *q, const Guest *g, const char *node, json_object *answer)
 {
         const MigrationRequest request = { .target = node, .is_online = true, .with_local_disks = q->with_local_disks };
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -104,27 +89,25 @@ static int add_node(Job *j, const Question *q, const Guest *g, const char *node,
         return add_obstacles(job_get_core(j), g, node, o);
 }
 
-static int list_targets(const Core *c, const Question *q, StrList *ret, struct storaged_error *err)
+static int list_targets(const Core *c, const MigrationRequest *q, StrList *ret, struct storaged_error *err)
 {
         size_t n;
         const Member *members = membership_get_members(c->members, &n);
 
         for (size_t i = 0; i < n; i++)
-                if (!str_eq(members[i].name, c->node) && (!q->target[0] || str_eq(members[i].name, q->target)))
+                if (!str_eq(members[i].name, c->node) && (!q->target || str_eq(members[i].name, q->target)))
                         strlist_append(ret, members[i].name);
-        return q->target[0] && ret->n == 0 ? migration_check_target(c, q->target, err) : 0;
+        return q->target && ret->n == 0 ? migration_check_target(c, q->target, err) : 0;
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_migration_preconditions(Job *j, const MigrationRequest *q, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         AUTO_JSON *answer = json_object_new_object();
-        const Question *q = data;
         const Guest *g = NULL;
 
-        if (!q || !q->guest)
-                return error_oom(err);
+        job_rename(j, NULL, q->guest);
         TRY(list_targets(job_get_core(j), q, &nodes, err));
         TRY(job_migration_find(j, q->guest, &guests, &g, err));
         TRY(add_local_resources(j, g, answer, err));
@@ -139,20 +122,4 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                         return error_oom(err);
         *ret = TAKE(answer);
         return job_check_stop(j, err);
-}
-
-void preconditions_get(Core *c, const char *guest, const char *target, bool with_local_disks, reply_fn fn,
-                       void *userdata)
-{
-        Question *q = calloc(1, sizeof(*q));
-        const JobSpec spec = {
-                .name = "migrate-check", .id = guest, .run = run, .data = q, .free_data = question_free
-        };
-
-        if (q) { /* if the allocation has failed, run() reports that */
-                q->guest = strdup(guest);
-                q->with_local_disks = with_local_disks;
-                (void) snprintf(q->target, sizeof(q->target), "%s", target ?: "");
-        }
-        job_begin(c, &spec, fn, userdata);
 }

@@ -413,11 +413,10 @@ bool job_receive_is_over(Job *j, const Migration *m)
 
 /* --- handling the source's requests */
 
-static int receive_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_step(Job *j, Receiver *v, json_object **ret, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(migration_deinit) Migration m = { 0 };
-        Receiver *v = data;
         int r;
 
         if (v->op == OP_CHECK)
@@ -436,41 +435,28 @@ static int receive_run(Job *j, void *data, json_object **ret, struct storaged_er
         return job_receive_end(j, &m, err);
 }
 
-static void receiver_free(void *data)
+static void receiver_deinit(Receiver *v)
 {
-        Receiver *v = data;
-
-        if (v) {
-                migration_deinit(&v->source_journal);
-                json_object_put(v->args);
-        }
-        free(v);
+        migration_deinit(&v->source_journal);
+        json_object_put(v->args);
 }
 
-void receive_call(Core *c, const char *op, const char *migration, const char *args, reply_fn fn, void *userdata)
+int job_receive_step(Job *j, const char *op, const char *migration, const char *args, json_object **ret,
+                     struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Receiver *v = xcalloc(1, sizeof(*v));
+        const Core *c = job_get_core(j);
+        AUTO(receiver_deinit) Receiver v = { 0 };
         AUTO_JSON *journal = NULL;
         const bool is_valid = json_parse(migration, strlen(migration), &journal) >= 0 &&
-                              migration_from_json(journal, &v->source_journal, NULL) >= 0 &&
-                              str_eq(v->source_journal.target, c->node) &&
-                              (!args || json_parse(args, strlen(args), &v->args) >= 0);
+                              migration_from_json(journal, &v.source_journal, NULL) >= 0 &&
+                              str_eq(v.source_journal.target, c->node) &&
+                              (!args || json_parse(args, strlen(args), &v.args) >= 0);
 
-        if (!is_valid) {
-                (void) error_set_param(&err, -EINVAL, "migration",
+        if (!is_valid)
+                return error_set_param(err, -EINVAL, "migration",
                                        MSG(NO_MIGRATION_NODE, "this is no migration to node %s"), c->node);
-                receiver_free(v);
-                fn(userdata, NULL, &err);
-                return;
-        }
-        while (!str_eq(receive_ops[v->op], op))
-                v->op++;
-        job_begin(c,
-                  &(JobSpec) { .name = "receive",
-                               .id = v->source_journal.name,
-                               .run = receive_run,
-                               .data = v,
-                               .free_data = receiver_free },
-                  fn, userdata);
+        while (!str_eq(receive_ops[v.op], op))
+                v.op++;
+        job_rename(j, NULL, v.source_journal.name);
+        return run_step(j, &v, ret, err);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The steps that the source of a migration asks of its target. */
-#include "core/core.h"
+#include "core/job/job.h"
 
 /*
  * check    whether the guest fits. `args`: {"needs", "network"?, "cert"}
@@ -12,4 +12,5 @@
 extern const char *const receive_ops[]; /* ends with NULL */
 
 /* Runs the step `op` on the target. `migration` is the source's journal as JSON text. `args` is JSON text or NULL. */
-void receive_call(Core *c, const char *op, const char *migration, const char *args, reply_fn fn, void *userdata);
+int job_receive_step(Job *j, const char *op, const char *migration, const char *args, json_object **ret,
+                     struct storaged_error *err);

@@ -24,5 +24,5 @@ typedef struct Announce {
         const char *last; /* ANNOUNCE_ROLLBACK: the volume that is announced and rolled back last */
 } Announce;
 
-/* Starts a job with a copy of the request. */
-void announce_start(Core *c, const Announce *request, reply_fn fn, void *userdata);
+/* Records the announcement. *ret is {"unfinished"}, which tells whether the volume already had a move state. */
+int job_announce(Job *j, const Announce *request, json_object **ret, struct storaged_error *err);

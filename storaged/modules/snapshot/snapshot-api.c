@@ -3,10 +3,12 @@
  * The routes for snapshots of guests, with the paths and privileges of Proxmox VE, and the handler for snapshots of a
  * running guest's volume.
  */
+#include "api/params-decode.h"
 #include "api/route.h"
 #include "api/routes/volume-api.h"
 #include "base/alloc.h"
 #include "base/parse.h"
+#include "base/try.h"
 #include "core/storage/limit.h"
 #include "modules/guest/guest-permission.h"
 #include "modules/snapshot/announce.h"
@@ -24,7 +26,8 @@ static uint64_t get_size(Request *r)
         return text && parse_alloc_size(text + (text[0] == '+'), &bytes) >= 0 && bytes < INT64_MAX / 2 ? bytes : 0;
 }
 
-static void start(Request *r, enum snapshot_action action, const char *guest, const char *volid)
+static int run_action(Job *j, Request *r, enum snapshot_action action, const char *guest, const char *volid,
+                      json_object **ret, struct storaged_error *err)
 {
         const SnapshotRequest request = { .action = action,
                                           .guest = guest,
@@ -37,7 +40,7 @@ static void start(Request *r, enum snapshot_action action, const char *guest, co
                                           .is_relative = str_skip(request_get(r, "size") ?: "", "+"),
                                           .updates_guest = params_get_bool(&r->params, "update-guest", true) };
 
-        snapshot_start(r->core, &request, request_on_reply, r);
+        return job_snapshot_run(j, &request, ret, err);
 }
 
 /* --- handling snapshot requests for one volume */
@@ -51,6 +54,33 @@ static char *make_volid(Request *r)
         return volname ? xasprintf("%s:%s", request_get(r, "storage"), volname) : NULL;
 }
 
+static int run_on_volume(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        Request *r = request;
+        AUTO(freep) char *volid = make_volid(r);
+        enum snapshot_action action = SNAPSHOT_REMOVE;
+
+        if (r->route->op == VOLUME_SNAPSHOT)
+                action = SNAPSHOT_ADD;
+        else if (r->route->op == VOLUME_RESIZE)
+                action = SNAPSHOT_RESIZE;
+        return run_action(j, r, action, NULL, volid, ret, err);
+}
+
+static void release_request(void *request)
+{
+        (void) request_unref(request);
+}
+
+/* The route belongs to the core, and has no job. This job holds a reference, because its task outlives the answer. */
+static void begin_on_volume(Request *r, const char *volid)
+{
+        const JobSpec spec = { "change", volid, .run = run_on_volume, .data = request_ref(r),
+                               .free_data = release_request };
+
+        job_begin(r->core, &spec, request_on_reply, r);
+}
+
 /*
  * Passes the request to this module if a guest runs on the volume, and otherwise to the core. After an error the core
  * gets the request too, because it checks by itself whether the volume is in use.
@@ -62,10 +92,8 @@ static void on_known_if_live(void *userdata, const Reply *reply, const struct st
 
         if (!volid || err || !json_object_get_boolean(reply->data))
                 volume_handle_without_guest(r);
-        else if (r->route->op != VOLUME_RESIZE)
-                start(r, r->route->op == VOLUME_SNAPSHOT ? SNAPSHOT_ADD : SNAPSHOT_REMOVE, NULL, volid);
-        else if (get_size(r) > 0)
-                start(r, SNAPSHOT_RESIZE, NULL, volid);
+        else if (r->route->op != VOLUME_RESIZE || get_size(r) > 0)
+                begin_on_volume(r, volid);
         else
                 volume_handle_resize(r);
 }
@@ -93,34 +121,29 @@ static Privileges get_privilege(const Request *r)
         return r->route->op == SNAPSHOT_LIST ? PRIV_VM_AUDIT : PRIV_VM_SNAPSHOT;
 }
 
-static void handle_guest(Request *r, const char *guest)
+static int run_on_guest(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        if (request_get(r, "node"))
-                start(r, (enum snapshot_action) r->route->op, guest, NULL);
-        else
-                snapshot_locate_guest(r->core, guest, request_on_reply, r);
+        AUTO(freep) char *guest = NULL;
+
+        TRY(job_guest_permit(j, r, get_privilege(r), &guest, err));
+        if (!request_get(r, "node"))
+                return job_snapshot_locate_guest(j, guest, ret, err);
+        return run_action(j, r, (enum snapshot_action) r->route->op, guest, NULL, ret, err);
 }
 
-static void handle(Request *r)
+static int run_announcement(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        guest_handle_if_permitted(r, get_privilege(r), handle_guest);
-}
-
-static void handle_announcement(Request *r)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Announce request = { .snapshot = request_get(r, "snapname"), .last = request_get(r, "last") };
+        Announce request = { 0 };
         AUTO(freep) char *volid = NULL;
-        const char *volname = request_get_volname(r, &err);
+        const char *volname = request_get_volname(r, err);
 
-        if (!volname) {
-                request_fail(r, -EINVAL, &err);
-                return;
-        }
+        if (!volname)
+                return -EINVAL;
+        PARAMS_DECODE(&r->params, r->route->params, Announce, &request);
         request.volid = volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
         while (!str_eq(announcement_names[request.what], request_get(r, "step"))) /* the parameter was checked */
                 request.what++;
-        announce_start(r->core, &request, request_on_reply, r);
+        return job_announce(j, &request, ret, err);
 }
 
 static int permit(const Request *r, struct storaged_error *err)
@@ -150,37 +173,37 @@ static const ParamSpec announce_params[] = {
           .values = announcement_names,
           .description = "check: test this route; merging, merged: the guest may switch, or has switched, to the "
                          "snapshot; rollback, no-rollback: a rollback of several volumes begins, or was refused." },
-        { .name = "snapname",
-          .type = PARAM_NAME,
-          .flags = PARAM_REQUIRED,
-          .max_length = 40,
-          .description = "Name of the snapshot." },
-        { .name = "last",
-          .max_length = 1024,
-          .description = "For rollback: the id of the volume that is announced last. Without it, storaged does not "
-                         "finish an interrupted rollback." },
+        OPTION(Announce, snapshot, "snapname", PARAM_NAME, "Name of the snapshot.", .flags = PARAM_REQUIRED,
+               .max_length = 40),
+        OPTION(Announce, last, "last", PARAM_STRING,
+               "For rollback: the id of the volume that is announced last. Without it, storaged does not "
+               "finish an interrupted rollback.",
+               .max_length = 1024),
         { 0 },
 };
 static const ParamSpec remove_params[] = { BWLIMIT_PARAM, { 0 } };
 
+/* job_snapshot_run() gives the job the name of its action. */
+#define GUEST_JOB { "find-guest", "{guest}", run_on_guest }
+
 const Route snapshot_routes[] = {
         { "GET", "/cluster/qemu/{guest}", .op = SNAPSHOT_LIST, .permission = MAY("VM.Audit"),
-          .description = "The node that has a guest.", .handler = handle },
+          .description = "The node that has a guest.", .job = GUEST_JOB },
         { "GET", "/nodes/{node}/qemu/{guest}/snapshot", .op = SNAPSHOT_LIST, .permission = MAY("VM.Audit"),
-          .description = "The snapshots of a guest's disks.", .handler = handle },
+          .description = "The snapshots of a guest's disks.", .job = GUEST_JOB },
         { "POST", "/nodes/{node}/qemu/{guest}/snapshot", add_params, .op = SNAPSHOT_ADD,
           .permission = MAY("VM.Snapshot"), .description = "Takes a snapshot of all disks of a guest at one instant.",
-          .handler = handle },
+          .job = GUEST_JOB },
         { "DELETE", "/nodes/{node}/qemu/{guest}/snapshot/{snapname}", remove_params, .op = SNAPSHOT_REMOVE,
           .permission = MAY("VM.Snapshot"), .description = "Removes a snapshot from all disks of a guest.",
-          .handler = handle },
+          .job = GUEST_JOB },
         { "POST", "/nodes/{node}/qemu/{guest}/snapshot/{snapname}/rollback", .op = SNAPSHOT_ROLLBACK,
           .permission = MAY("VM.Snapshot or VM.Snapshot.Rollback"),
-          .description = "Rolls all disks of a stopped guest back to a snapshot.", .handler = handle },
+          .description = "Rolls all disks of a stopped guest back to a snapshot.", .job = GUEST_JOB },
         { "POST", "/nodes/{node}/storage/{storage}/announce-change", announce_params,
           .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "Records a step of a merge or rollback by Proxmox VE, so that a node's death can't leave the "
                          "guest with mixed data.",
-          .handler = handle_announcement },
+          .job = { "announce", "{volume}", run_announcement } },
         { 0 },
 };

@@ -20,8 +20,7 @@
 #include "wire/volname.h"
 
 typedef struct Command {
-        SnapshotRequest request; /* the request's strings point to the copies in the next line */
-        char *guest, *volid, *name, *user;
+        SnapshotRequest request;
         Inventory inventory;
         const Guest *found;
         VEC(const DiskRef *) disk_refs;
@@ -29,45 +28,22 @@ typedef struct Command {
         json_object *rows; /* the snapshots of all disks, with one row for each name */
 } Command;
 
-static void command_free(void *data)
+static void command_deinit(Command *c)
 {
-        Command *c = data;
-
         json_object_put(c->rows);
         (void) change_free(c->change);
         VEC_DEINIT(&c->disk_refs);
         inventory_deinit(&c->inventory);
-        free(c->guest);
-        free(c->volid);
-        free(c->name);
-        free(c->user);
-        free(c);
-}
-
-static void command_begin(Core *core, const SnapshotRequest *r, JobSpec spec, reply_fn fn, void *userdata)
-{
-        Command *c = xcalloc(1, sizeof(*c));
-        const char *subject = r->volid ?: r->guest;
-
-        c->rows = json_array();
-        c->request = *r;
-        c->request.guest = c->guest = xstrdup(r->guest);
-        c->request.volid = c->volid = xstrdup(r->volid);
-        c->request.name = c->name = xstrdup(r->name);
-        c->request.user = c->user = xstrdup(r->user);
-        spec.id = spec.volname ?: subject;
-        spec.data = c;
-        spec.free_data = command_free;
-        job_begin(core, &spec, fn, userdata);
 }
 
 /* --- finding and checking the guest, and choosing its disks */
 
 static int find_guest(Job *j, Command *c, struct storaged_error *err)
 {
-        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = c->volid }, &c->inventory, err));
-        c->found = c->volid ? inventory_find_user(&c->inventory, c->volid, NULL)
-                            : inventory_find_named(&c->inventory, c->guest);
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = c->request.volid }, &c->inventory,
+                               err));
+        c->found = c->request.volid ? inventory_find_user(&c->inventory, c->request.volid, NULL)
+                                    : inventory_find_named(&c->inventory, c->request.guest);
         return 0;
 }
 
@@ -81,7 +57,7 @@ static bool is_pinned(const Job *j, const Command *c)
         if (!c->found->pinned)
                 return false;
         return c->request.action != SNAPSHOT_RESIZE || str_eq(c->found->pinned, GUEST_IN_BACKUP) ||
-               change_can_be_live(job_get_core(j), c->volid);
+               change_can_be_live(job_get_core(j), c->request.volid);
 }
 
 static int check_guest(const Job *j, const Command *c, struct storaged_error *err)
@@ -90,14 +66,14 @@ static int check_guest(const Job *j, const Command *c, struct storaged_error *er
         enum snapshot_action action = c->request.action;
         const Guest *g = c->found;
 
-        if (!g && c->volid)
+        if (!g && c->request.volid)
                 return error_set(err, -EBUSY,
                                  MSG(GUEST_VOLUME_JUST_STOPPED, "the guest of volume '%s' has just stopped: try again"),
-                                 c->volid);
+                                 c->request.volid);
         if (!g)
                 return error_set(err, -ENOENT,
                                  MSG(NODE_HAS_NO_GUEST_SEE, "node %s has no guest '%s': see `pvesm guest list`"),
-                                 job_get_core(j)->node, c->guest);
+                                 job_get_core(j)->node, c->request.guest);
         if (g->owner == GUEST_PVE)
                 return error_set(err, -EBUSY, MSG(GUEST_BELONGS_PVE, "guest %s belongs to Proxmox VE: use `%s %s %s`"),
                                  g->id, g->is_container ? "pct" : "qm", verbs[action], g->id);
@@ -180,7 +156,7 @@ static int check_other_guests(Job *j, const Command *c, struct storaged_error *e
 {
         AUTO(inventory_deinit) Inventory recorded = { 0 };
 
-        if (c->request.action == SNAPSHOT_LIST || str_eq(c->request.user ?: "root@pam", "root@pam") || c->volid)
+        if (c->request.action == SNAPSHOT_LIST || str_eq(c->request.user ?: "root@pam", "root@pam") || c->request.volid)
                 return 0;
         TRY(job_guests_recorded(j, &recorded, err));
         VEC_EACH (n, &c->disk_refs)
@@ -212,16 +188,16 @@ static int choose_disks(Job *j, Command *c, struct storaged_error *err)
         GUEST_EACH_DISK_REF (n, c->found) {
                 if (!disk_ref_is_drive(n) || !disk_ref_is_unshared(n))
                         continue;
-                if (!c->volid || disk_ref_is_on(n, c->volid))
+                if (!c->request.volid || disk_ref_is_on(n, c->request.volid))
                         TRY(add_disk(j, c, n, err));
         }
         assert(c->change->disks.n == c->disk_refs.n);
-        if (c->disk_refs.n == 0 && c->volid)
+        if (c->disk_refs.n == 0 && c->request.volid)
                 return error_set(
                         err, -EBUSY,
                         MSG(GUEST_USES_VOLUME,
                             "guest %s uses volume '%s', but not as a writable disk of its own: stop the guest first"),
-                        c->found->id, c->volid);
+                        c->found->id, c->request.volid);
         if (c->disk_refs.n == 0 && c->request.action != SNAPSHOT_LIST)
                 return error_set(err, -ENOENT,
                                  MSG(GUEST_NO_WRITABLE_DISK_STORAGE, "guest %s has no writable disk on any storage"),
@@ -263,7 +239,7 @@ static int read_snapshots(Job *j, Command *c, struct storaged_error *err)
 
 static bool is_on_disk(const Command *c, const DiskRef *n)
 {
-        JSON_EACH (volid, json_get(json_find_row(c->rows, "name", c->name), "volumes"))
+        JSON_EACH (volid, json_get(json_find_row(c->rows, "name", c->request.name), "volumes"))
                 if (str_eq(json_object_get_string(volid), n->volid))
                         return true;
         return false;
@@ -271,20 +247,21 @@ static bool is_on_disk(const Command *c, const DiskRef *n)
 
 static int check_name(const Command *c, struct storaged_error *err)
 {
-        json_object *row = json_find_row(c->rows, "name", c->name);
-        const char *kind = c->volid ? "volume" : "guest", *id = c->volid ?: c->found->id;
+        json_object *row = json_find_row(c->rows, "name", c->request.name);
+        const char *kind = c->request.volid ? "volume" : "guest", *id = c->request.volid ?: c->found->id;
 
         if (c->request.action == SNAPSHOT_ADD && row)
                 return error_set_param(err, -EEXIST, "snapname", "%s %s already has a snapshot '%s'", kind, id,
-                                       c->name);
+                                       c->request.name);
         if (c->request.action != SNAPSHOT_ADD && !row)
-                return error_set_param(err, -ENOENT, "snapname", "%s %s has no snapshot '%s'", kind, id, c->name);
+                return error_set_param(err, -ENOENT, "snapname", "%s %s has no snapshot '%s'", kind, id,
+                                       c->request.name);
         if (c->request.action == SNAPSHOT_ROLLBACK && !json_get_bool(row, "complete", false))
                 return error_set(err, -EBUSY,
                                  "guest %s: " MSG(NOT_ALL_DISKS_SNAPSHOT,
                                                   "not all its disks have the snapshot '%s': roll "
                                                   "single volumes back with `pvesm snapshot rollback`"),
-                                 id, c->name);
+                                 id, c->request.name);
         return 0;
 }
 
@@ -293,7 +270,7 @@ static int check_name(const Command *c, struct storaged_error *err)
 static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct storaged_error *err)
 {
         return change_call_volume(j, c->change, &c->change->disks.items[i], op,
-                                  JSON_OBJECT(J_STRING("snapshot", c->name)), NULL, err);
+                                  JSON_OBJECT(J_STRING("snapshot", c->request.name)), NULL, err);
 }
 
 /* Returns true if the snapshots of disk `i` are inside a qcow2 file that QEMU has open. */
@@ -373,16 +350,16 @@ static int remove_from_disk(Job *j, Command *c, size_t i, struct storaged_error 
         AUTO(change_freep) Change *one = NULL;
         AUTO(limit_freep) Limit *limit = NULL;
 
-        TRY(job_limit(j, &(LimitSpec) { "move", { d->storage }, c->user, c->request.bwlimit }, &limit, err));
-        if (c->guest)
+        TRY(job_limit(j, &(LimitSpec) { "move", { d->storage }, c->request.user, c->request.bwlimit }, &limit, err));
+        if (c->request.guest)
                 job_log(j, "removing it from '%s'", n->volid);
         if (has_internal_snapshots(j, c, i))
                 return in_place_remove(j, c->change, d, err);
         if (!is_live(j, n))
-                return change_call_volume(
-                        j, c->change, d, VOLUME_DELETE_SNAPSHOT,
-                        JSON_OBJECT(J_STRING("snapshot", c->name), J_UINT("bwlimit", limit_get_rate(limit) / 1024)),
-                        NULL, err);
+                return change_call_volume(j, c->change, d, VOLUME_DELETE_SNAPSHOT,
+                                          JSON_OBJECT(J_STRING("snapshot", c->request.name),
+                                                      J_UINT("bwlimit", limit_get_rate(limit) / 1024)),
+                                          NULL, err);
         TRY(change_new(&c->request, c->found, &one, err));
         TRY(change_add_disk(one, n, err));
         return live_run(j, TAKE(one), limit, err);
@@ -402,8 +379,8 @@ static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
                 TRY(check_disks(j, c, VOLUME_CHECK_DELETE_SNAPSHOT, err));
         VEC_EACH (n, &c->disk_refs)
                 if (is_on_disk(c, *n))
-                        job_removal_note(j, &(Removal) { (*n)->volid, c->name, c->user, c->request.bwlimit,
-                                                         .is_live = is_live(j, *n) });
+                        job_removal_note(j, &(Removal) { (*n)->volid, c->change->name, c->change->user,
+                                                         c->request.bwlimit, .is_live = is_live(j, *n) });
         CHANGE_EACH_DISK (d, c->change)
                 d->op_lock = op_lock_free(d->op_lock);
 
@@ -440,7 +417,7 @@ static void warn_of_firmware(Job *j, const Command *c)
 
 static int run_change(Job *j, Command *c, struct storaged_error *err)
 {
-        if (c->guest && c->request.action != SNAPSHOT_REMOVE)
+        if (c->request.guest && c->request.action != SNAPSHOT_REMOVE)
                 warn_of_firmware(j, c);
         if (c->request.action == SNAPSHOT_ROLLBACK)
                 return roll_back(j, c, err);
@@ -451,10 +428,8 @@ static int run_change(Job *j, Command *c, struct storaged_error *err)
         return remove_from_all(j, c, err);
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run(Job *j, Command *c, json_object **ret, struct storaged_error *err)
 {
-        Command *c = data;
-
         TRY(find_guest(j, c, err));
         TRY(check_guest(j, c, err));
         TRY(choose_disks(j, c, err));
@@ -469,7 +444,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         return run_change(j, c, err);
 }
 
-void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *userdata)
+int job_snapshot_run(Job *j, const SnapshotRequest *request, json_object **ret, struct storaged_error *err)
 {
         static const char *const names[][2] = {
                 { "qmsnapshot", "snapshot" },
@@ -478,20 +453,19 @@ void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *
                 { "list-snapshots" },
                 { NULL, "resize" },
         };
-        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(command_deinit) Command c = { .request = *request, .rows = json_array() };
+        TaskSpec task = { .user = request->user ?: "root@pam", .is_sync = request->is_sync };
+        const char *subject = request->volid ?: request->guest;
         char storage[STORAGE_ID_MAX];
-        JobSpec spec = { .name = names[request->action][request->volid != NULL],
-                         .has_task = request->action != SNAPSHOT_LIST,
-                         .is_sync = request->is_sync,
-                         .user = request->user,
-                         .run = run };
 
-        if (request->volid && volid_split(request->volid, storage, &spec.volname, NULL) >= 0)
-                spec.storage = storage;
-        if (request->action == SNAPSHOT_ADD && volume_check_snapshot_name(request->name, &err) < 0)
-                fn(userdata, NULL, &err);
-        else
-                command_begin(c, request, spec, fn, userdata);
+        if (request->volid && volid_split(request->volid, storage, &task.volname, NULL) >= 0)
+                task.storage = storage;
+        if (request->action == SNAPSHOT_ADD)
+                TRY(volume_check_snapshot_name(request->name, err));
+        job_rename(j, names[request->action][request->volid != NULL], task.volname ?: subject);
+        if (request->action != SNAPSHOT_LIST)
+                TRY(job_become_task(j, &task, err));
+        return run(j, &c, ret, err);
 }
 
 /* --- finding a guest's node, and whether a guest runs on a volume */
@@ -515,14 +489,13 @@ static bool can_resize_in_libvirt(const Guest *g, const char *volid)
         return str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
 }
 
-static int run_if_live(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_if_live(Job *j, void *volid, json_object **ret, struct storaged_error *err)
 {
-        Command *c = data;
+        AUTO(command_deinit) Command c = { .request.volid = volid };
         bool needs_guest;
 
-        TRY(find_guest(j, c, err));
-        needs_guest = c->found &&
-                      (change_can_be_live(job_get_core(j), c->volid) || can_resize_in_libvirt(c->found, c->volid));
+        TRY(find_guest(j, &c, err));
+        needs_guest = c.found && (change_can_be_live(job_get_core(j), volid) || can_resize_in_libvirt(c.found, volid));
         *ret = json_checked(json_object_new_boolean(needs_guest));
         return 0;
 }
@@ -532,8 +505,10 @@ void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn f
         char file[DEFINITION_PATH_SIZE];
 
         if (change_can_be_live(c, volid) || (is_resize && definitions_find(c, file)))
-                command_begin(c, &(SnapshotRequest) { .volid = volid },
-                              (JobSpec) { .name = "find-guest", .run = run_if_live }, fn, userdata);
+                job_begin(c,
+                          &(JobSpec) { "find-guest", volid, .run = run_if_live, .data = xstrdup(volid),
+                                       .free_data = free },
+                          fn, userdata);
         else
                 fn(userdata, &(Reply) { 0 }, NULL);
 }
@@ -556,22 +531,16 @@ static int refuse_unseen(Job *j, const char *name, struct storaged_error *err)
                          name, g->node, command_name_argument(name, "GUEST"));
 }
 
-static int run_locate(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_snapshot_locate_guest(Job *j, const char *guest, json_object **ret, struct storaged_error *err)
 {
-        Command *c = data;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
         const Guest *g;
 
-        TRY(job_inventory_of_online_nodes(j, c->guest, &c->inventory, err));
-        g = inventory_find_named(&c->inventory, c->guest);
+        TRY(job_inventory_of_online_nodes(j, guest, &guests, err));
+        g = inventory_find_named(&guests, guest);
         if (!g)
-                return refuse_unseen(j, c->guest, err);
-        TRY(name_conflict_check(&c->inventory, g, c->guest, err));
+                return refuse_unseen(j, guest, err);
+        TRY(name_conflict_check(&guests, g, guest, err));
         *ret = JSON_OBJECT(J_STRING("node", g->node));
         return 0;
-}
-
-void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata)
-{
-        command_begin(c, &(SnapshotRequest) { .guest = guest }, (JobSpec) { .name = "find-guest", .run = run_locate },
-                      fn, userdata);
 }

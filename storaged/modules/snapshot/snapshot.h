@@ -18,14 +18,14 @@ typedef struct SnapshotRequest {
 } SnapshotRequest;
 
 /*
- * Starts a job with a copy of the request. Replies with a UPID, or with the snapshots for SNAPSHOT_LIST. The guest must
- * be on this node.
+ * Checks the request, turns the job into a task, and makes the change. SNAPSHOT_LIST has no task, and returns the
+ * snapshots. The guest must be on this node.
  */
-void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *userdata);
-/* Replies with true if a guest of this node runs on the volume, so that snapshot_start() must make the change. */
+int job_snapshot_run(Job *j, const SnapshotRequest *request, json_object **ret, struct storaged_error *err);
+/* Replies with true if a guest of this node runs on the volume, so that job_snapshot_run() must make the change. */
 void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata);
-/* Finds the node that has the guest, and replies with {"node"}. */
-void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata);
+/* Finds the node that has the guest, and returns {"node"}. */
+int job_snapshot_locate_guest(Job *j, const char *guest, json_object **ret, struct storaged_error *err);
 
 /* These background tasks finish or undo the snapshots, rollbacks and merges that were interrupted on this node. */
 extern const BackgroundTask snapshot_background_task, rollback_background_task, merge_background_task;

@@ -35,21 +35,23 @@ static void claim(Request *r)
                 claim_call(r->core, &call, &options, request_on_reply, r);
 }
 
-static void list_shared(Request *r)
+static int list_shared(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        claim_list_shared(r->core, request_get(r, "storage"), request_on_volumes, r);
+        TRY(job_claim_list_shared(j, request_get(r, "storage"), ret, err));
+        request_on_volumes(r, &(Reply) { .data = *ret }, NULL);
+        return 0;
 }
 
-static int find_holder(Job *j, void *request, json_object **ret, struct storaged_error *err)
+static int find_holder(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *v = NULL;
         AUTO(freep) char *volid = NULL;
-        const char *volname = request_get_volname(request, err);
+        const char *volname = request_get_volname(r, err);
         const Member *holder;
 
         if (!volname)
                 return -EINVAL;
-        volid = xasprintf("%s:%s", request_get(request, "storage"), volname);
+        volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
         TRY(job_read_lease(j, volid, &v, err));
         holder = membership_find(job_get_core(j)->members, volume_get_holder(v) ?: "");
         *ret = json_empty_object();
@@ -58,12 +60,6 @@ static int find_holder(Job *j, void *request, json_object **ret, struct storaged
         if (holder && holder->is_online && !holder->is_local)
                 JSON_SET(*ret, J_STRING("node", holder->name));
         return 0;
-}
-
-static void get_holder(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = "holder", .id = "", .run = find_holder, .data = r }, request_on_reply,
-                  r);
 }
 
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
@@ -106,8 +102,9 @@ const Route claim_routes[] = {
         ROW("/unshare", volume_params, CLAIM_UNSHARE, "Limits the volume to one node again."),
         { "GET", BASE "/holder", volume_params, .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
           .description = "The other online node that alone has the volume active, if any. Changes must be sent there.",
-          .handler = get_holder },
+          .job = { "holder", "", find_holder } },
         { "GET", BASE "/shared-disks", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
-          .description = "The volumes that take no lease, because guests share them.", .handler = list_shared },
+          .description = "The volumes that take no lease, because guests share them.",
+          .job = { "list", "shared disks", list_shared } },
         { 0 },
 };

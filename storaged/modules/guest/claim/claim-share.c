@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "core/volume/shared-disk.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -82,37 +83,19 @@ static int read_list(Core *c, void *volumes, struct storaged_error *err)
         return shared_disk_list(&c->paths, volumes, err);
 }
 
-static int list_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+int job_claim_list_shared(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
-        AUTO_JSON *rows = json_object_new_array();
 
-        if (rows && storage)
-                TRY(job_in_io_thread(j, read_list, &volumes, err));
-        else
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        for (size_t i = 0; i < volumes.n; i++) {
-                const char *rest = str_skip(volumes.items[i], storage);
+        if (!core_find_usable(job_get_core(j), storage, err))
+                return err->code;
+        TRY(job_in_io_thread(j, read_list, &volumes, err));
+        *ret = json_array();
+        VEC_EACH (volid, &volumes) {
+                const char *rest = str_skip(*volid, storage);
 
-                if (rest && *rest == ':' && json_add_string(json_push_object(rows), "volume", volumes.items[i]) < 0)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+                if (rest && *rest == ':')
+                        json_array_append(*ret, JSON_OBJECT(J_STRING("volume", *volid)));
         }
-        *ret = TAKE(rows);
         return 0;
-}
-
-void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
-        if (!core_find_usable(c, storage, &err))
-                fn(userdata, NULL, &err);
-        else
-                job_begin(c,
-                          &(JobSpec) { .name = "list",
-                                       .id = "shared disks",
-                                       .run = list_run,
-                                       .data = strdup(storage),
-                                       .free_data = free },
-                          fn, userdata);
 }

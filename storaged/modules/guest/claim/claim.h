@@ -40,8 +40,8 @@ typedef struct ClaimOptions {
  * arguments.
  */
 void claim_call(Core *c, const VolumeCall *call, const ClaimOptions *options, reply_fn fn, void *userdata);
-/* Lists the shared disks of a storage. The reply is [{"volume"}]. */
-void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata);
+/* Lists the shared disks of a storage as [{"volume"}]. */
+int job_claim_list_shared(Job *j, const char *storage, json_object **ret, struct storaged_error *err);
 
 /* Finds out where the guest of a migration ticket is now, from the configurations that name the ticket's volume. */
 int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);

@@ -33,21 +33,15 @@ int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
         return r;
 }
 
-static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_stranded_list(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *rows = json_array();
 
-        (void) data;
         TRY(job_stranded_collect(j, &guests, err));
         INVENTORY_EACH (g, &guests)
                 if (json_push(rows, guest_to_json(g)) < 0)
                         return error_oom(err);
         *ret = TAKE(rows);
         return 0;
-}
-
-void stranded_list(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "list", .id = "stranded", .run = list_run }, fn, userdata);
 }

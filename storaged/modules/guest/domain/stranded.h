@@ -5,5 +5,5 @@
 
 /* Appends to *ret the libvirt guests of offline nodes that are not under HA, and that no other node has taken over. */
 int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err);
-/* Replies with the guests that job_stranded_collect() finds on offline nodes, in the format of guests_list_here(). */
-void stranded_list(Core *c, reply_fn fn, void *userdata);
+/* Returns the guests that job_stranded_collect() finds, in the format of job_guests_write_here(). */
+int job_stranded_list(Job *j, json_object **ret, struct storaged_error *err);

@@ -64,17 +64,14 @@ typedef struct Hook {
         json_object *warnings;
 } Hook;
 
-static void hook_free(void *data)
+static void hook_deinit(Hook *h)
 {
-        Hook *h = data;
-
         hook_event_deinit(&h->event);
         definition_deinit(&h->definition);
         guest_volumes_deinit(&h->volumes);
         saved_deinit(&h->saved);
         migration_deinit(&h->migration);
         json_object_put(h->warnings);
-        free(h);
 }
 
 static int warn(Hook *h, const char *text, struct storaged_error *err)
@@ -641,10 +638,9 @@ static void note_refused_start(const Hook *h)
         outdated_note_refusal(h->core, &start, stored);
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int handle_and_answer(Job *j, Hook *h, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = json_object_new_object();
-        Hook *h = data;
         const bool may_rewrite = h->event.operation == HOOK_MIGRATE || h->event.operation == HOOK_RESTORE;
         int r = handle(j, h, err);
 
@@ -668,24 +664,15 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         return 0;
 }
 
-void hook_call(Core *c, const char *event, reply_fn fn, void *userdata)
+int job_hook_handle(Job *j, const char *event, json_object **ret, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Hook *h = calloc(1, sizeof(*h));
+        AUTO(hook_deinit) Hook h = { .core = job_get_core(j), .warnings = json_array() };
         AUTO_JSON *o = NULL;
 
-        if (!h || !(h->warnings = json_object_new_array()))
-                (void) error_oom(&err);
-        else if (json_parse(event, strlen(event), &o) < 0 || hook_event_from_json(o, &h->event, NULL) < 0)
-                (void) error_set_param(&err, -EINVAL, "event", "this is no event of libvirt's hook");
-        if (err.code < 0) {
-                if (h)
-                        hook_free(h);
-                fn(userdata, NULL, &err);
-                return;
-        }
-        h->core = c;
+        if (json_parse(event, strlen(event), &o) < 0 || hook_event_from_json(o, &h.event, NULL) < 0)
+                return error_set_param(err, -EINVAL, "event", "this is no event of libvirt's hook");
+        job_rename(j, NULL, h.event.name);
         /* Start tracking the running guests. If libvirt was started after storaged, nothing watches its guests yet. */
-        background_task_schedule(c, &follow_background_task, 0);
-        job_begin(c, &(JobSpec) { "hook", h->event.name, .run = run, .data = h, .free_data = hook_free }, fn, userdata);
+        background_task_schedule(h.core, &follow_background_task, 0);
+        return handle_and_answer(j, &h, ret, err);
 }
