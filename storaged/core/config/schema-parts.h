@@ -54,6 +54,13 @@ typedef struct PveType {
         const struct storaged_traits *traits; /* for a node without the plugin, or with one that declares none */
 } PveType;
 
+/* Properties that only some releases of Proxmox VE define for a type, and that storaged's plugin declares itself. */
+typedef struct PveReleaseProperties {
+        const char *type, *names;
+} PveReleaseProperties;
+
+/* Ends with type NULL. */
+extern const PveReleaseProperties pve_release_properties[];
 /* Both end with name NULL. Properties are sorted by name, and their type is never STANDARD. */
 extern const PveType pve_types[];
 extern const struct storaged_property pve_properties[];

@@ -257,6 +257,13 @@ const PveType pve_types[] = {
         { .name = NULL },
 };
 
+const PveReleaseProperties pve_release_properties[] = {
+        { "glusterfs", "server2 transport volume" },        /* until Proxmox VE 8 */
+        { "lvm", "on-volume-remove" },                      /* since libpve-storage-perl 9.1.12 */
+        { "nvmeof", "fast-io-fail-tmo portals subsysnqn" }, /* since Proxmox VE 9.3 */
+        { NULL },
+};
+
 static const char *const format_values[] = { "raw", "qcow2", "subvol", "vmdk", NULL };
 static const char *const preallocation_values[] = { "off", "metadata", "falloc", "full", NULL };
 static const char *const smbversion_values[] = { "default", "2.0", "2.1", "3", "3.0", "3.11", NULL };

@@ -112,6 +112,23 @@ static bool has_word(const char *words, const char *word, size_t len)
         return false;
 }
 
+bool schema_pve_defines(const char *type, const char *name)
+{
+        const size_t len = strlen(name);
+
+        for (const PveReleaseProperties *p = pve_release_properties; p->type; p++)
+                if (str_eq(p->type, type) && has_word(p->names, name, len))
+                        return true;
+        for (const PveType *t = pve_types; t->name; t++)
+                if (str_eq(t->name, type))
+                        return has_word(t->required_fixed, name, len) || has_word(t->required, name, len) ||
+                               has_word(t->fixed, name, len) || has_word(t->optional, name, len);
+        for (const struct storaged_property *p = pve_properties; p->name; p++)
+                if (str_eq(p->name, name))
+                        return true;
+        return false;
+}
+
 /*
  * Appends the standard properties that `words` names; there is enough room. A word without one is a bug in the table.
  */

@@ -130,5 +130,10 @@ int property_normalize(const Property *p, const char *value, char **ret, struct 
 size_t property_length(const Property *p, const char *value);
 /* A standard property by name, including `storage` and `type`; or NULL. */
 const Property *schema_find_standard(const Schema *s, const char *name);
+/*
+ * Whether some release of Proxmox VE defines this property for the type. For a type that is not in the built-in table,
+ * every standard property counts.
+ */
+bool schema_pve_defines(const char *type, const char *name);
 /* The reply of GET /schema: all types with their properties. New reference. */
 json_object *schema_to_json(const Schema *s);

@@ -12,12 +12,15 @@
 
 bool pve_is_added_property(const StorageConfig *s, const char *key)
 {
-        /* A storage with "subsysnqn" has the type nvmeof, for which Proxmox VE itself defines `portals`. */
-        if (storage_config_get(s, "subsysnqn"))
+        const Property *declared;
+
+        if (!s->type || !type_has_package(s->type_name) || schema_pve_defines(s->type_name, key))
                 return false;
-        if (storage_has_sessions(s))
-                return str_eq(key, "portals") || str_ends_with(key, "username");
-        return str_eq(key, "auto-repair") || str_eq(key, "thin") || str_skip(key, "thin-");
+        /* Without the type's plugin, this node can't tell whether the other nodes use the property. */
+        if (!s->type->has_plugin)
+                return true;
+        declared = type_find_property(s->type, key);
+        return declared && !(declared->flags & STORAGED_PROPERTY_SECRET);
 }
 
 static bool is_in_file(const StorageConfig *s, const char *key)

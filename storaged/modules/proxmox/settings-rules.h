@@ -10,7 +10,10 @@
  */
 #include "core/config/config.h"
 
-/* Whether only storaged's plugin adds this property to Proxmox VE's schema. */
+/*
+ * Whether only storaged's plugin adds this property to Proxmox VE's schema: one of storaged's own types declares it, it
+ * is stored in storage.cfg, and no release of Proxmox VE defines it. tools/pve-properties reads the same declarations.
+ */
 bool pve_is_added_property(const StorageConfig *s, const char *key);
 
 /*
