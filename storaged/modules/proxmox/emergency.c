@@ -61,17 +61,12 @@ static int job_take_leases(Job *j, const char *storage, struct storaged_error *e
 {
         AUTO_JSON *result = NULL;
         const char *failure;
-        JobCall *call;
         int r;
 
         r = job_managed_get(j, storage, err);
         if (r <= 0)
                 return r;
-        call = job_call_new(j, err, "taking the leases on '%s'", storage);
-        if (!call)
-                return err->code;
-        manage_reconcile_here(job_get_core(j), storage, true, job_call_on_reply, call);
-        TRY(job_call_wait(call, job_stop_at_end, NULL, &result, err));
+        TRY(job_manage_reconcile_here(j, storage, true, &result, err));
         JSON_EACH (line, json_get(result, "done"))
                 log_info("after an emergency start: %s", json_object_get_string(line));
         failure = json_object_get_string(json_get_row(json_get(result, "failed"), 0));

@@ -105,17 +105,6 @@ int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err)
         return 0;
 }
 
-static int probe_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        (void) data;
-        return job_pve_probe(j, ret, err);
-}
-
-void pve_probe(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "pve-check", .id = c->node, .run = probe_run }, fn, userdata);
-}
-
 int pve_judge(json_object *state, const char *node, const char *type, struct storaged_error *err)
 {
         const char *problem = json_object_get_string(json_get_row(json_get(state, "problems"), 0));

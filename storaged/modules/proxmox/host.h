@@ -19,7 +19,6 @@ bool pve_has_package(const Core *c);
  * "installed"}. If the plugin is installed, the object also has the output of the program pve-check.
  */
 int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err);
-void pve_probe(Core *c, reply_fn fn, void *userdata);
 
 /*
  * Fails unless storaged's plugin for Proxmox VE serves storages of that type on all nodes. The error says which node

@@ -4,38 +4,41 @@
  * /nodes/{node}/pve reports the state of a node's Proxmox VE plugin.
  */
 #include "access/access.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/manage.h"
 
-static void show(Request *r)
+static int run_show(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        manage_query(r->core, request_get(r, "storage"), request_on_reply, r);
+        return job_manage_query(j, request_get(r, "storage"), ret, err);
 }
 
-static void change(Request *r)
+static int run_change(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         ManageCall call = { .storage = request_get(r, "storage"),
                             .user = r->user,
-                            .is_managed = str_eq(r->route->method, "PUT"),
-                            .is_forced = params_get_bool(&r->params, "force", false) };
+                            .is_managed = str_eq(r->route->method, "PUT") };
 
-        manage_begin(r->core, &call, request_on_reply, r);
+        (void) ret;
+        PARAMS_DECODE(&r->params, r->route->params, ManageCall, &call);
+        return job_manage_run(j, &call, err);
 }
 
-static void reconcile(Request *r)
+static int run_reconcile(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
+        const char *storage = request_get(r, "storage");
+
         if (params_get_bool(&r->params, "check", false))
-                manage_check_here(r->core, request_get(r, "storage"), request_on_reply, r);
-        else
-                manage_reconcile_here(r->core, request_get(r, "storage"), params_get_bool(&r->params, "managed", false),
-                                      request_on_reply, r);
+                return job_manage_check_here(j, storage, ret, err);
+        return job_manage_reconcile_here(j, storage, params_get_bool(&r->params, "managed", false), ret, err);
 }
 
-static void show_plugin(Request *r)
+static int run_show_plugin(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        pve_probe(r->core, request_on_reply, r);
+        (void) r;
+        return job_pve_probe(j, ret, err);
 }
 
 /* Requires Datastore.Allocate on the storage itself, because its ACL may remove a right that is granted on /storage. */
@@ -45,13 +48,12 @@ static int permit_storage(const Request *r, struct storaged_error *err)
 }
 
 static const ParamSpec manage_params[] = {
-        { .name = "force", .type = PARAM_BOOLEAN, .description = "Pass over nodes that are offline." },
+        OPTION(ManageCall, is_forced, "force", PARAM_BOOLEAN, "Pass over nodes that are offline."),
         { 0 },
 };
 static const ParamSpec unmanage_params[] = {
-        { .name = "force",
-          .type = PARAM_BOOLEAN,
-          .description = "Even if guests with thin disks can then no longer start." },
+        OPTION(ManageCall, is_forced, "force", PARAM_BOOLEAN,
+               "Even if guests with thin disks can then no longer start."),
         { 0 },
 };
 static const ParamSpec reconcile_params[] = {
@@ -70,15 +72,19 @@ static const ParamSpec reconcile_params[] = {
 
 const Route manage_routes[] = {
         { "GET", PATH, .permission = PERMIT("/storage/{storage}", PRIV_SEE_STORAGE),
-          .description = "Whether Proxmox VE asks storaged for this storage.", .handler = show },
+          .description = "Whether Proxmox VE asks storaged for this storage.",
+          .job = { "managed", "{storage}", run_show } },
         { "PUT", PATH, manage_params, .permission = ADMIN,
-          .description = "Makes Proxmox VE ask storaged, and takes the leases of running guests.", .handler = change },
+          .description = "Makes Proxmox VE ask storaged, and takes the leases of running guests.",
+          .job = { "manage", "{storage}", run_change } },
         { "DELETE", PATH, unmanage_params, .permission = ADMIN,
-          .description = "Leaves the storage to Proxmox VE's own code, and drops its leases.", .handler = change },
+          .description = "Leaves the storage to Proxmox VE's own code, and drops its leases.",
+          .job = { "unmanage", "{storage}", run_change } },
         { "POST", "/nodes/{node}" PATH, reconcile_params, .permission = PERMIT_NODES,
-          .description = "Takes or drops this node's leases after such a change.", .handler = reconcile },
+          .description = "Takes or drops this node's leases after such a change.",
+          .job = { "settle", "{storage}", run_reconcile } },
         { "GET", "/nodes/{node}/pve", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Whether the node runs Proxmox VE, and that has loaded storaged's plugin.",
-          .handler = show_plugin },
+          .job = { "pve-check", NULL, run_show_plugin } },
         { 0 },
 };

@@ -24,22 +24,18 @@
 #include "wire/volname.h"
 
 typedef struct Reconciliation {
-        char storage[STORAGE_ID_MAX];
+        const char *storage;
         bool is_managed, is_shared, is_check;
         const char *node;
         Inventory guests;
-        StrList leased; /* the ids of the volumes whose leases this node holds */
-        json_object *result;
+        StrList leased;      /* the ids of the volumes whose leases this node holds */
+        json_object *result; /* borrowed */
 } Reconciliation;
 
-static void reconciliation_free(void *data)
+static void reconciliation_deinit(Reconciliation *s)
 {
-        Reconciliation *s = data;
-
         inventory_deinit(&s->guests);
         strlist_deinit(&s->leased);
-        json_object_put(s->result);
-        free(s);
 }
 
 static void note(const Reconciliation *s, const char *list, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
@@ -282,16 +278,16 @@ static void drop_lease(Job *j, const Reconciliation *s, const char *volid)
 
 /* --- the job that runs this node's part of `manage` or `unmanage` */
 
-static int reconcile_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int reconcile(Job *j, Reconciliation *s, json_object **ret, struct storaged_error *err)
 {
-        Reconciliation *s = data;
         Core *c = job_get_core(j);
         /* Read storage.cfg again if the storage is unknown, because it may have just been added. */
         int r = config_find(c->config, s->storage) ? 0 : job_read_config(j, err);
         const StorageConfig *config = config_find(c->config, s->storage);
         bool activates;
 
-        *ret = json_object_get(s->result);
+        *ret = s->result = JSON_OBJECT(J_VALUE("done", json_array()), J_VALUE("kept", json_array()),
+                                       J_VALUE("failed", json_array()));
         if (r < 0 || (config && !storage_config_is_enabled_on(config, c->node)))
                 return r;
         if (!core_find_usable(c, s->storage, err))
@@ -310,36 +306,17 @@ static int reconcile_run(Job *j, void *data, json_object **ret, struct storaged_
         return r >= 0 && s->is_managed && activates ? deactivate_leftovers(j, s, err) : r;
 }
 
-static void begin(Core *c, const char *storage, Reconciliation what, reply_fn fn, void *userdata)
+int job_manage_reconcile_here(Job *j, const char *storage, bool is_managed, json_object **ret,
+                              struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Reconciliation *s = calloc(1, sizeof(*s));
-        JobSpec spec = {
-                .name = "settle", .id = storage, .run = reconcile_run, .data = s, .free_data = reconciliation_free
-        };
+        AUTO(reconciliation_deinit) Reconciliation s = { .storage = storage, .is_managed = is_managed };
 
-        if (s) {
-                *s = what;
-                s->result = json_object_new_object();
-                (void) snprintf(s->storage, sizeof(s->storage), "%s", storage);
-                if (json_ensure(s->result, "done", json_object_new_array) &&
-                    json_ensure(s->result, "kept", json_object_new_array) &&
-                    json_ensure(s->result, "failed", json_object_new_array)) {
-                        job_begin(c, &spec, fn, userdata);
-                        return;
-                }
-                reconciliation_free(s);
-        }
-        (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        fn(userdata, NULL, &err);
+        return reconcile(j, &s, ret, err);
 }
 
-void manage_reconcile_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata)
+int job_manage_check_here(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
-        begin(c, storage, (Reconciliation) { .is_managed = is_managed }, fn, userdata);
-}
+        AUTO(reconciliation_deinit) Reconciliation s = { .storage = storage, .is_check = true };
 
-void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata)
-{
-        begin(c, storage, (Reconciliation) { .is_check = true }, fn, userdata);
+        return reconcile(j, &s, ret, err);
 }

@@ -26,11 +26,6 @@
 
 #define LOCK_NAME "storaged-managed"
 
-typedef struct Manage {
-        char storage[STORAGE_ID_MAX];
-        bool is_managed, is_forced;
-} Manage;
-
 static const StorageConfig *find(const Core *c, const char *storage, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, storage);
@@ -90,7 +85,7 @@ static int ask_nodes(Job *j, const char *storage, const char *form, Answers *ret
  * Refuses to manage the storage if a guest that can start now would then fail to start. The check is skipped if the
  * storage is managed already, because it is then more important that the command goes on to take the missing leases.
  */
-static int check_guests(Job *j, Manage *m, struct storaged_error *err)
+static int check_guests(Job *j, const ManageCall *m, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
         int r;
@@ -139,7 +134,7 @@ int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct st
 
 /* --- the task that runs `manage` or `unmanage` for the cluster */
 
-static int check_nodes(Job *j, const Manage *m, struct storaged_error *err)
+static int check_nodes(Job *j, const ManageCall *m, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const StorageConfig *s = find(job_get_core(j), m->storage, err);
@@ -162,7 +157,7 @@ static int check_nodes(Job *j, const Manage *m, struct storaged_error *err)
         return 0;
 }
 
-static int prepare(Job *j, const Manage *m, struct storaged_error *err)
+static int prepare(Job *j, const ManageCall *m, struct storaged_error *err)
 {
         const StorageConfig *s = find(job_get_core(j), m->storage, err);
         Sharing sharing;
@@ -185,7 +180,7 @@ static int prepare(Job *j, const Manage *m, struct storaged_error *err)
         return job_manage_prepare_hosts(j, s, err);
 }
 
-static int warn_of_locks(Job *j, const Manage *m, struct storaged_error *err)
+static int warn_of_locks(Job *j, const ManageCall *m, struct storaged_error *err)
 {
         const StorageConfig *s = find(job_get_core(j), m->storage, err);
         Sharing sharing;
@@ -200,7 +195,7 @@ static int warn_of_locks(Job *j, const Manage *m, struct storaged_error *err)
         return 0;
 }
 
-static int check_thin(Job *j, const Manage *m, struct storaged_error *err)
+static int check_thin(Job *j, const ManageCall *m, struct storaged_error *err)
 {
         const StorageConfig *s = find(job_get_core(j), m->storage, err);
         int r = s ? job_thin_is_used(j, s, NULL, err) : err->code;
@@ -219,10 +214,8 @@ static int check_thin(Job *j, const Manage *m, struct storaged_error *err)
         return 0;
 }
 
-static int manage_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int change(Job *j, const ManageCall *m, struct storaged_error *err)
 {
-        Manage *m = data;
-        (void) ret;
         if (m->is_managed) {
                 TRY(check_nodes(j, m, err));
                 TRY(prepare(j, m, err));
@@ -243,59 +236,30 @@ static int manage_run(Job *j, void *data, json_object **ret, struct storaged_err
         return job_manage_reconcile(j, m->storage, m->is_managed, err);
 }
 
-void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata)
+int job_manage_run(Job *j, const ManageCall *call, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        JobSpec spec = { .name = call->is_managed ? "manage" : "unmanage",
-                         .id = call->storage,
-                         .storage = call->storage,
-                         .has_task = true,
-                         .user = call->user,
-                         .lock = LOCK_NAME,
-                         .lock_wait_usec = LOCK_WAIT_LONG_USEC,
-                         .run = manage_run,
-                         .free_data = free };
-        Manage *m = NULL;
+        const Core *c = job_get_core(j);
 
         if (!pve_is_host(c))
-                (void) error_set(
-                        &err, -EOPNOTSUPP,
+                return error_set(
+                        err, -EOPNOTSUPP,
                         MSG(NODE_NOT_RUN_PVE, "node '%s' does not run Proxmox VE: only its storages are managed"),
                         c->node);
-        else if (find(c, call->storage, &err) && membership_check_quorum(c->members, &err) >= 0 &&
-                 !(m = calloc(1, sizeof(*m))))
-                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        if (!m) {
-                fn(userdata, NULL, &err);
-                return;
-        }
-        *m = (Manage) { .is_managed = call->is_managed, .is_forced = call->is_forced };
-        (void) snprintf(m->storage, sizeof(m->storage), "%s", call->storage);
-        spec.data = m;
-        job_begin(c, &spec, fn, userdata);
+        if (!find(c, call->storage, err))
+                return err->code;
+        TRY(membership_check_quorum(c->members, err));
+        TRY(job_become_task(j, &(TaskSpec) { call->user, call->storage }, err));
+        TRY(job_hold_lock(j, LOCK_NAME, LOCK_WAIT_LONG_USEC, err));
+        return change(j, call, err);
 }
 
-static int query_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+int job_manage_query(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
         int r;
 
-        if (!storage)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        r = find(job_get_core(j), storage, err) ? job_managed_get(j, storage, err) : err->code;
-        if (r < 0)
-                return r;
-        *ret = json_object_new_object();
-        JSON_SET(*ret, J_BOOL01("managed", r > 0));
+        if (!find(job_get_core(j), storage, err))
+                return err->code;
+        r = TRY(job_managed_get(j, storage, err));
+        *ret = JSON_OBJECT(J_BOOL01("managed", r > 0));
         return 0;
-}
-
-void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata)
-{
-        job_begin(c,
-                  &(JobSpec) { .name = "managed",
-                               .id = storage,
-                               .run = query_run,
-                               .data = strdup(storage),
-                               .free_data = free },
-                  fn, userdata);
 }

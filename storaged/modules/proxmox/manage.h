@@ -14,20 +14,21 @@ typedef struct ManageCall {
         bool is_forced; /* continue despite offline nodes or thin disks */
 } ManageCall;
 
-/* Starts the task of `manage` or `unmanage`, and replies with its UPID. Copies the call. */
-void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata);
-/* Replies with {"managed"}, which says whether the storage is managed. */
-void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata);
+/* Checks the call, makes the job a task, and runs `manage` or `unmanage`. */
+int job_manage_run(Job *j, const ManageCall *call, struct storaged_error *err);
+/* *ret is {"managed"}, which says whether the storage is managed. */
+int job_manage_query(Job *j, const char *storage, json_object **ret, struct storaged_error *err);
 /*
- * Takes or drops this node's leases after the storage has become managed or unmanaged (manage-node.c). Replies with
- * {"done": [text], "kept": [text], "failed": [text]}, with a sentence for each volume.
+ * Takes or drops this node's leases after the storage has become managed or unmanaged (manage-node.c). *ret is
+ * {"done": [text], "kept": [text], "failed": [text]}, with a sentence for each volume. It is also set after an error.
  */
-void manage_reconcile_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata);
+int job_manage_reconcile_here(Job *j, const char *storage, bool is_managed, json_object **ret,
+                              struct storaged_error *err);
 /*
- * Checks this node before the storage becomes managed. In the reply, "failed" lists the volumes of this node's guests
- * that storaged could not activate.
+ * Checks this node before the storage becomes managed. In *ret, "failed" lists the volumes of this node's guests that
+ * storaged could not activate.
  */
-void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata);
+int job_manage_check_here(Job *j, const char *storage, json_object **ret, struct storaged_error *err);
 /* Whether Proxmox VE asks storaged to activate this volume, if its storage is managed. */
 bool manage_covers(const Guest *g, const DiskRef *n);
 /* Returns advice for the administrator about a volume whose stat has failed with the error `code`. */
