@@ -265,4 +265,4 @@ static int admit(Job *j, json_object *args, json_object **ret, struct storaged_e
 }
 
 /* This command does not run as a task, because its result contains Corosync's key, and a task's result is stored. */
-const MemberCommand command_admit = { "addnode", "member", .is_change = true, .check = check_params, .run = admit };
+const MemberCommand command_admit = { .is_change = true, .check = check_params, .run = admit };

@@ -410,15 +410,19 @@ static void on_resumed(void *userdata, const Reply *reply, const struct storaged
                 log_error("the interrupted create or join of a cluster failed: %s", err->text);
 }
 
+static int run_resume(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        static const MemberCommand command = { .has_task = true, .is_sync = true, .is_exclusive = true, .run = resume };
+
+        (void) data;
+        return job_member_run(j, &command, NULL, "root@pam", ret, err);
+}
+
 static void on_start(Core *c, const BackgroundEvent *e)
 {
-        static const MemberCommand command = { "clusterjoin", .has_task = true, .is_sync = true, .is_exclusive = true,
-                                               .run = resume };
-        AUTO_JSON *args = json_object_new_object();
-
         (void) e;
         if (has_journal(c))
-                member_begin(c, &command, args, NULL, on_resumed, NULL);
+                job_begin(c, &(JobSpec) { .name = "clusterjoin", .id = "", .run = run_resume }, on_resumed, NULL);
 }
 
 const BackgroundTask bootstrap_background_task = { .wake_on = WAKE_ON_START, .on_event = on_start };

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/parse.h"
+#include "base/try.h"
 #include "core/module.h"
 #include "modules/members/files.h"
 #include "modules/members/services.h"
@@ -14,59 +15,22 @@
 
 #define LOCK_NAME "pvecm"
 
-typedef struct Call {
-        const MemberCommand *command;
-        json_object *args;
-} Call;
-
-static void call_free(void *data)
+int job_member_run(Job *j, const MemberCommand *command, json_object *args, const char *user, json_object **ret,
+                   struct storaged_error *err)
 {
-        Call *call = data;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
-        json_object_put(call->args);
-        free(call);
-}
-
-static int call_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        const Call *call = data;
-        ClusterLock *lock = NULL;
-        int r = call->command->is_exclusive ? job_lock(j, LOCK_NAME, true, LOCK_WAIT_BRIEF_USEC, &lock, err) : 0;
-
-        if (r >= 0)
-                r = call->command->run(j, call->args, ret, err);
-        (void) cluster_lock_release(lock);
-        return r;
-}
-
-void member_begin(Core *c, const MemberCommand *command, json_object *args, const char *user, reply_fn fn,
-                  void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO(freep) Call *call = calloc(1, sizeof(*call));
-        const char *id = command->id ? json_get_string(args, command->id) : NULL;
-        JobSpec spec = { .name = command->name,
-                         .id = id ? id : "",
-                         .has_task = command->has_task,
-                         .is_sync = command->is_sync,
-                         .user = user,
-                         .lock = command->lock,
-                         .lock_wait_usec = LOCK_WAIT_BRIEF_USEC,
-                         .run = call_run,
-                         .free_data = call_free };
-        int r = call && args ? 0 : error_oom(&err);
-
-        if (r >= 0 && command->check)
-                r = command->check(args, &err);
-        if (r >= 0 && command->is_change)
-                r = services_check(c, &err);
-        if (r < 0) {
-                fn(userdata, NULL, &err);
-                return;
-        }
-        *call = (Call) { command, json_object_get(args) };
-        spec.data = TAKE(call);
-        job_begin(c, &spec, fn, userdata);
+        if (command->check)
+                TRY(command->check(args, err));
+        if (command->is_change)
+                TRY(services_check(job_get_core(j), err));
+        if (command->has_task)
+                TRY(job_become_task(j, &(TaskSpec) { user, .is_sync = command->is_sync }, err));
+        if (command->lock)
+                TRY(job_hold_lock(j, command->lock, LOCK_WAIT_BRIEF_USEC, err));
+        if (command->is_exclusive)
+                TRY(job_lock(j, LOCK_NAME, true, LOCK_WAIT_BRIEF_USEC, &lock, err));
+        return command->run(j, args, ret, err);
 }
 
 bool member_get_flag(json_object *args, const char *name)

@@ -11,21 +11,19 @@
 #define JOIN_API_VERSION_HA 2
 
 typedef struct MemberCommand {
-        const char *name; /* the name of the command's job or task */
-        const char *id;   /* the parameter that names what the command acts on, or NULL */
-        const char *lock; /* as in JobSpec: the cluster lock to hold, or NULL */
+        const char *lock; /* the cluster lock to hold, or NULL */
         bool has_task;
-        bool is_sync;      /* as in JobSpec: the reply waits for the task's end */
+        bool is_sync;      /* as in TaskSpec: the reply waits for the task's end */
         bool is_change;    /* the command is allowed only where storaged manages the cluster's services */
         bool is_exclusive; /* only one such command runs at a time on this node */
-        /* checks the parameters before the job begins; or NULL */
+        /* checks the parameters before the task begins; or NULL */
         int (*check)(json_object *args, struct storaged_error *err);
         int (*run)(Job *j, json_object *args, json_object **ret, struct storaged_error *err);
 } MemberCommand;
 
-/* Starts the command as a job. `args` is borrowed. `fn` is called once, possibly before this function returns. */
-void member_begin(Core *c, const MemberCommand *command, json_object *args, const char *user, reply_fn fn,
-                  void *userdata);
+/* Runs the command as the whole work of a job. If the command has a task, the job becomes one, which `user` owns. */
+int job_member_run(Job *j, const MemberCommand *command, json_object *args, const char *user, json_object **ret,
+                   struct storaged_error *err);
 /*
  * POST /nodes/{node}`path` on one node, or on all if `node` is NULL. `params` ends with a NULL key. Returns the first
  * error, with the name of its node.

@@ -341,8 +341,7 @@ static int set_votes(Job *j, json_object *args, json_object **ret, struct storag
                                   err);
 }
 
-const MemberCommand command_set_votes = { "clustervotes", "member", .has_task = true, .is_change = true,
-                                          .run = set_votes };
+const MemberCommand command_set_votes = { .has_task = true, .is_change = true, .run = set_votes };
 
 static int edit_nothing(Job *j, json_object *conf, void *data, struct storaged_error *err)
 {
@@ -356,7 +355,7 @@ static int reload(Job *j, json_object *args, json_object **ret, struct storaged_
         return job_conf_change(j, edit_nothing, NULL, err);
 }
 
-const MemberCommand command_reload = { "clusterreload", .has_task = true, .is_change = true, .run = reload };
+const MemberCommand command_reload = { .has_task = true, .is_change = true, .run = reload };
 
 /* Explains a refusal of Corosync, which only says CS_ERR_INVALID_PARAM. */
 static int check_voters(const Core *c, uint64_t expected, struct storaged_error *err)
@@ -404,4 +403,4 @@ static int set_expected(Job *j, json_object *args, json_object **ret, struct sto
         return 0;
 }
 
-const MemberCommand command_expected = { "expected", .is_change = true, .run = set_expected };
+const MemberCommand command_expected = { .is_change = true, .run = set_expected };

@@ -74,5 +74,6 @@ static int create(Job *j, json_object *args, json_object **ret, struct storaged_
         return job_bootstrap_run(j, plan, err);
 }
 
-const MemberCommand command_create = { "clustercreate",      "clustername",         .has_task = true, .is_change = true,
-                                       .is_exclusive = true, .check = check_params, .run = create };
+const MemberCommand command_create = {
+        .has_task = true, .is_change = true, .is_exclusive = true, .check = check_params, .run = create
+};

@@ -237,8 +237,9 @@ static int join(Job *j, json_object *args, json_object **ret, struct storaged_er
         return job_bootstrap_run(j, plan, err);
 }
 
-const MemberCommand command_join = { "clusterjoin",        .has_task = true,      .is_change = true,
-                                     .is_exclusive = true, .check = check_params, .run = join };
+const MemberCommand command_join = {
+        .has_task = true, .is_change = true, .is_exclusive = true, .check = check_params, .run = join
+};
 
 static int get_fingerprint(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
@@ -251,5 +252,4 @@ static int get_fingerprint(Job *j, json_object *args, json_object **ret, struct 
         return r;
 }
 
-const MemberCommand command_fingerprint = { "fingerprint", .is_change = true, .check = check_host,
-                                            .run = get_fingerprint };
+const MemberCommand command_fingerprint = { .is_change = true, .check = check_host, .run = get_fingerprint };

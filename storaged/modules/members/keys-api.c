@@ -5,9 +5,10 @@
 #include "modules/members/key-action.h"
 #include "modules/members/ring-key.h"
 
-static void act(Request *r)
+static int run_action(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        key_action_begin(r->core, request_get(r, "action"), request_get(r, "key"), request_on_reply, r);
+        (void) ret;
+        return job_key_action_here(j, request_get(r, "action"), request_get(r, "key"), err);
 }
 
 static const ParamSpec action_params[] = {
@@ -18,6 +19,7 @@ static const ParamSpec action_params[] = {
 
 const Route keys_routes[] = {
         { "POST", "/nodes/{node}/keys", action_params, .permission = PERMIT_NODES,
-          .description = "This node's part in replacing the cluster's keys.", .handler = act },
+          .description = "This node's part in replacing the cluster's keys.",
+          .job = { "keys", "{action}", run_action } },
         { 0 },
 };

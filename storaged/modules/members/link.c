@@ -233,12 +233,11 @@ static int remove_link(Job *j, json_object *args, json_object **ret, struct stor
 }
 
 /* The commands share a cluster lock, so that two removals on different nodes can't each rely on the other's link. */
-#define LINK_COMMAND(name, fn) \
-        { name, "link", .lock = "storaged-links", .has_task = true, .is_change = true, .run = fn }
+#define LINK_COMMAND(fn) { .lock = "storaged-links", .has_task = true, .is_change = true, .run = fn }
 
-const MemberCommand command_link_add = LINK_COMMAND("linkadd", add);
-const MemberCommand command_link_set = LINK_COMMAND("linkset", set);
-const MemberCommand command_link_remove = LINK_COMMAND("linkremove", remove_link);
+const MemberCommand command_link_add = LINK_COMMAND(add);
+const MemberCommand command_link_set = LINK_COMMAND(set);
+const MemberCommand command_link_remove = LINK_COMMAND(remove_link);
 
 /* --- checking and listing the state of the links, as seen from this node */
 
@@ -287,7 +286,7 @@ static int check(Job *j, json_object *args, json_object **ret, struct storaged_e
         return job_address_resolve(j, &link, err);
 }
 
-const MemberCommand command_link_check = { "linkcheck", .is_change = true, .run = check };
+const MemberCommand command_link_check = { .is_change = true, .run = check };
 
 static int list(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
@@ -316,4 +315,4 @@ static int list(Job *j, json_object *args, json_object **ret, struct storaged_er
         return 0;
 }
 
-const MemberCommand command_link_list = { "links", .run = list };
+const MemberCommand command_link_list = { .run = list };

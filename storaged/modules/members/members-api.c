@@ -4,43 +4,48 @@
 
 #include "api/request.h"
 #include "api/route.h"
+#include "base/vec.h"
 #include "modules/members/command.h"
-#include "wire/json.h"
+#include "wire/json-literal.h"
 
-static void begin(Request *r, const MemberCommand *command, reply_fn fn)
+static int run_command(Job *j, const Request *r, const MemberCommand *command, json_object **ret,
+                       struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
-        for (size_t i = 0; i < r->params.n; i++)
-                if (json_add_string(args, r->params.items[i].name, r->params.items[i].value) < 0)
-                        json_object_put(TAKE(args));
-        member_begin(r->core, command, args, r->user, fn, r);
+        VEC_EACH (p, &r->params)
+                JSON_SET(args, J_STRING(p->name, p->value));
+        return job_member_run(j, command, args, r->user, ret, err);
 }
 
 /* clang-format off */
-#define HANDLER(name) static void handle_##name(Request *r) { begin(r, &command_##name, request_on_reply); }
-HANDLER(create)
-HANDLER(nodes)
-HANDLER(admit)
-HANDLER(set_votes)
-HANDLER(token)
-HANDLER(join)
-HANDLER(fingerprint)
-HANDLER(totem)
-HANDLER(quorum)
-HANDLER(expected)
-HANDLER(reload)
-HANDLER(update_certificates)
-HANDLER(link_list)
-HANDLER(link_add)
-HANDLER(link_set)
-HANDLER(link_remove)
-HANDLER(qdevice_status)
-HANDLER(qdevice_request)
-HANDLER(qdevice_setup)
-HANDLER(qdevice_service)
-HANDLER(qdevice_store)
-HANDLER(link_check)
+#define DEFINE_RUN(name)                                                                                \
+        static int run_##name(Job *j, Request *r, json_object **ret, struct storaged_error *err)        \
+        {                                                                                               \
+                return run_command(j, r, &command_##name, ret, err);                                    \
+        }
+DEFINE_RUN(create)
+DEFINE_RUN(nodes)
+DEFINE_RUN(admit)
+DEFINE_RUN(set_votes)
+DEFINE_RUN(token)
+DEFINE_RUN(join)
+DEFINE_RUN(fingerprint)
+DEFINE_RUN(totem)
+DEFINE_RUN(quorum)
+DEFINE_RUN(expected)
+DEFINE_RUN(reload)
+DEFINE_RUN(update_certificates)
+DEFINE_RUN(link_list)
+DEFINE_RUN(link_add)
+DEFINE_RUN(link_set)
+DEFINE_RUN(link_remove)
+DEFINE_RUN(qdevice_status)
+DEFINE_RUN(qdevice_request)
+DEFINE_RUN(qdevice_setup)
+DEFINE_RUN(qdevice_service)
+DEFINE_RUN(qdevice_store)
+DEFINE_RUN(link_check)
 /* clang-format on */
 
 static void handle_index(Request *r)
@@ -53,34 +58,29 @@ static void handle_version(Request *r)
         request_reply_take(r, json_object_new_int(JOIN_API_VERSION));
 }
 
-static void handle_remove(Request *r)
+static int run_remove(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         if (params_get_bool(&r->params, "dry-run", false))
-                begin(r, &command_remove_dry_run, request_on_reply);
-        else if (params_get_bool(&r->params, "sync", true))
-                begin(r, &command_remove, request_on_reply);
-        else
-                begin(r, &command_remove_task, request_on_reply);
+                return run_command(j, r, &command_remove_dry_run, ret, err);
+        if (params_get_bool(&r->params, "sync", true))
+                return run_command(j, r, &command_remove, ret, err);
+        return run_command(j, r, &command_remove_task, ret, err);
 }
 
-static void handle_qdevice_remove(Request *r)
+static int run_qdevice_remove(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         const bool is_dry_run = params_get_bool(&r->params, "dry-run", false);
 
-        begin(r, is_dry_run ? &command_qdevice_remove_dry_run : &command_qdevice_remove, request_on_reply);
+        return run_command(j, r, is_dry_run ? &command_qdevice_remove_dry_run : &command_qdevice_remove, ret, err);
 }
 
-static void on_join_info(void *request, const Reply *reply, const struct storaged_error *err)
+static int run_join_info(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        if (err && err->code == -ENOENT)
-                request_fail_status(request, 424, NULL, "%s", err->text);
-        else
-                request_on_reply(request, reply, err);
-}
+        int n = run_command(j, r, &command_join_info, ret, err);
 
-static void handle_join_info(Request *r)
-{
-        begin(r, &command_join_info, on_join_info);
+        if (n == -ENOENT)
+                request_fail_status(r, 424, NULL, "%s", err->text);
+        return n;
 }
 
 #define VOTES_MAX 1000
@@ -223,63 +223,75 @@ const Route member_routes[] = {
         { "GET", "/cluster/config", .permission = PERMIT("/", PRIV_SYS_AUDIT), .description = "Index of this path.",
           .handler = handle_index },
         { "POST", "/cluster/config", create_params, .permission = PERMIT_ROOT,
-          .description = "Create a cluster with this node as its first member.", .handler = handle_create },
+          .description = "Create a cluster with this node as its first member.",
+          .job = { "clustercreate", "{clustername}", run_create } },
         { "GET", "/cluster/config/apiversion", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Version of the join protocol.", .handler = handle_version },
         { "GET", "/cluster/config/nodes", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "The nodes in corosync.conf.", .handler = handle_nodes },
+          .description = "The nodes in corosync.conf.", .job = { "nodes", "", run_nodes } },
         { "POST", "/cluster/config/nodes/{member}", admit_params + 1, .permission = PERMIT_ROOT,
-          .description = "Add a node to corosync.conf. A joining node calls this.", .handler = handle_admit },
+          .description = "Add a node to corosync.conf. A joining node calls this.",
+          .job = { "addnode", "{member}", run_admit } },
         { "POST", "/cluster/config/admit/{member}", admit_params, .permission = PERMIT_PUBLIC,
-          .description = "Add a node that has a join token to corosync.conf.", .handler = handle_admit },
+          .description = "Add a node that has a join token to corosync.conf.",
+          .job = { "addnode", "{member}", run_admit } },
         { "PUT", "/cluster/config/nodes/{member}", votes_params, .permission = PERMIT_ROOT,
-          .description = "Change the votes of a node.", .handler = handle_set_votes },
+          .description = "Change the votes of a node.", .job = { "clustervotes", "{member}", run_set_votes } },
         { "DELETE", "/cluster/config/nodes/{member}", remove_params, .permission = PERMIT_ROOT,
-          .description = "Remove a node, and renew the cluster's keys.", .handler = handle_remove },
+          .description = "Remove a node, and renew the cluster's keys.",
+          .job = { "clusterdelnode", "{member}", run_remove } },
         { "POST", "/cluster/config/token", .permission = PERMIT_ROOT,
-          .description = "Make a token with which one node can join within 15 minutes.", .handler = handle_token },
+          .description = "Make a token with which one node can join within 15 minutes.",
+          .job = { "token", "", run_token } },
         { "GET", "/cluster/config/join", join_info_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "What a node needs to know to join. Status 424 without a cluster.",
-          .handler = handle_join_info },
+          .job = { "joininfo", "", run_join_info } },
         { "POST", "/cluster/config/join", join_params, .permission = PERMIT_ROOT,
-          .description = "Join a cluster with this node, by a token or by password.", .handler = handle_join },
+          .description = "Join a cluster with this node, by a token or by password.",
+          .job = { "clusterjoin", "", run_join } },
         { "GET", "/cluster/config/fingerprint", fingerprint_params, .permission = PERMIT_ROOT,
-          .description = "Fingerprint of the certificate that another node presents.", .handler = handle_fingerprint },
+          .description = "Fingerprint of the certificate that another node presents.",
+          .job = { "fingerprint", "", run_fingerprint } },
         { "GET", "/cluster/config/totem", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "The totem section of corosync.conf.", .handler = handle_totem },
+          .description = "The totem section of corosync.conf.", .job = { "totem", "", run_totem } },
         { "GET", "/cluster/config/quorum", quorum_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "The output of pvecm status or pvecm nodes.", .handler = handle_quorum },
+          .description = "The output of pvecm status or pvecm nodes.", .job = { "quorum", "", run_quorum } },
         { "PUT", "/cluster/config/quorum", expected_params, .permission = PERMIT_ROOT,
-          .description = "Set the expected votes until more nodes join.", .handler = handle_expected },
+          .description = "Set the expected votes until more nodes join.", .job = { "expected", "", run_expected } },
         { "POST", "/cluster/config/reload", .permission = PERMIT_ROOT,
           .description = "Check corosync.conf, raise its version, and wait until all online nodes use it.",
-          .handler = handle_reload },
+          .job = { "clusterreload", "", run_reload } },
         { "POST", "/cluster/config/certificates", certificate_params, .permission = PERMIT_ROOT,
           .description = "Create this node's missing certificates and directories.",
-          .handler = handle_update_certificates },
+          .job = { "updatecerts", "", run_update_certificates } },
         { "GET", "/cluster/config/links", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "Corosync's links to each node, as this node sees them.", .handler = handle_link_list },
+          .description = "Corosync's links to each node, as this node sees them.",
+          .job = { "links", "", run_link_list } },
         { "POST", "/cluster/config/links/{link}", link_params, .permission = PERMIT_ROOT, .description = "Add a link.",
-          .handler = handle_link_add },
+          .job = { "linkadd", "{link}", run_link_add } },
         { "PUT", "/cluster/config/links/{link}", link_params, .permission = PERMIT_ROOT,
-          .description = "Change the addresses or the priority of a link.", .handler = handle_link_set },
+          .description = "Change the addresses or the priority of a link.",
+          .job = { "linkset", "{link}", run_link_set } },
         { "DELETE", "/cluster/config/links/{link}", .permission = PERMIT_ROOT, .description = "Remove a link.",
-          .handler = handle_link_remove },
+          .job = { "linkremove", "{link}", run_link_remove } },
         { "GET", "/cluster/config/qdevice", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "State of the quorum device; empty without one.", .handler = handle_qdevice_status },
+          .description = "State of the quorum device; empty without one.",
+          .job = { "qdevice", "", run_qdevice_status } },
         { "POST", "/cluster/config/qdevice/request", qdevice_request_params, .permission = PERMIT_ROOT,
           .description = "Make a certificate request for the quorum device's server to sign.",
-          .handler = handle_qdevice_request },
+          .job = { "qdevice", "", run_qdevice_request } },
         { "POST", "/cluster/config/qdevice", qdevice_params, .permission = PERMIT_ROOT,
-          .description = "Set up the quorum device with the signed certificate.", .handler = handle_qdevice_setup },
+          .description = "Set up the quorum device with the signed certificate.",
+          .job = { "qdevicesetup", "", run_qdevice_setup } },
         { "DELETE", "/cluster/config/qdevice", qdevice_remove_params, .permission = PERMIT_ROOT,
-          .description = "Remove the quorum device.", .handler = handle_qdevice_remove },
+          .description = "Remove the quorum device.", .job = { "qdeviceremove", "", run_qdevice_remove } },
         { "POST", "/nodes/{node}/corosync/qdevice", qdevice_service_params, .permission = PERMIT_NODES,
           .description = "Start, stop or check this node's client of the quorum device.",
-          .handler = handle_qdevice_service },
+          .job = { "qdevice", "", run_qdevice_service } },
         { "POST", "/nodes/{node}/corosync/qdevice-store", qdevice_store_params, .permission = PERMIT_NODES,
-          .description = "Install the certificates for the quorum device.", .handler = handle_qdevice_store },
+          .description = "Install the certificates for the quorum device.",
+          .job = { "qdevice", "", run_qdevice_store } },
         { "POST", "/nodes/{node}/corosync/link-check", link_check_params, .permission = PERMIT_NODES,
-          .description = "Check this node's side of a link.", .handler = handle_link_check },
+          .description = "Check this node's side of a link.", .job = { "linkcheck", "", run_link_check } },
         { 0 },
 };

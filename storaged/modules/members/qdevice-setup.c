@@ -98,7 +98,7 @@ static int request(Job *j, json_object *args, json_object **ret, struct storaged
         return 0;
 }
 
-const MemberCommand command_qdevice_request = { "qdevice", .is_change = true, .is_exclusive = true, .run = request };
+const MemberCommand command_qdevice_request = { .is_change = true, .is_exclusive = true, .run = request };
 
 static int store(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
@@ -107,7 +107,7 @@ static int store(Job *j, json_object *args, json_object **ret, struct storaged_e
         return put_base64(j, args, "keys", QDEVICE_STORE "/key4.db", err);
 }
 
-const MemberCommand command_qdevice_store = { "qdevice", .is_change = true, .run = store };
+const MemberCommand command_qdevice_store = { .is_change = true, .run = store };
 
 static int complete_store(Job *j, json_object *args, json_object *files, struct storaged_error *err)
 {
@@ -187,5 +187,6 @@ static int set_up(Job *j, json_object *args, json_object **ret, struct storaged_
         return enable(j, device, err);
 }
 
-const MemberCommand command_qdevice_setup = { "qdevicesetup",       .has_task = true,      .is_change = true,
-                                              .is_exclusive = true, .check = check_params, .run = set_up };
+const MemberCommand command_qdevice_setup = {
+        .has_task = true, .is_change = true, .is_exclusive = true, .check = check_params, .run = set_up
+};

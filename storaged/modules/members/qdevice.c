@@ -50,7 +50,7 @@ static int show_status(Job *j, json_object *args, json_object **ret, struct stor
         return r;
 }
 
-const MemberCommand command_qdevice_status = { "qdevice", .run = show_status };
+const MemberCommand command_qdevice_status = { .run = show_status };
 
 static int check_here(Job *j, bool needs_server, struct storaged_error *err)
 {
@@ -77,7 +77,7 @@ static int control_here(Job *j, json_object *args, json_object **ret, struct sto
         return job_service(j, is_on ? "start" : "stop", SERVICE_QDEVICE, err);
 }
 
-const MemberCommand command_qdevice_service = { "qdevice", .is_change = true, .run = control_here };
+const MemberCommand command_qdevice_service = { .is_change = true, .run = control_here };
 
 int job_qdevice_control(Job *j, const char *state, struct storaged_error *err)
 {
@@ -134,6 +134,7 @@ static int remove_device(Job *j, json_object *args, json_object **ret, struct st
         return job_qdevice_control(j, "removed", err);
 }
 
-const MemberCommand command_qdevice_remove = { "qdeviceremove", .has_task = true, .is_change = true,
-                                               .is_exclusive = true, .run = remove_device };
-const MemberCommand command_qdevice_remove_dry_run = { "qdeviceremove", .is_change = true, .run = remove_device };
+const MemberCommand command_qdevice_remove = {
+        .has_task = true, .is_change = true, .is_exclusive = true, .run = remove_device
+};
+const MemberCommand command_qdevice_remove_dry_run = { .is_change = true, .run = remove_device };

@@ -101,5 +101,4 @@ static int update(Job *j, json_object *args, json_object **ret, struct storaged_
         return job_retry(j, UPDATE_TIMEOUT_S, ready_check_certificates, NULL, err);
 }
 
-const MemberCommand command_update_certificates = { "updatecerts", .has_task = true, .is_exclusive = true,
-                                                    .run = update };
+const MemberCommand command_update_certificates = { .has_task = true, .is_exclusive = true, .run = update };

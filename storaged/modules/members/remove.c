@@ -219,10 +219,10 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         return 0;
 }
 
-const MemberCommand command_remove = { "clusterdelnode",  "member",          .has_task = true,
-                                       .is_sync = true,   .is_change = true, .is_exclusive = true,
-                                       .run = remove_node };
-const MemberCommand command_remove_task = { "clusterdelnode",     "member",
-                                            .has_task = true,     .is_change = true,
-                                            .is_exclusive = true, .run = remove_node };
-const MemberCommand command_remove_dry_run = { "clusterdelnode", "member", .is_change = true, .run = remove_node };
+const MemberCommand command_remove = {
+        .has_task = true, .is_sync = true, .is_change = true, .is_exclusive = true, .run = remove_node
+};
+const MemberCommand command_remove_task = {
+        .has_task = true, .is_change = true, .is_exclusive = true, .run = remove_node
+};
+const MemberCommand command_remove_dry_run = { .is_change = true, .run = remove_node };

@@ -170,4 +170,4 @@ static int make(Job *j, json_object *args, json_object **ret, struct storaged_er
         return 0;
 }
 
-const MemberCommand command_token = { "token", .is_change = true, .run = make };
+const MemberCommand command_token = { .is_change = true, .run = make };

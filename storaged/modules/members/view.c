@@ -28,7 +28,7 @@ static int list_nodes(Job *j, json_object *args, json_object **ret, struct stora
         return 0;
 }
 
-const MemberCommand command_nodes = { "nodes", .run = list_nodes };
+const MemberCommand command_nodes = { .run = list_nodes };
 
 /*
  * Returns the totem section, with its interfaces by number, and without an inline key, which is a secret. Changes
@@ -60,7 +60,7 @@ static int show_totem(Job *j, json_object *args, json_object **ret, struct stora
         return 0;
 }
 
-const MemberCommand command_totem = { "totem", .run = show_totem };
+const MemberCommand command_totem = { .run = show_totem };
 
 static int add_contact(const Core *c, json_object *node)
 {
@@ -98,7 +98,7 @@ static int show_join(Job *j, json_object *args, json_object **ret, struct storag
         return 0;
 }
 
-const MemberCommand command_join_info = { "joininfo", .run = show_join };
+const MemberCommand command_join_info = { .run = show_join };
 
 static void add_header(StrBuf *b, json_object *totem)
 {
@@ -158,4 +158,4 @@ static int show_quorum(Job *j, json_object *args, json_object **ret, struct stor
         return 0;
 }
 
-const MemberCommand command_quorum = { "quorum", .run = show_quorum };
+const MemberCommand command_quorum = { .run = show_quorum };
