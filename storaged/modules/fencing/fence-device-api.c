@@ -9,8 +9,6 @@
 #include "base/try.h"
 #include "modules/fencing/power.h"
 
-enum { OP_SHOW = DEVICE_REMOVE + 1, OP_TEST };
-
 static const char *get_value(const Request *r, const Param *p)
 {
         for (const ParamSpec *spec = r->route->params; spec && spec->name; spec++)
@@ -37,28 +35,27 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
         return n < 0 ? error_oom(err) : 0;
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_show(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        return job_power_describe(j, request_get(r, "member"), ret, err);
+}
+
+static int run_test(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        return job_power_test(j, request_get(r, "member"), ret, err);
+}
+
+static int run_edit(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *pairs = json_object_new_object();
-        const Request *r = data;
-        const char *node = request_get(r, "member");
 
-        if (r->route->op == OP_SHOW)
-                return job_power_describe(j, node, ret, err);
-        if (r->route->op == OP_TEST)
-                return job_power_test(j, node, ret, err);
+        (void) ret;
         if (r->route->op == DEVICE_ADD && pve_is_host(r->core))
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(RUNS_PVE_HA_NOT_USE_FENCE,
                                      "this node runs Proxmox VE, whose HA would not use a fence device"));
         TRY(collect_pairs(r, pairs, err));
-        return job_power_edit(j, &(DeviceEdit) { r->route->op, node, pairs }, err);
-}
-
-static void handle(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = r->route->method, .id = r->route->path, .run = run, .data = r },
-                  request_on_reply, r);
+        return job_power_edit(j, &(DeviceEdit) { r->route->op, request_get(r, "member"), pairs }, err);
 }
 
 #define P_FLAG(key, text) { .name = (key), .type = PARAM_BOOLEAN, .description = (text) }
@@ -104,20 +101,24 @@ static const ParamSpec set_params[] = {
         { 0 },
 };
 
-#define AUDIT .permission = PERMIT("/", PRIV_SYS_AUDIT), .handler = handle
-#define MODIFY .permission = PERMIT("/", PRIV_SYS_MODIFY), .handler = handle
+#define AUDIT .permission = PERMIT("/", PRIV_SYS_AUDIT)
+#define MODIFY .permission = PERMIT("/", PRIV_SYS_MODIFY)
+#define PATH "/cluster/ha/fence-devices"
 
 const Route fence_device_routes[] = {
-        { "GET", "/cluster/ha/fence-devices", .op = OP_SHOW, AUDIT,
-          .description = "The fence devices, without their secrets." },
-        { "POST", "/cluster/ha/fence-devices", add_params, .op = DEVICE_ADD, MODIFY,
-          .description = "Give a node a fence device, with which HA switches it off when it is lost." },
-        { "GET", "/cluster/ha/fence-devices/{member}", .op = OP_SHOW, AUDIT, .description = "A node's fence device." },
-        { "PUT", "/cluster/ha/fence-devices/{member}", set_params, .op = DEVICE_SET, MODIFY,
-          .description = "Change a node's fence device." },
-        { "DELETE", "/cluster/ha/fence-devices/{member}", .op = DEVICE_REMOVE, MODIFY,
-          .description = "Remove a node's fence device." },
-        { "POST", "/cluster/ha/fence-devices/{member}/test", .op = OP_TEST, MODIFY,
-          .description = "Ask a node's fence device whether the power is on. It switches nothing." },
+        { "GET", PATH, AUDIT, .description = "The fence devices, without their secrets.",
+          .job = { "GET", PATH, run_show } },
+        { "POST", PATH, add_params, .op = DEVICE_ADD, MODIFY,
+          .description = "Give a node a fence device, with which HA switches it off when it is lost.",
+          .job = { "POST", PATH, run_edit } },
+        { "GET", PATH "/{member}", AUDIT, .description = "A node's fence device.",
+          .job = { "GET", PATH "/{member}", run_show } },
+        { "PUT", PATH "/{member}", set_params, .op = DEVICE_SET, MODIFY, .description = "Change a node's fence device.",
+          .job = { "PUT", PATH "/{member}", run_edit } },
+        { "DELETE", PATH "/{member}", .op = DEVICE_REMOVE, MODIFY, .description = "Remove a node's fence device.",
+          .job = { "DELETE", PATH "/{member}", run_edit } },
+        { "POST", PATH "/{member}/test", MODIFY,
+          .description = "Ask a node's fence device whether the power is on. It switches nothing.",
+          .job = { "POST", PATH "/{member}/test", run_test } },
         { 0 },
 };

@@ -34,22 +34,6 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-typedef struct FenceNode {
-        enum fence_node_work work;
-        char *node, *dead_nodes;
-} FenceNode;
-
-static void fence_node_free(void *data)
-{
-        FenceNode *f = data;
-
-        if (!f)
-                return;
-        free(f->node);
-        free(f->dead_nodes);
-        free(f);
-}
-
 /* --- fencing a node from all shared storages */
 
 static bool has_volume_on(const StrList *volumes, const char *storage)
@@ -596,7 +580,7 @@ static int advise_rescue(const Core *c, const FencingState *fencing_state, struc
  * Handles a request on a node that is itself fenced. Such a node may only unfence itself, and only if no unfenced node
  * is left.
  */
-static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceNode *f, struct storaged_error *err)
+static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceRequest *f, struct storaged_error *err)
 {
         AUTO(freep) RescueFacts *members = calloc(fencing_state->nodes.n + 1, sizeof(*members));
         AUTO(strlist_deinit) StrList dead = STRLIST_INIT;
@@ -604,7 +588,7 @@ static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceNode
         bool is_own = f->work == FENCE_NODE_UNDO_FORCED && str_eq(f->node, c->node);
         size_t n = fencing_state->nodes.n, obstacle;
 
-        if (!members || strlist_split(&dead, f->dead_nodes, ",; ") < 0)
+        if (!members || strlist_split(&dead, f->dead_nodes ?: "", ",; ") < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < n; i++)
                 members[i] =
@@ -626,7 +610,7 @@ static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceNode
  * Handles a request to unfence this node although it has no record of a fence. A node that was offline when it was
  * fenced has no such record, so the storages are tested to find out.
  */
-static int run_while_alone(Job *j, FencingState *fencing_state, const FenceNode *f, struct storaged_error *err)
+static int run_while_alone(Job *j, FencingState *fencing_state, const FenceRequest *f, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -650,7 +634,7 @@ static bool is_alone(const Core *c, const FencingState *fencing_state)
 /* --- running a fence or unfence request as a task */
 
 /* Whether an automatic fence is still needed, after the task has waited for the lock. */
-static bool is_needed(const Core *c, const FencingState *fencing_state, const FenceNode *f)
+static bool is_needed(const Core *c, const FencingState *fencing_state, const FenceRequest *f)
 {
         if (f->work == FENCE_NODE_DUE)
                 return follow_up_has_due(c, fencing_state, f->node);
@@ -661,17 +645,12 @@ static bool is_needed(const Core *c, const FencingState *fencing_state, const Fe
                 fencing_state_has_watchdog(fencing_state, f->node));
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run(Job *j, const FenceRequest *f, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const Core *c = job_get_core(j);
-        const FenceNode *f = data;
 
-        (void) ret;
-        if (f && f->node && f->dead_nodes)
-                TRY(job_fencing_state_lock(j, &fencing_state, err));
-        else
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        TRY(job_fencing_state_lock(j, &fencing_state, err));
         TRY(job_read_config(j, err));
         if (fenced_has(fencing_state.fenced, c->node))
                 return run_while_fenced(j, &fencing_state, f, err);
@@ -703,30 +682,50 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         return unfence(j, &fencing_state, f->node, f->work == FENCE_NODE_UNDO_FORCED, err);
 }
 
-void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata)
+int job_fence_node_request(Job *j, const FenceRequest *request, struct storaged_error *err)
 {
-        FenceNode *f = malloc(sizeof(*f));
-        JobSpec spec = { .name = request->work >= FENCE_NODE_UNDO ? "unfence" : "fence",
-                         .id = request->node,
-                         .has_task = true,
-                         .is_sync = request->work != FENCE_NODE && request->work < FENCE_NODE_UNDO,
-                         .user = request->user,
-                         .run = run,
-                         .data = f,
-                         .free_data = fence_node_free };
+        TRY(job_become_task(j, &(TaskSpec) { request->user }, err));
+        return run(j, request, err);
+}
 
-        if (f)
-                *f = (FenceNode) { request->work, strdup(request->node), strdup(request->dead_nodes ?: "") };
-        job_begin(c, &spec, fn, userdata);
+/* The data of an automatic fence's task, which may outlive the job that has started it. */
+typedef struct AutomaticFence {
+        enum fence_node_work work;
+        char *node;
+} AutomaticFence;
+
+static void automatic_fence_free(void *data)
+{
+        AutomaticFence *f = data;
+
+        free(f->node);
+        free(f);
+}
+
+static int run_automatic(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const AutomaticFence *f = data;
+
+        (void) ret;
+        return run(j, &(FenceRequest) { .work = f->work, .node = f->node }, err);
 }
 
 int job_fence_node_task(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err)
 {
+        JobSpec spec = { .name = "fence",
+                         .id = node,
+                         .has_task = true,
+                         .is_sync = true,
+                         .run = run_automatic,
+                         .free_data = automatic_fence_free };
         JobCall *call = job_call_new(j, err, "fencing node %s", node);
+        AutomaticFence *f;
 
         if (!call)
                 return err->code;
-        fence_node_begin(job_get_core(j), &(FenceRequest) { .work = work, .node = node }, job_call_on_reply, call);
+        spec.data = f = xcalloc(1, sizeof(*f));
+        *f = (AutomaticFence) { work, xstrdup(node) };
+        job_begin(job_get_core(j), &spec, job_call_on_reply, call);
         return job_call_wait(call, NULL, NULL, NULL, err);
 }
 

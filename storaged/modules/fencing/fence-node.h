@@ -16,16 +16,13 @@ typedef struct FenceRequest {
         enum fence_node_work work;
         const char *node;
         const char *dead_nodes; /* for a node that unfences itself: the nodes that are powered off; or NULL */
-        const char *user;       /* the user who made the request; NULL means root@pam */
+        const char *user;       /* the user who made the request; NULL for an automatic one */
 } FenceRequest;
 
-/*
- * Starts a task that fences or unfences a node, and replies with the task's id (UPID). For an automatic request, the
- * reply comes only when the task has ended.
- */
-void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata);
+/* Makes the job a task, and fences or unfences a node at a user's request. */
+int job_fence_node_request(Job *j, const FenceRequest *request, struct storaged_error *err);
 
-/* Runs an automatic request as a task of its own, and waits for the result. */
+/* Runs an automatic fence (LOST, AGAIN or DUE) as a task of its own, and waits for the result. */
 int job_fence_node_task(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err);
 /* Lists the storages that a fence of the node has to cover. `fenced` is the record of fences, which may limit them. */
 int job_fence_node_list_storages(Job *j, json_object *fenced, const char *node, StrList *ret,

@@ -51,12 +51,11 @@ static int add_node(const FencingState *fencing_state, const char *node, json_ob
         return 0;
 }
 
-static int query(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_fence_status(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *nodes = json_array();
 
-        (void) data;
         TRY(job_fencing_state_load(j, &fencing_state, err));
         VEC_EACH (member, &fencing_state.nodes)
                 if (add_node(&fencing_state, *member, nodes) < 0)
@@ -67,11 +66,6 @@ static int query(Job *j, void *data, json_object **ret, struct storaged_error *e
         *ret = JSON_OBJECT(J_STRING("mode", fencing_state.options.is_automatic ? "auto" : "manual"),
                            J_TEXT("error", fencing_state.options.error), J_VALUE("nodes", TAKE(nodes)));
         return 0;
-}
-
-void fence_status_query(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "fencestatus", .id = "cluster", .run = query }, fn, userdata);
 }
 
 /* --- reporting fenced nodes in the list of problems */

@@ -111,29 +111,3 @@ int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct 
         return params ? job_node_call(j, &call, ret, err)
                       : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 }
-
-static int run_for_other(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        const FencingStep step = { .storage = json_get_string(data, "storage"),
-                                   .action = json_get_string(data, "action"),
-                                   .params = json_get(data, "params") };
-
-        return data ? run_here(j, &step, ret, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-}
-
-static void free_copy(void *data)
-{
-        json_object_put(data);
-}
-
-void fencing_step_run(Core *c, const FencingStep *step, reply_fn fn, void *userdata)
-{
-        JobSpec spec = { .name = "fencestep", .id = step->storage, .run = run_for_other, .free_data = free_copy };
-        AUTO_JSON *copy = json_object_new_object();
-
-        if (json_add_string(copy, "storage", step->storage) >= 0 &&
-            json_add_string(copy, "action", step->action) >= 0 &&
-            json_add(copy, "params", json_object_get(step->params)) >= 0)
-                spec.data = TAKE(copy);
-        job_begin(c, &spec, fn, userdata);
-}

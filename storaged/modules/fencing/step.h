@@ -17,5 +17,3 @@ bool fencing_step_is_offered(const StorageConfig *s, const char *action);
 bool fencing_step_may_be_offered(const Core *c, const StorageConfig *s, const char *action);
 /* Runs a plugin's fencing action on the node that `step` names, and waits for the result. `ret` may be NULL. */
 int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err);
-/* Runs a plugin's fencing action on this node, at the request of another node. Copies `step`. */
-void fencing_step_run(Core *c, const FencingStep *step, reply_fn fn, void *userdata);
