@@ -97,10 +97,10 @@ static int leave_run(Job *j, void *data, json_object **ret, struct storaged_erro
         return r;
 }
 
-void separate_leave(Core *c, reply_fn fn, void *userdata)
+int job_separate_leave(Job *j, struct storaged_error *err)
 {
-        job_begin(c, &(JobSpec) { .name = "separate", .id = c->node, .has_task = true, .run = leave_run }, fn,
-                  userdata);
+        TRY(job_become_task(j, &(TaskSpec) { "root@pam" }, err));
+        return leave_run(j, NULL, NULL, err);
 }
 
 static void on_begun(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -123,7 +123,10 @@ static int resume(Job *j, void *data, struct storaged_error *err)
         if (services_belong_to_pve(job_get_core(j)) && s.steps[STEP_LOCAL].state != STEP_DONE)
                 return 0;
         if (r >= 0 && separation_is_committed(&s) && s.state != SEPARATION_DONE)
-                separate_leave(job_get_core(j), on_begun, NULL);
+                job_begin(job_get_core(j),
+                          &(JobSpec) {
+                                  .name = "separate", .id = job_get_core(j)->node, .has_task = true, .run = leave_run },
+                          on_begun, NULL);
         return 0;
 }
 
@@ -187,22 +190,13 @@ static int rejoin(Job *j, struct storaged_error *err)
         return journal_store_copy(j, &s, err);
 }
 
-static int rejoin_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_separate_rejoin(Job *j, struct storaged_error *err)
 {
-        ClusterLock *lock = NULL;
-        int r = job_lock(j, "separate-leave", true, LEAVE_WAIT_USEC, &lock, err);
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
-        (void) data, (void) ret;
-        if (r >= 0)
-                r = rejoin(j, err);
-        (void) cluster_lock_release(lock);
-        return r;
-}
-
-void rejoin_begin(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "separate", .id = c->node, .has_task = true, .run = rejoin_run }, fn,
-                  userdata);
+        TRY(job_become_task(j, &(TaskSpec) { "root@pam" }, err));
+        TRY(job_lock(j, "separate-leave", true, LEAVE_WAIT_USEC, &lock, err));
+        return rejoin(j, err);
 }
 
 int rejoin_work(Job *j, void *args, json_object **ret, struct storaged_error *err)

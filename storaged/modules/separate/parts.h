@@ -17,7 +17,7 @@
 typedef int step_fn(Job *j, void *separation, struct storaged_error *err);
 typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error *err);
 
-/* --- separate.c: starting jobs, and asking other nodes for their part of a step */
+/* --- separate.c: running commands, and asking other nodes for their part of a step */
 
 enum separate_work {
         WORK_READY, /* fails unless the node can control its services; answers with {"revision"} */
@@ -40,9 +40,7 @@ enum separate_work {
 /* Asks `node`, which may be any node, to run `work`. `args` and `ret` may be NULL. */
 int ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
              struct storaged_error *err);
-/* Starts a job whose data is the parsed SeparateRequest. `spec` has the job's other settings. */
-void separation_begin_job(Core *c, JobSpec spec, enum separate_phase phase, json_object *request, reply_fn fn,
-                          void *userdata);
+void separate_request_deinit(SeparateRequest *request);
 
 /*
  * --- journal.c. The journal is in the cluster directory. The leaving node has a copy, because it loses that directory.

@@ -402,16 +402,14 @@ int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, s
         return ret->is_incomplete ? error_oom(err) : 0;
 }
 
-static int plan_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int job_separate_plan(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
+        AUTO(separate_request_deinit) SeparateRequest request = { .phase = SEPARATE_PREPARE };
         AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
 
-        TRY(plan_separation(j, request, &plan, err));
+        job_rename(j, NULL, "plan");
+        TRY(json_struct_read(separate_request_fields, args, &request, err));
+        TRY(plan_separation(j, &request, &plan, err));
         *ret = json_struct_new(separate_plan_fields, &plan);
         return json_add_new(*ret, "steps", separation_steps_to_json(NULL)) < 0 ? error_oom(err) : 0;
-}
-
-void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata)
-{
-        separation_begin_job(c, (JobSpec) { .id = "plan", .run = plan_run }, SEPARATE_PREPARE, request, fn, userdata);
 }

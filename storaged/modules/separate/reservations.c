@@ -48,14 +48,14 @@ void reservations_release_unmapped(Job *j, Separation *s)
         }
 }
 
-static int release_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int job_separate_release(Job *j, const char *node, const char *user, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        const char *node = ((const SeparateRequest *) request)->node;
-        int r = membership_check_quorum(c->members, err);
+        int r;
 
-        (void) ret;
+        TRY(job_become_task(j, &(TaskSpec) { user }, err));
+        r = membership_check_quorum(c->members, err);
         if (r >= 0 && (!membership_is_settled(c->members) || membership_find(c->members, node)))
                 return error_set(err, -EBUSY,
                                  MSG(NODE_NOT_LEFT_CLUSTER,
@@ -71,10 +71,4 @@ static int release_run(Job *j, void *request, json_object **ret, struct storaged
                         job_log(j, "%s: no longer reserved against node %s", storages.items[i], node);
         }
         return r;
-}
-
-void separate_release(Core *c, json_object *request, reply_fn fn, void *userdata)
-{
-        separation_begin_job(c, (JobSpec) { .has_task = true, .run = release_run }, SEPARATE_ISOLATE, request, fn,
-                             userdata);
 }

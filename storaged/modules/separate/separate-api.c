@@ -4,12 +4,14 @@
 
 #include "base/message.h"
 #include "api/request.h"
+#include "base/try.h"
 #include "core/config/schema.h"
 #include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "modules/san/lun.h"
 #include "modules/separate/separate.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define OP_PLAN (-1)
@@ -63,12 +65,24 @@ static int decode(const Request *r, json_object *o, struct storaged_error *err)
         return add_properties(r, o, err);
 }
 
+/* Makes the other node's answer the answer to the request, if the request's job still waits for it. */
+static void on_passed_on(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
+{
+        JobCall *call = userdata;
+
+        if (call->job)
+                request_on_passed_on(call->place, status, body, len, err);
+        job_call_done(call, NULL, NULL);
+}
+
 /* Forwards the request to another cluster member, because a node does not run the commands of its own separation. */
-static int pass_on(Request *r, struct storaged_error *err)
+static int pass_on(Job *j, Request *r, struct storaged_error *err)
 {
         AUTO(freep) char *target = strndup(r->target, strcspn(r->target, "?"));
         AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
         const char *runner = separate_find_runner(r->core);
+        JobCall *call;
+        int n;
 
         if (!runner || r->from_node)
                 return error_set(err, -EHOSTDOWN,
@@ -77,56 +91,71 @@ static int pass_on(Request *r, struct storaged_error *err)
                                  r->core->node);
         for (size_t i = r->params.n_path; i < r->params.n; i++)
                 everywhere_add_param(&form, r->params.items[i].name, r->params.items[i].value);
-        if (!target || strbuf_error(&form) < 0 || params_add(&r->params, "runner", runner, err) < 0)
+        if (!target || strbuf_error(&form) < 0)
                 return -ENOMEM;
+        TRY(params_add(&r->params, "runner", runner, err));
         r->to_node = request_get(r, "runner");
-        return links_pass_on(r->core->links,
-                             &(LinkCall) { .node = r->to_node,
-                                           .method = r->method,
-                                           .target = target,
-                                           .user = r->user,
-                                           .body = form.data,
-                                           .len = form.len },
-                             request_on_passed_on, r, err);
-}
-
-static void run_command(Request *r)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *request = params_to_args(&r->params, r->route->params);
-        bool is_leaving = str_eq(request_get(r, "member"), r->core->node);
-        int n = decode(r, request, &err);
-
+        call = job_call_new(j, err, "waiting for node '%s'", r->to_node);
+        if (!call)
+                return err->code;
+        call->place = r;
+        n = links_pass_on(r->core->links,
+                          &(LinkCall) { .node = r->to_node,
+                                        .method = r->method,
+                                        .target = target,
+                                        .user = r->user,
+                                        .body = form.data,
+                                        .len = form.len },
+                          on_passed_on, call, err);
         if (n < 0)
-                request_fail(r, n, &err);
-        else if (!is_leaving && r->route->op == OP_PLAN)
-                separate_plan(r->core, request, request_on_reply, r);
-        else if (!is_leaving && r->route->op == OP_RELEASE)
-                separate_release(r->core, request, request_on_reply, r);
-        else if (!is_leaving)
-                separate_begin(r->core, (enum separate_phase) r->route->op, request, request_on_reply, r);
-        else if (r->route->op == SEPARATE_ISOLATE)
-                separate_leave(r->core, request_on_reply, r);
-        else if (r->route->op == SEPARATE_ABORT && rejoin_is_possible(r->core))
-                rejoin_begin(r->core, request_on_reply, r);
-        else if (pass_on(r, &err) < 0)
-                request_fail(r, -ENOMEM, &err);
+                job_call_done(call, NULL, NULL);
+        TRY(job_call_wait(call, NULL, NULL, NULL, err));
+        return n;
 }
 
-static void get_status(Request *r)
+/* Runs a command on the node that it separates. */
+static int run_on_leaving_node(Job *j, Request *r, struct storaged_error *err)
 {
-        separate_status(r->core, request_get(r, "member"), request_on_reply, r);
+        if (r->route->op == SEPARATE_ISOLATE)
+                return job_separate_leave(j, err);
+        if (r->route->op == SEPARATE_ABORT && rejoin_is_possible(r->core))
+                return job_separate_rejoin(j, err);
+        return pass_on(j, r, err);
 }
 
-static void run_work(Request *r)
+static int run_command(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *request = json_checked(params_to_args(&r->params, r->route->params));
+
+        TRY(decode(r, request, err));
+        if (str_eq(request_get(r, "member"), r->core->node))
+                return run_on_leaving_node(j, r, err);
+        if (r->route->op == OP_PLAN)
+                return job_separate_plan(j, request, ret, err);
+        if (r->route->op == OP_RELEASE)
+                return job_separate_release(j, request_get(r, "member"), r->user, err);
+        return job_separate_command(j, (enum separate_phase) r->route->op, request, err);
+}
+
+static int run_show(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        return job_separate_show(j, request_get(r, "member"), ret, err);
+}
+
+static int run_list(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        (void) r;
+        return job_separate_list(j, ret, err);
+}
+
+static int run_work(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         const char *text = request_get(r, "args");
         AUTO_JSON *args = NULL;
 
         if (json_parse(text, strlen(text), &args) < 0 || !json_object_is_type(args, json_type_object))
-                request_fail_status(r, 400, "args", "expected a JSON object");
-        else
-                separate_work(r->core, request_get(r, "work"), args, request_on_reply, r);
+                return error_set_param(err, -EINVAL, "args", "expected a JSON object");
+        return job_separate_work(j, request_get(r, "work"), args, ret, err);
 }
 
 #define P_BWLIMIT                                                        \
@@ -181,13 +210,13 @@ static const ParamSpec work_params[] = {
  */
 #define COMMAND(name, params, op_, text)                                                            \
         "POST", "/cluster/separate/{member}/" name, params, .op = (op_), .permission = PERMIT_ROOT, \
-                .description = (text), .handler = run_command
+                .description = (text), .job = { "separate", "{member}", run_command }
 
 const Route separate_routes[] = {
         { "GET", "/cluster/separate", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "Separations of nodes, finished or not.", .handler = get_status },
+          .description = "Separations of nodes, finished or not.", .job = { "separate", "status", run_list } },
         { "GET", "/cluster/separate/{member}", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "The steps, volumes and proof of a separation.", .handler = get_status },
+          .description = "The steps, volumes and proof of a separation.", .job = { "separate", "status", run_show } },
         { COMMAND("plan", target_params, OP_PLAN, "What a separation would do, and what blocks it. Changes nothing."),
           .flags = ROUTE_ANY_PROPERTY },
         { COMMAND("prepare", target_params, SEPARATE_PREPARE,
@@ -203,6 +232,6 @@ const Route separate_routes[] = {
         { COMMAND("abort", move_params, SEPARATE_ABORT,
                   "Undoes all steps, unless the node was told to leave; a task.") },
         { "POST", "/nodes/{node}/separate", work_params, .permission = PERMIT_NODES,
-          .description = "This node's part of a step of a separation.", .handler = run_work },
+          .description = "This node's part of a step of a separation.", .job = { "separate", "{work}", run_work } },
         { 0 },
 };

@@ -13,30 +13,9 @@
 
 #define LOCK_NAME "storaged-separate"
 
-static void request_free(void *request)
+void separate_request_deinit(SeparateRequest *request)
 {
         json_struct_deinit(separate_request_fields, request);
-        free(request);
-}
-
-void separation_begin_job(Core *c, JobSpec spec, enum separate_phase phase, json_object *request, reply_fn fn,
-                          void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        SeparateRequest *typed = calloc(1, sizeof(*typed));
-
-        if ((typed ? json_struct_read(separate_request_fields, request, typed, &err) : error_oom(&err)) < 0) {
-                free(typed);
-                fn(userdata, NULL, &err);
-                return;
-        }
-        typed->phase = phase;
-        spec.name = "separate";
-        spec.id = spec.id ?: typed->node;
-        spec.user = spec.has_task ? typed->user : NULL;
-        spec.data = typed;
-        spec.free_data = request_free;
-        job_begin(c, &spec, fn, userdata);
 }
 
 /* Replaces *s with a new journal, if the plan has no blockers. */
@@ -80,13 +59,11 @@ static void log_next(const Job *j, const Separation *s)
                         s->node);
 }
 
-static int command_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int command_run(Job *j, const SeparateRequest *request, struct storaged_error *err)
 {
-        const SeparateRequest *request = data;
         AUTO(separation_deinit) Separation s = { .request = request };
         int r = journal_load(j, request->node, &s, err);
 
-        (void) ret;
         if (request->phase == SEPARATE_PREPARE && (r == -ENOENT || s.state == SEPARATION_DONE))
                 r = create(j, &s, err);
         if (r < 0)
@@ -106,17 +83,15 @@ static int command_run(Job *j, void *data, json_object **ret, struct storaged_er
         return 0;
 }
 
-void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata)
+int job_separate_command(Job *j, enum separate_phase phase, json_object *args, struct storaged_error *err)
 {
-        const JobSpec spec = {
-                .has_task = true, .lock = LOCK_NAME, .lock_wait_usec = LOCK_WAIT_EXPIRY_USEC, .run = command_run
-        };
-        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(separate_request_deinit) SeparateRequest request = { .phase = phase };
 
-        if (membership_check_quorum(c->members, &err) < 0)
-                fn(userdata, NULL, &err);
-        else
-                separation_begin_job(c, spec, phase, request, fn, userdata);
+        TRY(membership_check_quorum(job_get_core(j)->members, err));
+        TRY(json_struct_read(separate_request_fields, args, &request, err));
+        TRY(job_become_task(j, &(TaskSpec) { request.user }, err));
+        TRY(job_hold_lock(j, LOCK_NAME, LOCK_WAIT_EXPIRY_USEC, err));
+        return command_run(j, &request, err);
 }
 
 const char *separate_find_runner(const Core *c)
@@ -155,22 +130,11 @@ int ask_work(Job *j, const char *node, enum separate_work work, json_object *arg
         return text ? job_node_call(j, &call, ret, err) : error_oom(err);
 }
 
-void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, void *userdata)
+int job_separate_work(Job *j, const char *work, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
         for (size_t i = 0; i < ELEMENTSOF(works); i++)
-                if (str_eq(works[i].name, work)) {
-                        job_begin(c,
-                                  &(JobSpec) { .name = "separate",
-                                               .id = works[i].name,
-                                               .run = works[i].run,
-                                               .data = json_object_get(args),
-                                               .free_data = json_release },
-                                  fn, userdata);
-                        return;
-                }
-        (void) error_set_param(&err, -EINVAL, "work",
-                               MSG(UNKNOWN_PART_SEPARATION, "unknown part of a separation: '%s'"), work);
-        fn(userdata, NULL, &err);
+                if (str_eq(works[i].name, work))
+                        return works[i].run(j, args, ret, err);
+        return error_set_param(err, -EINVAL, "work", MSG(UNKNOWN_PART_SEPARATION, "unknown part of a separation: '%s'"),
+                               work);
 }

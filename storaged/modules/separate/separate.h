@@ -22,16 +22,17 @@ extern const Procedure separate_procedure;
 extern const BackgroundTask separate_background_task;
 
 /*
- * Replies with the plan of a separation. `request` is borrowed: {"node", "user", "storage"?, "type"?, "wwid"?,
- * "bwlimit"?, "properties", "secrets"}.
+ * Makes the plan of a separation. `args` is {"node", "user", "storage"?, "type"?, "wwid"?, "bwlimit"?, "properties",
+ * "secrets"}.
  */
-void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata);
-/* Runs a command; replies with a UPID. */
-void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata);
-/* After the node has left, and its LUNs were unmapped: releases their reservations. Replies with a UPID. */
-void separate_release(Core *c, json_object *request, reply_fn fn, void *userdata);
-/* Replies with the node's separation, or with an array of all separations if `node` is NULL. */
-void separate_status(Core *c, const char *node, reply_fn fn, void *userdata);
+int job_separate_plan(Job *j, json_object *args, json_object **ret, struct storaged_error *err);
+/* Makes the job a task, and runs a command with such `args`. */
+int job_separate_command(Job *j, enum separate_phase phase, json_object *args, struct storaged_error *err);
+/* After the node has left, and its LUNs were unmapped: makes the job a task, and releases their reservations. */
+int job_separate_release(Job *j, const char *node, const char *user, struct storaged_error *err);
+/* These describe the node's separation, and all separations. */
+int job_separate_show(Job *j, const char *node, json_object **ret, struct storaged_error *err);
+int job_separate_list(Job *j, json_object **ret, struct storaged_error *err);
 /* Returns another online cluster member that can run a command of this node's separation, or NULL. */
 const char *separate_find_runner(const Core *c);
 
@@ -39,15 +40,15 @@ const char *separate_find_runner(const Core *c);
 int job_separation_is_unfinished(Job *j, const char *node, struct storaged_error *err);
 int job_separations_find(Job *j, uint64_t since, StrList *unfinished, StrList *left, struct storaged_error *err);
 
-/* Runs the part of a step that another node's task has requested. `work` names that part. `args` is borrowed. */
-void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, void *userdata);
-/* Resumes this node's own last steps; replies with a UPID. */
-void separate_leave(Core *c, reply_fn fn, void *userdata);
+/* Runs the part of a step that another node's task has requested. `work` names that part. */
+int job_separate_work(Job *j, const char *work, json_object *args, json_object **ret, struct storaged_error *err);
+/* Makes the job a task, and resumes this node's own last steps. */
+int job_separate_leave(Job *j, struct storaged_error *err);
 
 /* True if this node has begun to leave, and still has the cluster's keys. */
 bool rejoin_is_possible(const Core *c);
 /*
- * Brings a node back that has begun to leave. The user runs `abort` on the node, then in the cluster. Replies with a
- * UPID.
+ * Makes the job a task, and brings a node back that has begun to leave. The user runs `abort` on the node, then in the
+ * cluster.
  */
-void rejoin_begin(Core *c, reply_fn fn, void *userdata);
+int job_separate_rejoin(Job *j, struct storaged_error *err);

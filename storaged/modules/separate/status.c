@@ -60,14 +60,12 @@ static int describe(Job *j, const Separation *s, json_object *o, struct storaged
         return s->state == SEPARATION_DONE && !s->is_alone ? add_reserved(j, s->node, o, err) : 0;
 }
 
-static int one_run(Job *j, void *node, json_object **ret, struct storaged_error *err)
+int job_separate_show(Job *j, const char *node, json_object **ret, struct storaged_error *err)
 {
         AUTO(separation_deinit) Separation s = { 0 };
         const Core *c = job_get_core(j);
         int r;
 
-        if (!node)
-                return error_oom(err);
         r = str_eq(node, c->node) && load_own(c, &s) ? 0 : journal_load(j, node, &s, err);
         *ret = json_object_new_object();
         if (r < 0)
@@ -75,12 +73,11 @@ static int one_run(Job *j, void *node, json_object **ret, struct storaged_error 
         return describe(j, &s, *ret, err);
 }
 
-static int all_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_separate_list(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(separations_deinit) Separations all = { 0 };
         AUTO(separation_deinit) Separation own = { 0 };
 
-        (void) data;
         *ret = json_object_new_array();
         if (load_own(job_get_core(j), &own))
                 return describe(j, &own, json_push_object(*ret), err);
@@ -88,15 +85,4 @@ static int all_run(Job *j, void *data, json_object **ret, struct storaged_error 
         for (size_t i = 0; i < all.n; i++)
                 TRY(describe(j, &all.items[i], json_push_object(*ret), err));
         return 0;
-}
-
-void separate_status(Core *c, const char *node, reply_fn fn, void *userdata)
-{
-        job_begin(c,
-                  &(JobSpec) { .name = "separate",
-                               .id = "status",
-                               .run = node ? one_run : all_run,
-                               .data = node ? strdup(node) : NULL,
-                               .free_data = free },
-                  fn, userdata);
 }

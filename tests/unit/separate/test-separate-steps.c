@@ -108,12 +108,18 @@ void __wrap_rejoin_notice(Job *j, Separation *s)
 static enum separate_phase phase;
 static const char *storage;
 
+static int run_command(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *request = play_json("{'node':'n1','user':'root@pam','properties':{},'secrets':{}}");
+
+        (void) data, (void) ret;
+        (void) json_add_string(request, "storage", phase == SEPARATE_PREPARE ? storage : NULL);
+        return job_separate_command(j, phase, request, err);
+}
+
 static void begin(Core *c)
 {
-        AUTO_JSON *request = play_json("{'node':'n1','properties':{},'secrets':{}}");
-
-        (void) json_add_string(request, "storage", phase == SEPARATE_PREPARE ? storage : NULL);
-        separate_begin(c, phase, request, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "separate", .id = "n1", .run = run_command }, play_on_end, NULL);
 }
 
 /* Runs a job, and returns the names of the steps that ran. */
@@ -258,9 +264,15 @@ static void nothing_is_released_before_the_storages_are_forgotten(void **state)
         assert_string_equal(command(SEPARATE_ISOLATE), "storages release:gone:n1 old-volumes");
 }
 
+static int run_leave(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return job_separate_leave(j, err);
+}
+
 static void begin_leave(Core *c)
 {
-        separate_leave(c, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "separate", .id = "n1", .run = run_leave }, play_on_end, NULL);
 }
 
 /*
