@@ -9,8 +9,11 @@
 
 #include "access/access.h"
 #include "api/details.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "base/alloc.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "modules/ceph/ceph.h"
 #include "wire/first-seen.h"
@@ -155,41 +158,36 @@ static int collect_erasure(Pairs *pairs, char *text, struct storaged_error *err)
         return VEC_PUSH(pairs, ((struct storaged_pair) { "pool-type", "erasure" }));
 }
 
-static void create_pool(Request *r)
+static void deinit_borrowed_pairs(Pairs *pairs)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        const char *name = request_get(r, "name"), *erasure = request_get(r, "erasure-coding");
-        bool add = params_get_bool(&r->params, "add_storages", false);
-        CephPoolCreate create = {
-                .pool = name,
-                .add_storage = request_get(r, "add-storage") ? request_get(r, "add-storage")
-                               : add                         ? name
-                                                             : NULL,
-                .content = request_get(r, "content"),
-                .is_erasure = erasure != NULL,
-        };
-        AUTO(freep) char *words = erasure ? strdup(erasure) : NULL;
-        Pairs pairs = { 0 };
-        int n = erasure && !words ? -ENOMEM : collect(r, &pairs);
+        VEC_DEINIT(pairs);
+}
 
-        if (n >= 0 && words)
-                n = collect_erasure(&pairs, words, &err);
-        if (n >= 0 && create.add_storage && !storage_id_is_valid(create.add_storage, strlen(create.add_storage)))
-                n = error_set_param(
-                        &err, -EINVAL, "add-storage",
+static int run_create_pool(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        const char *erasure = request_get(r, "erasure-coding");
+        CephPoolCreate create = { .is_erasure = erasure != NULL };
+        AUTO(freep) char *words = erasure ? xstrdup(erasure) : NULL;
+        AUTO(deinit_borrowed_pairs) Pairs pairs = { 0 };
+
+        (void) ret;
+        PARAMS_DECODE(&r->params, r->route->params, CephPoolCreate, &create);
+        if (!create.add_storage && params_get_bool(&r->params, "add_storages", false))
+                create.add_storage = create.pool;
+        TRY(collect(r, &pairs));
+        if (words)
+                TRY(collect_erasure(&pairs, words, err));
+        if (create.add_storage && !storage_id_is_valid(create.add_storage, strlen(create.add_storage)))
+                return error_set_param(
+                        err, -EINVAL, "add-storage",
                         PUBLIC_MSG(STORAGE_ID_INVALID, "invalid storage id '%s': " STORAGE_ID_RULE, value, reason),
                         create.add_storage);
-        if (n < 0) {
-                request_fail(r, n, &err);
-        } else {
-                create.call = (CephCall) { .action = "ceph-pool-create",
-                                           .storage = request_get(r, "storage"),
-                                           .pairs = pairs.items,
-                                           .n_pairs = pairs.n,
-                                           .user = r->user };
-                ceph_pool_create(r->core, &create, request_on_reply, r);
-        }
-        VEC_DEINIT(&pairs);
+        create.call = (CephCall) { .action = "ceph-pool-create",
+                                   .storage = request_get(r, "storage"),
+                                   .pairs = pairs.items,
+                                   .n_pairs = pairs.n,
+                                   .user = r->user };
+        return job_ceph_pool_create(j, &create, err);
 }
 
 static int permit_new_pool(const Request *r, struct storaged_error *err)
@@ -310,11 +308,8 @@ static const ParamSpec repair_params[] = {
 
 static const ParamSpec create_params[] = {
         CONNECTION,
-        { .name = "name",
-          .flags = PARAM_REQUIRED,
-          .max_length = 128,
-          .arg = "pool-name",
-          .description = "Name of the new pool." },
+        OPTION(CephPoolCreate, pool, "name", PARAM_STRING, "Name of the new pool.", .flags = PARAM_REQUIRED,
+               .max_length = 128, .arg = "pool-name"),
         APPLICATION("What it is used for; default: rbd."),
         NUMBER("size", "size", 1, 10, "Copies of each object."),
         NUMBER("min_size", "min-size", 1, 10, "Copies that must be available for writing."),
@@ -325,11 +320,10 @@ static const ParamSpec create_params[] = {
         { .name = "add_storages",
           .type = PARAM_BOOLEAN,
           .description = "Also add a storage with the name of the pool." },
-        TEXT("add-storage", NULL, "Also add a storage with this id."),
-        { .name = "content",
-          .flags = PARAM_LIST,
-          .complete = "images rootdir",
-          .description = "What that storage may hold." },
+        OPTION(CephPoolCreate, add_storage, "add-storage", PARAM_STRING, "Also add a storage with this id.",
+               .max_length = 255),
+        OPTION(CephPoolCreate, content, "content", PARAM_STRING, "What that storage may hold.", .flags = PARAM_LIST,
+               .complete = "images rootdir"),
         TEXT("client", "client", "Also create this Ceph user for the pool."),
         { 0 },
 };
@@ -398,7 +392,8 @@ const Route ceph_routes[] = {
         { "POST", "/nodes/{node}/ceph/pool", create_params,
           .permission = PERMIT_AND("/", PRIV_SYS_MODIFY, permit_new_pool,
                                    "adding a storage needs /storage: Datastore.Allocate"),
-          .description = "Creates a pool and, if wanted, a user and a storage; a task.", .handler = create_pool },
+          .description = "Creates a pool and, if wanted, a user and a storage; a task.",
+          .job = { "cephcreatepool", "{name}", run_create_pool } },
         { "PUT", "/nodes/{node}/ceph/pool/{pool}", set_params, .op = CEPH_POOL_SET, .permission = MODIFY,
           .description = "Changes a pool.", .handler = run_ceph },
         { "DELETE", "/nodes/{node}/ceph/pool/{pool}", destroy_params, .op = CEPH_POOL_DESTROY, .permission = MODIFY,

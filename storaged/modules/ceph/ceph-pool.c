@@ -11,6 +11,7 @@
 
 #include "base/fault.h"
 #include "base/fs.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/config/pve-ceph.h"
 #include "core/config/secret.h"
@@ -22,25 +23,21 @@
 
 typedef struct NewPool {
         Pairs args; /* of the action */
-        char *pool, *data_pool;
-        char *note;       /* the action's file (plugins/rbd/admin-pool-intent.c) */
-        bool is_note_old; /* storaged was killed after it had defined the storage: nothing is to be undone */
-        char *storage;    /* NULL: only the pool is wanted */
-        char *content, *keyring;
+        const char *pool;
+        char *data_pool;
+        char *note;          /* the action's file (plugins/rbd/admin-pool-intent.c) */
+        bool is_note_old;    /* storaged was killed after it had defined the storage: nothing is to be undone */
+        const char *storage; /* NULL: only the pool is wanted */
+        const char *content;
+        char *keyring;
 } NewPool;
 
-static void new_pool_free(void *data)
+static void new_pool_deinit(NewPool *p)
 {
-        NewPool *p = data;
-
         pairs_deinit(&p->args);
-        free(p->pool);
         free(p->data_pool);
         free(p->note);
-        free(p->storage);
-        free(p->content);
         free(p->keyring);
-        free(p);
 }
 
 static int define_storage(Job *j, const NewPool *p, struct storaged_error *err)
@@ -105,13 +102,11 @@ static void undo(Job *j, const NewPool *p)
                 (void) job_in_io_thread(j, remove_file, p->note, NULL);
 }
 
-static int create(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int create(Job *j, const NewPool *p, struct storaged_error *err)
 {
-        const NewPool *p = data;
         ActionCall action = { .type = "rbd", .action = "ceph-pool-create", .args = p->args.items, .n_args = p->args.n };
         int r;
 
-        (void) ret;
         if (p->is_note_old)
                 (void) job_in_io_thread(j, remove_file, p->note, NULL);
         r = job_act_here(j, &action, NULL, err);
@@ -163,10 +158,6 @@ static int prepare_storage(Core *c, NewPool *p, const CephPoolCreate *create, st
         r = prepare_user(c, p, id);
         if (r >= 0)
                 r = pairs_add(&p->args, "keep-note", "1");
-        if (r >= 0)
-                r = str_printf(&p->storage, "%s", id);
-        if (r >= 0 && create->content)
-                r = str_printf(&p->content, "%s", create->content);
         return r < 0 ? error_set_param(err, r, "add-storage",
                                        PUBLIC_MSG(ON_STORAGE, "storage '%s': %s", storage, reason), id, strerror(-r))
                      : 0;
@@ -179,9 +170,10 @@ static int new_pool_init(Core *c, NewPool *p, const CephPoolCreate *create, stru
 
         if (r >= 0)
                 r = ceph_get_storages(c, &p->args, create->pool, &users);
+        p->pool = create->pool;
+        p->storage = create->add_storage;
+        p->content = create->content;
         p->is_note_old = users.len > 0;
-        if (r >= 0)
-                r = str_printf(&p->pool, "%s", create->pool);
         if (r >= 0)
                 r = record_path(&c->paths, &new_pool_record_kind, create->pool, &p->note);
         if (r >= 0 && create->is_erasure)
@@ -189,29 +181,16 @@ static int new_pool_init(Core *c, NewPool *p, const CephPoolCreate *create, stru
         return r < 0 ? r : prepare_storage(c, p, create, err);
 }
 
-void ceph_pool_create(Core *c, const CephPoolCreate *spec, reply_fn fn, void *userdata)
+int job_ceph_pool_create(Job *j, const CephPoolCreate *spec, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        NewPool *p = calloc(1, sizeof(*p));
-        int r = p ? new_pool_init(c, p, spec, &err) : -ENOMEM;
+        AUTO(new_pool_deinit) NewPool p = { 0 };
+        int r = new_pool_init(job_get_core(j), &p, spec, err);
 
-        if (r < 0) {
-                if (err.code == 0)
-                        (void) error_set(&err, r, MSG(OUT_OF_MEMORY, "out of memory"));
-                if (p)
-                        new_pool_free(p);
-                fn(userdata, NULL, &err);
-                return;
-        }
-        job_begin(c,
-                  &(JobSpec) { .name = "cephcreatepool",
-                               .id = spec->pool,
-                               .has_task = true,
-                               .user = spec->call.user,
-                               .run = create,
-                               .data = p,
-                               .free_data = new_pool_free },
-                  fn, userdata);
+        if (r < 0 && err->code == 0)
+                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
+        TRY(r);
+        TRY(job_become_task(j, &(TaskSpec) { spec->call.user }, err));
+        return create(j, &p, err);
 }
 
 void ceph_pool_destroy(Core *c, const CephCall *call, const char *pool, reply_fn fn, void *userdata)

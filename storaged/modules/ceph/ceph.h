@@ -6,7 +6,7 @@
  */
 #include "base/str.h"
 #include "core/config/pairs.h"
-#include "core/core.h"
+#include "core/job/job.h"
 
 typedef struct CephCall {
         const char *action;  /* "ceph-health", … */
@@ -34,8 +34,8 @@ typedef struct CephPoolCreate {
  */
 void ceph_auto_repair(Core *c, const StorageConfig *s, const char *codes);
 
-/* Creates the pool and, if wanted, a storage on it with its own Ceph user: both or neither. Reply: a UPID. */
-void ceph_pool_create(Core *c, const CephPoolCreate *create, reply_fn fn, void *userdata);
+/* Makes the job a task. Creates the pool and, if wanted, a storage on it with its own Ceph user: both or neither. */
+int job_ceph_pool_create(Job *j, const CephPoolCreate *create, struct storaged_error *err);
 /* Refuses while a storage's definition names the pool. Reply: a UPID. */
 void ceph_pool_destroy(Core *c, const CephCall *call, const char *pool, reply_fn fn, void *userdata);
 

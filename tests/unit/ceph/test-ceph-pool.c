@@ -74,6 +74,12 @@ void __wrap_definition_add(Core *c, const DefinitionChange *change, reply_fn fn,
 
 static CephPoolCreate spec;
 
+static int run_create(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return job_ceph_pool_create(j, &spec, err);
+}
+
 static void begin(Core *c)
 {
         static const struct storaged_pair pairs[] = { { "pool-name", "kube" },
@@ -81,8 +87,8 @@ static void begin(Core *c)
                                                       { "username", "admin" } };
 
         spec.pool = "kube";
-        spec.call = (CephCall) { .action = "ceph-pool-create", .pairs = pairs, .n_pairs = 3 };
-        ceph_pool_create(c, &spec, play_on_end, NULL);
+        spec.call = (CephCall) { .action = "ceph-pool-create", .pairs = pairs, .n_pairs = 3, .user = "root@pam" };
+        job_begin(c, &(JobSpec) { .name = "cephcreatepool", .id = "kube", .run = run_create }, play_on_end, NULL);
 }
 
 static void run(const char *calls, const char *text)
