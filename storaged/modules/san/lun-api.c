@@ -2,9 +2,11 @@
 /* LUNs: /nodes/{node}/luns is what one node sees, /cluster/luns compares all nodes. */
 #include <errno.h>
 
+#include "api/params-decode.h"
 #include "base/message.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "base/try.h"
 #include "core/job/job.h"
 #include "modules/san/lun-cluster.h"
 #include "modules/san/lun-job.h"
@@ -88,48 +90,20 @@ static void list_ports(Request *r)
         luns_query(r->core, query_flags(r), on_ports, r);
 }
 
-typedef struct Listing {
-        Request *request;
-        StrBuf text;
-} Listing;
-
-static int run_list(Job *j, void *listing, json_object **ret, struct storaged_error *err)
+static int run_list(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        Listing *l = listing;
-        const Request *r = l->request;
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
 
         (void) ret;
-        return job_list_luns(j, query_flags(r), request_get(r, "transport"),
-                             params_get_bool(&r->params, "summary", false), &l->text, err);
+        TRY(job_list_luns(j, query_flags(r), request_get(r, "transport"), params_get_bool(&r->params, "summary", false),
+                          &text, err));
+        request_reply_written(r, &text);
+        return 0;
 }
 
-static void on_cluster(void *listing, const Reply *reply, const struct storaged_error *err)
+static int run_list_ports(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) Listing *l = listing;
-
-        (void) reply;
-        if (err)
-                request_fail(l->request, -EIO, err);
-        else
-                request_reply_written(l->request, &l->text);
-        strbuf_deinit(&l->text);
-}
-
-static void list_cluster(Request *r)
-{
-        Listing *l = calloc(1, sizeof(*l));
-
-        if (!l) {
-                request_fail(r, -ENOMEM, NULL);
-                return;
-        }
-        l->request = r;
-        job_begin(r->core, &(JobSpec) { .name = "list", .id = "LUNs", .run = run_list, .data = l }, on_cluster, l);
-}
-
-static void list_cluster_ports(Request *r)
-{
-        luns_ports_query(r->core, query_flags(r), request_on_reply, r);
+        return job_list_ports(j, query_flags(r), ret, err);
 }
 
 static void get_cluster(Request *r)
@@ -139,44 +113,41 @@ static void get_cluster(Request *r)
 
 /* --- jobs */
 
-static LunRequest job_request(const Request *r)
+static LunRequest decode_request(const Request *r)
 {
-        return (LunRequest) { .wwid = request_get(r, "wwid"),
-                              .target = request_get(r, "target"),
-                              .lun = request_get(r, "lun"),
-                              .node = request_get(r, "on"),
-                              .force = params_get_bool(&r->params, "force", false),
-                              .user = r->user };
+        LunRequest rq = { .wwid = request_get(r, "wwid"), .lun = request_get(r, "lun"), .user = r->user };
+
+        PARAMS_DECODE(&r->params, r->route->params, LunRequest, &rq);
+        return rq;
 }
 
-static void scan(Request *r)
+static int run_scan(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        LunRequest rq = job_request(r);
+        const LunRequest rq = decode_request(r);
 
-        if (rq.lun && !rq.target) {
-                request_fail_status(r, 400, "lun", "a LUN number needs a target: add 'target'");
-                return;
-        }
-        lun_scan(r->core, &rq, request_on_reply, r);
+        if (rq.lun && !rq.target)
+                return error_set_param(err, -EINVAL, "lun", "a LUN number needs a target: add 'target'");
+        return job_lun_scan(j, &rq, ret, err);
 }
 
-static void resize(Request *r)
+static int run_resize(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        LunRequest rq = job_request(r);
+        const LunRequest rq = decode_request(r);
 
-        lun_resize(r->core, &rq, request_on_reply, r);
+        return job_lun_resize(j, &rq, ret, err);
 }
 
-static void remove_lun(Request *r)
+static int run_remove(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        LunRequest rq = job_request(r);
+        const LunRequest rq = decode_request(r);
 
-        lun_remove(r->core, &rq, request_on_reply, r);
+        return job_lun_remove(j, &rq, ret, err);
 }
 
-static void list_for_pve(Request *r)
+static int run_list_for_pve(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        luns_query_for_pve(r->core, request_on_reply, r);
+        (void) r;
+        return job_list_luns_for_pve(j, ret, err);
 }
 
 static void get_multipath(Request *r)
@@ -186,10 +157,9 @@ static void get_multipath(Request *r)
 
 enum { ALLOW, DISALLOW };
 
-static void allow(Request *r)
+static int run_allow(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        multipath_config_allow(r->core, request_get(r, "wwid"), request_get(r, "alias"), r->route->op == ALLOW,
-                               request_on_reply, r);
+        return job_multipath_allow(j, request_get(r, "wwid"), request_get(r, "alias"), r->route->op == ALLOW, ret, err);
 }
 
 static const char *const summaries[] = { "luns", "ports", NULL };
@@ -224,13 +194,13 @@ static const ParamSpec cluster_params[] = {
 static const ParamSpec one_params[] = { P_FRESH, { 0 } };
 
 static const ParamSpec scan_params[] = {
-        { .name = "target", .max_length = 255, .description = "Scan only this target: a WWPN or IQN." },
+        OPTION(LunRequest, target, "target", PARAM_STRING, "Scan only this target: a WWPN or IQN.", .max_length = 255),
         { .name = "lun",
           .type = PARAM_INTEGER,
           .min = 0,
           .max = 65535,
           .description = "Scan only this LUN number of the target." },
-        { .name = "on", .max_length = 63, .complete = "node", .description = "Scan only on this node." },
+        OPTION(LunRequest, node, "on", PARAM_STRING, "Scan only on this node.", .max_length = 63, .complete = "node"),
         { 0 },
 };
 
@@ -242,10 +212,8 @@ static const ParamSpec allow_params[] = {
 static const ParamSpec no_params[] = { { 0 } };
 
 static const ParamSpec remove_params[] = {
-        { .name = "force",
-          .type = PARAM_BOOLEAN,
-          .description =
-                  "Also remove a physical volume of a volume group, with its data. A LUN in use is never removed." },
+        OPTION(LunRequest, force, "force", PARAM_BOOLEAN,
+               "Also remove a physical volume of a volume group, with its data. A LUN in use is never removed."),
         { 0 },
 };
 
@@ -259,7 +227,8 @@ const Route lun_routes[] = {
         { "GET", "/nodes/{node}/luns/{wwid}", one_params, .permission = AUDIT, .description = "One LUN of the node.",
           .handler = get_lun },
         { "GET", "/nodes/{node}/san/luns", .permission = AUDIT,
-          .description = "The node's SAN LUNs, as Proxmox VE lists them.", .handler = list_for_pve },
+          .description = "The node's SAN LUNs, as Proxmox VE lists them.",
+          .job = { "list", "LUNs", run_list_for_pve } },
         { "GET", "/nodes/{node}/ports", one_params, .permission = AUDIT,
           .description = "The node's FC ports with their remote ports, and its iSCSI sessions.",
           .handler = list_ports },
@@ -268,24 +237,27 @@ const Route lun_routes[] = {
                   "Whether the cluster's multipath configuration is applied here, and where the node's own differs.",
           .handler = get_multipath },
         { "PUT", "/cluster/multipath/{wwid}", allow_params, .op = ALLOW, .permission = MODIFY_ALL,
-          .description = "Allow all nodes to create a multipath map for this LUN.", .handler = allow },
+          .description = "Allow all nodes to create a multipath map for this LUN.",
+          .job = { "allow", "{wwid}", run_allow } },
         { "DELETE", "/cluster/multipath/{wwid}", no_params, .op = DISALLOW, .permission = MODIFY_ALL,
-          .description = "Disallow the LUN. An existing map stays until it is removed.", .handler = allow },
+          .description = "Disallow the LUN. An existing map stays until it is removed.",
+          .job = { "disallow", "{wwid}", run_allow } },
         { "GET", "/cluster/luns", cluster_params, .permission = AUDIT_ALL,
           .description = "Which node sees which LUN, over how many paths, and where the nodes disagree.",
-          .handler = list_cluster },
+          .job = { "list", "LUNs", run_list } },
         { "GET", "/cluster/luns/{wwid}", one_params, .permission = AUDIT_ALL, .description = "One LUN on all nodes.",
           .handler = get_cluster },
         { "GET", "/cluster/ports", one_params, .permission = AUDIT_ALL,
           .description = "The ports of all nodes, and how many paths work between them and the arrays' ports.",
-          .handler = list_cluster_ports },
+          .job = { "list", "LUNs", run_list_ports } },
         { "POST", "/cluster/luns", scan_params, .permission = MODIFY_ALL,
-          .description = "Scan for new LUNs on all nodes; returns a UPID.", .handler = scan },
+          .description = "Scan for new LUNs on all nodes; returns a UPID.", .job = { "lunscan", "", run_scan } },
         { "PUT", "/cluster/luns/{wwid}", no_params, .permission = MODIFY_ALL,
-          .description = "Apply the LUN's new size on all nodes; returns a UPID.", .handler = resize },
+          .description = "Apply the LUN's new size on all nodes; returns a UPID.",
+          .job = { "lunresize", "{wwid}", run_resize } },
         { "DELETE", "/cluster/luns/{wwid}", remove_params, .permission = MODIFY_ALL,
           .description = "Remove it from all nodes; after it was unmapped on the array, verify that it is gone. "
                          "Returns a UPID.",
-          .handler = remove_lun },
+          .job = { "lunremove", "{wwid}", run_remove } },
         { 0 },
 };

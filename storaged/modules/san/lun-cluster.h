@@ -39,5 +39,5 @@ int luns_merge_text(const NodeAnswer *answers, size_t n, const LunFilter *f, Str
  */
 int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary, StrBuf *to,
                   struct storaged_error *err);
-/* reply->data: [{"node", "online", "error"?, "ports", "links"}] */
-void luns_ports_query(Core *c, unsigned flags, reply_fn fn, void *userdata);
+/* *ret: [{"node", "online", "error"?, "ports", "links"}] */
+int job_list_ports(Job *j, unsigned flags, json_object **ret, struct storaged_error *err);

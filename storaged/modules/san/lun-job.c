@@ -13,69 +13,31 @@
 #include "modules/san/lun.h"
 #include "wire/json.h"
 
-static void lun_job_free(void *data)
+static void lun_job_deinit(LunJob *l)
 {
-        LunJob *l = data;
-
         json_object_put(l->journal);
         free(l->wwid);
-        free(l->target);
-        free(l->lun);
-        free(l->node);
-        free(l->user);
-        free(l);
 }
 
-static int lun_job_new(const LunRequest *rq, lun_job_fn run, LunJob **ret)
+int lun_job_run(Job *j, const LunRequest *rq, bool is_locked, lun_job_fn run, json_object **ret,
+                struct storaged_error *err)
 {
-        LunJob *l = xcalloc(1, sizeof(*l));
+        AUTO(lun_job_deinit) LunJob l = { .target = rq->target, .lun = rq->lun, .node = rq->node, .force = rq->force };
+        char wwid[WWID_SIZE];
+        int r;
 
-        *l = (LunJob) { .force = rq->force, .run = run };
-        str_assign(&l->wwid, rq->wwid);
-        str_assign(&l->target, rq->target);
-        str_assign(&l->lun, rq->lun);
-        str_assign(&l->node, rq->node);
-        str_assign(&l->user, rq->user ? rq->user : "root@pam");
-        *ret = l;
-        return 0;
-}
-
-static int lun_job_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        LunJob *l = data;
-        int r = l->run(j, l, ret, err);
-
+        l.user = rq->user ?: "root@pam";
+        if (rq->wwid) {
+                TRY(luns_resolve(job_get_core(j), rq->wwid, wwid, err));
+                l.wwid = xstrdup(wwid);
+                job_rename(j, NULL, wwid);
+        }
+        TRY(job_become_task(j, &(TaskSpec) { l.user }, err));
+        if (is_locked)
+                TRY(job_hold_lock(j, LUN_LOCK_NAME, LOCK_WAIT_USEC, err));
+        r = run(j, &l, ret, err);
         luns_touch(job_get_core(j), "all");
         return r;
-}
-
-void lun_job_begin(Core *c, const char *type, const LunRequest *rq, bool is_locked, lun_job_fn run, reply_fn fn,
-                   void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        LunRequest named = *rq;
-        char wwid[WWID_SIZE];
-        LunJob *l = NULL;
-        int r = rq->wwid ? luns_resolve(c, rq->wwid, wwid, &err) : 0;
-
-        named.wwid = rq->wwid ? wwid : NULL;
-        if (r >= 0 && lun_job_new(&named, run, &l) < 0)
-                r = error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        if (r < 0) {
-                fn(userdata, NULL, &err);
-                return;
-        }
-        job_begin(c,
-                  &(JobSpec) { .name = type,
-                               .id = l->wwid ? l->wwid : "",
-                               .has_task = true,
-                               .user = l->user,
-                               .lock = is_locked ? LUN_LOCK_NAME : NULL,
-                               .lock_wait_usec = LOCK_WAIT_USEC,
-                               .run = lun_job_run,
-                               .data = l,
-                               .free_data = lun_job_free },
-                  fn, userdata);
 }
 
 int lun_job_read(Job *j, LunJob *l, json_object **ret, json_object **ret_lun, struct storaged_error *err)

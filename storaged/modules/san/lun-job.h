@@ -14,11 +14,11 @@ typedef struct LunRequest {
         const char *user;
 } LunRequest;
 
-/* Each answers with the UPID; fn is called once, maybe before the return. The request is copied. */
-void lun_scan(Core *c, const LunRequest *rq, reply_fn fn, void *userdata);
-void lun_resize(Core *c, const LunRequest *rq, reply_fn fn, void *userdata);
+/* Each makes the job a task, whose id is the WWID. */
+int job_lun_scan(Job *j, const LunRequest *rq, json_object **ret, struct storaged_error *err);
+int job_lun_resize(Job *j, const LunRequest *rq, json_object **ret, struct storaged_error *err);
 /* Begins a removal, or resumes the one that the LUN's journal describes. */
-void lun_remove(Core *c, const LunRequest *rq, reply_fn fn, void *userdata);
+int job_lun_remove(Job *j, const LunRequest *rq, json_object **ret, struct storaged_error *err);
 /* Its steps. */
 extern const Procedure lun_remove_procedure;
 /* Resumes the removals that this node was doing when it crashed or stopped, as soon as the cluster has quorum. */
@@ -32,15 +32,15 @@ typedef struct LunJob LunJob;
 typedef int (*lun_job_fn)(Job *j, LunJob *l, json_object **ret, struct storaged_error *err);
 
 struct LunJob {
-        char *wwid, *target, *lun, *node, *user; /* as in the request */
+        char *wwid;                             /* as multipath spells it */
+        const char *target, *lun, *node, *user; /* borrowed from the request */
         bool force;
-        lun_job_fn run;
         json_object *journal; /* remove: what lun-journal.h describes */
 };
 
-/* is_locked: only one such job runs in the cluster at a time. */
-void lun_job_begin(Core *c, const char *type, const LunRequest *rq, bool is_locked, lun_job_fn run, reply_fn fn,
-                   void *userdata);
+/* Makes the job a task, and calls `run`. With `is_locked`, only one such task runs in the cluster at a time. */
+int lun_job_run(Job *j, const LunRequest *rq, bool is_locked, lun_job_fn run, json_object **ret,
+                struct storaged_error *err);
 /* Reads the LUN on all nodes again. *ret: as job_luns(); *ret_lun: its row there, NULL: no node sees it. */
 int lun_job_read(Job *j, LunJob *l, json_object **ret, json_object **ret_lun, struct storaged_error *err);
 /*

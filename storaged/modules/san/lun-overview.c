@@ -108,23 +108,11 @@ int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary
         return r;
 }
 
-static int ports_run(Job *j, void *glance, json_object **ret, struct storaged_error *err)
+int job_list_ports(Job *j, unsigned flags, json_object **ret, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
 
-        if (!glance)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        TRY(gather(j, glance, &answers, err));
+        TRY(gather(j, &(Glance) { .flags = flags }, &answers, err));
         *ret = ports_to_json(&answers);
         return *ret ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-}
-
-void luns_ports_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
-{
-        Glance *g = calloc(1, sizeof(*g));
-
-        if (g)
-                g->flags = flags;
-        job_begin(c, &(JobSpec) { .name = "list", .id = "LUNs", .run = ports_run, .data = g, .free_data = free }, fn,
-                  userdata);
 }

@@ -138,13 +138,12 @@ static int add_row(json_object *rows, const Core *c, const MultipathEntries *ent
         return str_eq(multipath, "pending") ? 0 : json_add_string(row, "state", describe_state(lun, n_expected));
 }
 
-static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_list_luns_for_pve(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(multipath_entries_deinit) MultipathEntries entries = { 0 };
         AUTO_JSON *inventory = NULL, *rows = json_object_new_array();
         JobCall *call = job_call_new(j, err, "listing the LUNs");
 
-        (void) data;
         if (!call)
                 return err->code;
         luns_query(job_get_core(j), 0, job_call_on_reply, call);
@@ -155,9 +154,4 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
                         return error_oom(err);
         *ret = TAKE(rows);
         return 0;
-}
-
-void luns_query_for_pve(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "list", .id = "LUNs", .run = list_run }, fn, userdata);
 }

@@ -17,6 +17,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
@@ -541,9 +542,9 @@ static int remove_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         return r < 0 ? r : end_with(j, l, "gone", "the LUN is gone from", "", ret);
 }
 
-void lun_remove(Core *c, const LunRequest *rq, reply_fn fn, void *userdata)
+int job_lun_remove(Job *j, const LunRequest *rq, json_object **ret, struct storaged_error *err)
 {
-        lun_job_begin(c, "lunremove", rq, true, remove_run, fn, userdata);
+        return lun_job_run(j, rq, true, remove_run, ret, err);
 }
 
 /* --- while the LUN waits to be unmapped, a scan or a reboot finds it again, and multipathd may give it a map */
@@ -599,24 +600,59 @@ static void on_resumed(void *userdata, const Reply *reply, const struct storaged
                 log_info("an interrupted removal of a LUN resumes: %s", json_object_get_string(reply->data));
 }
 
+/* The data of a job that resumes a removal. */
+typedef struct Resumption {
+        char *wwid;
+        char *user; /* or NULL */
+        lun_job_fn run;
+} Resumption;
+
+static void resumption_free(void *data)
+{
+        Resumption *resumption = data;
+
+        free(resumption->wwid);
+        free(resumption->user);
+        free(resumption);
+}
+
+static int run_resumption(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Resumption *resumption = data;
+        const LunRequest rq = { .wwid = resumption->wwid, .user = resumption->user };
+
+        return lun_job_run(j, &rq, true, resumption->run, ret, err);
+}
+
+static void begin_resumption(Core *c, const char *wwid, json_object *journal, lun_job_fn run)
+{
+        Resumption *resumption = xcalloc(1, sizeof(*resumption));
+        const JobSpec spec = {
+                .name = "lunremove", .id = wwid, .run = run_resumption, .data = resumption, .free_data = resumption_free
+        };
+
+        str_assign(&resumption->wwid, wwid);
+        str_assign(&resumption->user, json_get_string(journal, "user"));
+        resumption->run = run;
+        job_begin(c, &spec, on_resumed, NULL);
+}
+
 static void resume_one(void *userdata, const char *wwid)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *journal = NULL;
         Core *c = userdata;
-        LunRequest rq = { .wwid = wwid };
 
         if (lun_journal_read(c, wwid, &journal, &err) < 0) {
                 log_warning("%s", err.text);
                 return;
         }
-        rq.user = json_get_string(journal, "user");
         if (waits_for_array(journal) && has_lost_block(c, wwid))
-                lun_job_begin(c, "lunremove", &rq, true, take_again, on_resumed, NULL);
+                begin_resumption(c, wwid, journal, take_again);
         /* Another node's removal is resumed there, or by the command; `unmap` waits for the administrator. */
         if (!str_eq(json_get_string(journal, "node"), c->node) || waits_for_array(journal))
                 return;
-        lun_remove(c, &rq, on_resumed, NULL);
+        begin_resumption(c, wwid, journal, remove_run);
 }
 
 static int resume_all(Job *j, void *data, struct storaged_error *err)

@@ -228,7 +228,7 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         return 0;
 }
 
-void lun_resize(Core *c, const LunRequest *rq, reply_fn fn, void *userdata)
+int job_lun_resize(Job *j, const LunRequest *rq, json_object **ret, struct storaged_error *err)
 {
-        lun_job_begin(c, "lunresize", rq, true, resize_run, fn, userdata);
+        return lun_job_run(j, rq, true, resize_run, ret, err);
 }

@@ -58,7 +58,7 @@ static int scan_run(Job *j, LunJob *l, json_object **ret, struct storaged_error 
         return r;
 }
 
-void lun_scan(Core *c, const LunRequest *rq, reply_fn fn, void *userdata)
+int job_lun_scan(Job *j, const LunRequest *rq, json_object **ret, struct storaged_error *err)
 {
-        lun_job_begin(c, "lunscan", rq, false, scan_run, fn, userdata);
+        return lun_job_run(j, rq, false, scan_run, ret, err);
 }

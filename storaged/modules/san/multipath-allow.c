@@ -30,7 +30,8 @@
 #define FILE_WAIT_USEC (20 * USEC_PER_SEC)
 
 typedef struct Allow {
-        char wwid[WWID_SIZE], *alias, *path;
+        char wwid[WWID_SIZE], *path;
+        const char *alias; /* borrowed; or NULL */
         bool allow;
         StrBuf text; /* the new content of multipath.cfg */
         bool is_pve; /* Proxmox VE reads the file on at least one node */
@@ -306,10 +307,24 @@ static json_object *list_nodes_with_lun(Job *j, Allow *a)
         return nodes;
 }
 
-static int allow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static void allow_deinit(Allow *a)
 {
-        Allow *a = data;
+        json_object_put(a->warnings);
+        strbuf_deinit(&a->text);
+        free(a->retry);
+        free(a->path);
+}
 
+/* Fails if the WWID is invalid. */
+static int allow_init(Allow *a, const Core *c, const char *wwid, struct storaged_error *err)
+{
+        a->warnings = json_array();
+        a->path = xasprintf("%s/multipath.cfg", c->paths.cluster);
+        return luns_resolve(c, wwid, a->wwid, err);
+}
+
+static int change_and_report(Job *j, Allow *a, json_object **ret, struct storaged_error *err)
+{
         TRY(check_alias(j, a, err));
         TRY(change(j, a, err));
         check_applied(j, a);
@@ -326,60 +341,26 @@ static int allow_run(Job *j, void *data, json_object **ret, struct storaged_erro
         return 0;
 }
 
-static void allow_free(void *data)
+int job_multipath_allow(Job *j, const char *wwid, const char *alias, bool allow, json_object **ret,
+                        struct storaged_error *err)
 {
-        Allow *a = data;
+        AUTO(allow_deinit) Allow a = { .alias = alias, .allow = allow };
 
-        json_object_put(a->warnings);
-        strbuf_deinit(&a->text);
-        free(a->retry);
-        free(a->alias);
-        free(a->path);
-        free(a);
-}
-
-/* Creates the job's data. Returns NULL with `err` if the WWID is invalid. */
-static Allow *allow_new(const Core *c, const char *wwid, const char *alias, bool allow, struct storaged_error *err)
-{
-        Allow *a = xcalloc(1, sizeof(*a));
-
-        a->allow = allow;
-        a->warnings = json_array();
-        str_assign(&a->alias, alias);
-        a->path = xasprintf("%s/multipath.cfg", c->paths.cluster);
-        if (luns_resolve(c, wwid, a->wwid, err) >= 0)
-                return a;
-        allow_free(a);
-        return NULL;
+        TRY(allow_init(&a, job_get_core(j), wwid, err));
+        job_rename(j, NULL, a.wwid);
+        return change_and_report(j, &a, ret, err);
 }
 
 int job_multipath_set_allowed(Job *j, const char *wwid, bool allow, struct storaged_error *err)
 {
-        Allow *a = allow_new(job_get_core(j), wwid, NULL, allow, err);
+        AUTO(allow_deinit) Allow a = { .allow = allow };
         int r;
 
-        if (!a)
-                return err->code;
-        r = change(j, a, err);
+        TRY(allow_init(&a, job_get_core(j), wwid, err));
+        r = change(j, &a, err);
         if (r >= 0)
-                check_applied(j, a);
-        JSON_EACH (warning, a->warnings)
+                check_applied(j, &a);
+        JSON_EACH (warning, a.warnings)
                 job_log(j, "warning: %s", json_object_get_string(warning));
-        allow_free(a);
         return r;
-}
-
-void multipath_config_allow(Core *c, const char *wwid, const char *alias, bool allow, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        JobSpec spec = { .name = allow ? "allow" : "disallow", .run = allow_run, .free_data = allow_free };
-        Allow *a = allow_new(c, wwid, alias, allow, &err);
-
-        if (!a) {
-                fn(userdata, NULL, &err);
-                return;
-        }
-        spec.id = a->wwid;
-        spec.data = a;
-        job_begin(c, &spec, fn, userdata);
 }

@@ -34,10 +34,11 @@ const char *multipath_config_get_error(const Core *c);
 bool multipath_config_is_applied(const Core *c);
 /*
  * multipath-allow.c: adds a LUN to multipath.cfg, so that all nodes make a map of it, or removes it. alias NULL: keep
- * the one that it has. Reply: {"wwid", "seen": [node], "warnings"?: [text]} for an added LUN; else {"warnings"} or
+ * the one that it has. *ret: {"wwid", "seen": [node], "warnings"?: [text]} for an added LUN; else {"warnings"} or
  * nothing. It is a warning if no node sees the LUN, or if a node did not apply the file.
  */
-void multipath_config_allow(Core *c, const char *wwid, const char *alias, bool allow, reply_fn fn, void *userdata);
+int job_multipath_allow(Job *j, const char *wwid, const char *alias, bool allow, json_object **ret,
+                        struct storaged_error *err);
 /* The same as a step of a job, with the warnings in its log. 1: the file was changed; 0: the LUN was already allowed.
  */
 int job_multipath_set_allowed(Job *j, const char *wwid, bool allow, struct storaged_error *err);

@@ -144,12 +144,13 @@ static int check_locking(Job *j, json_object *plan, const StrList *bystanders, j
         return answers.n > 0 ? 0 : r;
 }
 
-static int check_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
+int job_setup_check(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
         AUTO_JSON *verdict = dry_run_result_new();
 
+        job_rename(j, "check", json_get_string(plan, "wwid"));
         if (json_add_string(verdict, "locking", json_get_string(plan, "locking")) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(check_fields(j, plan, verdict, err));
@@ -165,15 +166,4 @@ static int check_run(Job *j, void *plan, json_object **ret, struct storaged_erro
         dry_run_result_finish(verdict);
         *ret = TAKE(verdict);
         return 0;
-}
-
-void setup_check(Core *c, json_object *plan, reply_fn fn, void *userdata)
-{
-        JobSpec spec = { .name = "check",
-                         .id = json_get_string(plan, "wwid"),
-                         .run = check_run,
-                         .data = json_object_get(plan),
-                         .free_data = json_release };
-
-        job_begin(c, &spec, fn, userdata);
 }

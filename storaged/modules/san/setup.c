@@ -97,22 +97,16 @@ static int add_row(json_object *rows, json_object *journal)
 }
 
 /* Lists the unfinished setups. A damaged journal is left out; the next setup of that name reports it. */
-static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_setup_list(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList list = { 0 };
         int r = job_record_list(j, &setup_record_kind, &list, err);
 
-        (void) data;
         *ret = json_object_new_array();
         for (size_t i = 0; r >= 0 && i < list.n; i++)
                 if (list.items[i].data && add_row(*ret, list.items[i].data) < 0)
                         r = error_oom(err);
         return r >= 0 && !*ret ? error_oom(err) : r;
-}
-
-void setup_list(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "list", .id = "setups", .run = list_run }, fn, userdata);
 }
 
 /* --- checking the LUN, and creating or removing its volume group */
@@ -371,88 +365,42 @@ static int finish(Job *j, json_object *plan, int r, json_object **ret, struct st
         return r;
 }
 
-static int begin_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
+static int become_task(Job *j, const char *user, struct storaged_error *err)
 {
+        TRY(membership_check_quorum(job_get_core(j)->members, err));
+        TRY(job_become_task(j, &(TaskSpec) { user }, err));
+        return job_hold_lock(j, VG_LOCK_NAME, LOCK_WAIT_LONG_USEC, err);
+}
+
+int job_setup_run(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+{
+        TRY(setup_check_storage(job_get_core(j), plan, err));
+        job_rename(j, NULL, storage_of(plan));
+        TRY(become_task(j, json_get_string(plan, "user"), err));
         job_plan(j, outline);
         TRY(job_check_no_setup(j, storage_of(plan), err));
         return finish(j, plan, run_all(j, plan, err), ret, err);
 }
 
-static int resume_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int job_setup_resume(Job *j, const char *storage, const char *user, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *plan = NULL;
 
+        TRY(become_task(j, user, err));
         job_plan(j, outline);
-        TRY(read_journal(j, storage_of(request), &plan, err));
-        (void) json_add_string(plan, "user", json_get_string(request, "user"));
+        TRY(read_journal(j, storage, &plan, err));
+        (void) json_add_string(plan, "user", user);
         return finish(j, plan, run_rest(j, plan, err), ret, err);
 }
 
-static int undo_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int job_setup_undo(Job *j, const char *storage, bool is_kept, const char *user, struct storaged_error *err)
 {
         AUTO_JSON *plan = NULL;
 
-        (void) ret;
+        TRY(become_task(j, user, err));
         job_plan(j, (const char *const[]) { "check", "vg", NULL });
-        TRY(read_journal(j, storage_of(request), &plan, err));
-        if (!json_get_bool(request, "keep", false))
+        TRY(read_journal(j, storage, &plan, err));
+        if (!is_kept)
                 TRY(job_steps_undo(j, &(StepRun) { &setup_procedure, &(Setup) { plan } }, err));
         return remove_journal(j, plan, err);
-}
-
-/*
- * Starts a task of the setup. Takes ownership of spec.data, which has "storage" and "user", or is NULL if memory was
- * short.
- */
-static void task_begin(Core *c, JobSpec spec, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = spec.data ? membership_check_quorum(c->members, &err)
-                          : error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-
-        if (r < 0) {
-                json_release(spec.data);
-                fn(userdata, NULL, &err);
-                return;
-        }
-        spec.id = storage_of(spec.data);
-        spec.user = json_get_string(spec.data, "user");
-        spec.has_task = true;
-        spec.lock = VG_LOCK_NAME;
-        spec.lock_wait_usec = LOCK_WAIT_LONG_USEC;
-        spec.free_data = json_release;
-        job_begin(c, &spec, fn, userdata);
-}
-
-static json_object *request_of(const char *storage, const char *user, bool is_kept)
-{
-        AUTO_JSON *o = json_object_new_object();
-
-        if (json_add_string(o, "storage", storage) < 0 || json_add_string(o, "user", user) < 0 ||
-            json_add_bool01(o, "keep", is_kept) < 0)
-                return NULL;
-        return TAKE(o);
-}
-
-void setup_begin(Core *c, json_object *plan, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
-        if (setup_check_storage(c, plan, &err) < 0)
-                fn(userdata, NULL, &err);
-        else
-                task_begin(c, (JobSpec) { .name = "lunsetup", .run = begin_run, .data = json_object_get(plan) }, fn,
-                           userdata);
-}
-
-void setup_resume(Core *c, const char *storage, const char *user, reply_fn fn, void *userdata)
-{
-        task_begin(c, (JobSpec) { .name = "lunsetup", .run = resume_run, .data = request_of(storage, user, false) }, fn,
-                   userdata);
-}
-
-void setup_undo(Core *c, const char *storage, bool is_kept, const char *user, reply_fn fn, void *userdata)
-{
-        task_begin(c, (JobSpec) { .name = "lunsetupundo", .run = undo_run, .data = request_of(storage, user, is_kept) },
-                   fn, userdata);
 }

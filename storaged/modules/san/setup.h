@@ -13,24 +13,24 @@
 /* The steps of a setup that follow its check. */
 extern const Procedure setup_procedure;
 
-/* Begins a setup, and replies with the task's UPID. Borrows the plan, and changes it. */
-void setup_begin(Core *c, json_object *plan, reply_fn fn, void *userdata);
-/* Continues a setup that has failed or was interrupted. */
-void setup_resume(Core *c, const char *storage, const char *user, reply_fn fn, void *userdata);
-/* Undoes an unfinished setup. With `is_kept`, only forgets the setup and removes nothing. */
-void setup_undo(Core *c, const char *storage, bool is_kept, const char *user, reply_fn fn, void *userdata);
-/* Replies with the unfinished setups. */
-void setup_list(Core *c, reply_fn fn, void *userdata);
+/* Makes the job a task, and runs a new setup. Changes the plan. */
+int job_setup_run(Job *j, json_object *plan, json_object **ret, struct storaged_error *err);
+/* Makes the job a task, and continues a setup that has failed or was interrupted. */
+int job_setup_resume(Job *j, const char *storage, const char *user, json_object **ret, struct storaged_error *err);
+/* Makes the job a task, and undoes an unfinished setup. With `is_kept`, only forgets the setup and removes nothing. */
+int job_setup_undo(Job *j, const char *storage, bool is_kept, const char *user, struct storaged_error *err);
+/* Lists the unfinished setups. */
+int job_setup_list(Job *j, json_object **ret, struct storaged_error *err);
 /* Fails if the storage has an unfinished setup. */
 int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
 
 /* --- setup-check.c: validating the plan of a setup */
 
 /*
- * Checks a plan without changing anything. Replies with a dry run's result (storage/dry-run-result.h) that also has
+ * Checks a plan without changing anything. *ret is a dry run's result (storage/dry-run-result.h) that also has
  * "locking".
  */
-void setup_check(Core *c, json_object *plan, reply_fn fn, void *userdata);
+int job_setup_check(Job *j, json_object *plan, json_object **ret, struct storaged_error *err);
 /* Adds the properties of the storage that the setup's plan describes to `ret`. Returns 0 or -ENOMEM. */
 int setup_get_pairs(json_object *plan, Pairs *ret);
 /* Fails if storage.cfg would not take the storage. */

@@ -3,46 +3,40 @@
 #include <errno.h>
 
 #include "access/access.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "base/message.h"
+#include "base/try.h"
 #include "modules/san/lun.h"
 #include "modules/san/setup.h"
 #include "modules/san/vg.h"
 #include "wire/json-rows.h"
 
-/* False if the request was refused. */
-static bool check_wipe(Request *r)
+static int check_wipe(const Request *r, struct storaged_error *err)
 {
         bool is_named = request_get(r, "wipe-signature") != NULL;
 
         if (params_get_bool(&r->params, "force", false) == is_named)
-                return true;
-        request_fail_status(r, 400, is_named ? "force" : "wipe-signature",
-                            "give --force and --wipe-signature TYPE together: only the data that you name is erased");
-        return false;
+                return 0;
+        return error_set_param(
+                err, -EINVAL, is_named ? "force" : "wipe-signature",
+                "give --force and --wipe-signature TYPE together: only the data that you name is erased");
 }
 
-static void run_vg(Request *r)
+static int run_vg(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        VgCall call = {
-                .work = (enum vg_work) r->route->op,
-                .vg = request_get(r, "vgname"),
-                .wwid = request_get(r, "wwid"),
-                .locking = request_get(r, "locking"),
-                .wipe = request_get(r, "wipe-signature"),
-                .n_paths = (uint32_t) params_get_int(&r->params, "paths", 0),
-                .is_off = params_get_bool(&r->params, "off", false),
-                .nodes = request_get(r, "nodes"),
-                .user = r->user,
-        };
+        VgCall call = { .work = (enum vg_work) r->route->op, .vg = request_get(r, "vgname"), .user = r->user };
 
-        if (check_wipe(r))
-                vg_call(r->core, &call, request_on_reply, r);
+        (void) ret;
+        TRY(check_wipe(r, err));
+        PARAMS_DECODE(&r->params, r->route->params, VgCall, &call);
+        return job_vg_task(j, &call, err);
 }
 
-static void get_vg(Request *r)
+static int run_show(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        vg_query(r->core, request_get(r, "vgname"), request_on_reply, r);
+        return job_vg_query(j, request_get(r, "vgname"), ret, err);
 }
 
 /* --- setups */
@@ -74,36 +68,36 @@ static json_object *plan_of(const Request *r, const char *wwid)
         return TAKE(plan);
 }
 
-static void begin_setup(Request *r)
+static int run_setup(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *plan = NULL;
         char wwid[WWID_SIZE];
-        AUTO_JSON *plan = luns_resolve(r->core, request_get(r, "wwid"), wwid, &err) < 0 ? NULL : plan_of(r, wwid);
 
-        if (!check_wipe(r))
-                return;
+        TRY(check_wipe(r, err));
+        TRY(luns_resolve(r->core, request_get(r, "wwid"), wwid, err));
+        plan = plan_of(r, wwid);
         if (!plan)
-                request_fail(r, -ENOMEM, &err);
-        else if (params_get_bool(&r->params, "dry-run", false))
-                setup_check(r->core, plan, request_on_reply, r);
-        else
-                setup_begin(r->core, plan, request_on_reply, r);
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (params_get_bool(&r->params, "dry-run", false))
+                return job_setup_check(j, plan, ret, err);
+        return job_setup_run(j, plan, ret, err);
 }
 
-static void list_setups(Request *r)
+static int run_list_setups(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        setup_list(r->core, request_on_reply, r);
+        (void) r;
+        return job_setup_list(j, ret, err);
 }
 
-static void resume_setup(Request *r)
+static int run_resume_setup(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        setup_resume(r->core, request_get(r, "storage"), r->user, request_on_reply, r);
+        return job_setup_resume(j, request_get(r, "storage"), r->user, ret, err);
 }
 
-static void undo_setup(Request *r)
+static int run_undo_setup(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        setup_undo(r->core, request_get(r, "storage"), params_get_bool(&r->params, "keep", false), r->user,
-                   request_on_reply, r);
+        (void) ret;
+        return job_setup_undo(j, request_get(r, "storage"), params_get_bool(&r->params, "keep", false), r->user, err);
 }
 
 static int permit_storage(const Request *r, struct storaged_error *err)
@@ -121,25 +115,22 @@ static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
           .max_length = 127,       \
           .flags = PARAM_REQUIRED, \
           .description = "Name of the volume group." }
-#define P_WWID { .name = "wwid", .max_length = 128, .flags = PARAM_REQUIRED, .description = "WWID of the LUN." }
-#define P_LOCKING             \
-        { .name = "locking",  \
-          .type = PARAM_ENUM, \
-          .values = lockings, \
-          .description = "The lock manager; we recommend 'none'. By default the one that the nodes run, if any." }
+#define P_WWID \
+        OPTION(VgCall, wwid, "wwid", PARAM_STRING, "WWID of the LUN.", .max_length = 128, .flags = PARAM_REQUIRED)
+#define P_LOCKING                                                                                       \
+        OPTION(VgCall, locking, "locking", PARAM_ENUM,                                                  \
+               "The lock manager; we recommend 'none'. By default the one that the nodes run, if any.", \
+               .values = lockings)
 #define P_WIPE                                                                                                        \
         { .name = "force", .type = PARAM_BOOLEAN, .description = "With wipe-signature: erase the data on the LUN." }, \
-                { .name = "wipe-signature",                                                                           \
-                  .max_length = 64,                                                                                   \
-                  .description = "Type of the signature that may be wiped." }
-#define P_PATHS                  \
-        { .name = "paths",       \
-          .type = PARAM_INTEGER, \
-          .min = 1,              \
-          .max = 1024,           \
-          .description = "Paths that each node must have; default: 1 to extend a group, else the most on any node." }
-#define P_NODES \
-        { .name = "nodes", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Nodes that use it. Default: all." }
+                OPTION(VgCall, wipe, "wipe-signature", PARAM_STRING, "Type of the signature that may be wiped.",      \
+                       .max_length = 64)
+#define P_PATHS                                           \
+        OPTION_INTEGER(VgCall, n_paths, "paths", 1, 1024, \
+                       "Paths that each node must have; default: 1 to extend a group, else the most on any node.")
+#define P_NODES                                                                          \
+        OPTION(VgCall, nodes, "nodes", PARAM_STRING, "Nodes that use it. Default: all.", \
+               .flags = PARAM_LIST | PARAM_EMPTY)
 
 static const ParamSpec create_params[] = { P_VG, P_WWID, P_LOCKING, P_WIPE, P_PATHS, P_NODES, { 0 } };
 static const ParamSpec destroy_params[] = { P_NODES, { 0 } };
@@ -147,15 +138,13 @@ static const ParamSpec extend_params[] = { P_WWID, P_WIPE, P_PATHS, { 0 } };
 static const ParamSpec reduce_params[] = { P_WWID, { 0 } };
 static const ParamSpec convert_params[] = { P_LOCKING, { 0 } };
 static const ParamSpec accept_params[] = {
-        { .name = "wwid",
-          .max_length = 4096,
-          .description = "Its LUNs or devices, separated by commas, if this node sees several groups or copies." },
+        OPTION(VgCall, wwid, "wwid", PARAM_STRING,
+               "Its LUNs or devices, separated by commas, if this node sees several groups or copies.",
+               .max_length = 4096),
         { 0 },
 };
 static const ParamSpec protect_params[] = {
-        { .name = "off",
-          .type = PARAM_BOOLEAN,
-          .description = "Clear the flags, before you use the group without storaged." },
+        OPTION(VgCall, is_off, "off", PARAM_BOOLEAN, "Clear the flags, before you use the group without storaged."),
         { 0 },
 };
 static const ParamSpec setup_params[] = {
@@ -189,32 +178,40 @@ static const ParamSpec undo_params[] = {
 
 const Route vg_routes[] = {
         { "POST", "/cluster/vgs", create_params, .op = VG_CREATE, .permission = ALLOCATE,
-          .description = "Creates a volume group on a LUN that all its nodes see; a task.", .handler = run_vg },
+          .description = "Creates a volume group on a LUN that all its nodes see; a task.",
+          .job = { "vgcreate", "{vgname}", run_vg } },
         { "GET", "/cluster/vgs/{vgname}", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "A volume group, and its active volumes on each node.", .handler = get_vg },
+          .description = "A volume group, and its active volumes on each node.",
+          .job = { "vginfo", "{vgname}", run_show } },
         { "DELETE", "/cluster/vgs/{vgname}", destroy_params, .op = VG_DESTROY, .permission = ALLOCATE,
-          .description = "Removes a volume group without volumes; a task.", .handler = run_vg },
+          .description = "Removes a volume group without volumes; a task.",
+          .job = { "vgdestroy", "{vgname}", run_vg } },
         { "POST", "/cluster/vgs/{vgname}/extend", extend_params, .op = VG_EXTEND, .permission = ALLOCATE,
-          .description = "Adds a LUN to the volume group; a task.", .handler = run_vg },
+          .description = "Adds a LUN to the volume group; a task.", .job = { "vgextend", "{vgname}", run_vg } },
         { "POST", "/cluster/vgs/{vgname}/reduce", reduce_params, .op = VG_REDUCE, .permission = ALLOCATE,
-          .description = "Removes a LUN from the volume group; a task.", .handler = run_vg },
+          .description = "Removes a LUN from the volume group; a task.", .job = { "vgreduce", "{vgname}", run_vg } },
         { "POST", "/cluster/vgs/{vgname}/convert", convert_params, .op = VG_CONVERT, .permission = ALLOCATE,
-          .description = "Changes its lock type while none of its volumes is active; a task.", .handler = run_vg },
+          .description = "Changes its lock type while none of its volumes is active; a task.",
+          .job = { "vgconvert", "{vgname}", run_vg } },
         { "POST", "/cluster/vgs/{vgname}/start", NULL, .op = VG_START, .permission = ALLOCATE,
-          .description = "Starts its locks on all nodes, one after the other; a task.", .handler = run_vg },
+          .description = "Starts its locks on all nodes, one after the other; a task.",
+          .job = { "vgstart", "{vgname}", run_vg } },
         { "POST", "/cluster/vgs/{vgname}/accept", accept_params, .op = VG_ACCEPT, .permission = SET_UP,
           .description = "Makes its storages use the group of that name that this node sees now; a task.",
-          .handler = run_vg },
+          .job = { "vgaccept", "{vgname}", run_vg } },
         { "POST", "/cluster/vgs/{vgname}/protect", protect_params, .op = VG_PROTECT, .permission = ALLOCATE,
-          .description = "Gives the disks of guests LVM's activation-skip flag; a task.", .handler = run_vg },
+          .description = "Gives the disks of guests LVM's activation-skip flag; a task.",
+          .job = { "vgprotect", "{vgname}", run_vg } },
         { "GET", "/cluster/lun-setups", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "Setups that run or have failed.", .handler = list_setups },
+          .description = "Setups that run or have failed.", .job = { "list", "setups", run_list_setups } },
         { "POST", "/cluster/lun-setups", setup_params, .permission = SET_UP,
-          .description = "Creates a volume group on a LUN, and a storage on that; a task.", .handler = begin_setup },
+          .description = "Creates a volume group on a LUN, and a storage on that; a task.",
+          .job = { "lunsetup", "{storage}", run_setup } },
         { "POST", "/cluster/lun-setups/{storage}", .permission = SET_UP,
-          .description = "Resumes a setup that has failed; a task.", .handler = resume_setup },
+          .description = "Resumes a setup that has failed; a task.",
+          .job = { "lunsetup", "{storage}", run_resume_setup } },
         { "DELETE", "/cluster/lun-setups/{storage}", undo_params, .permission = SET_UP,
           .description = "Undoes a setup that has failed: removes its volume group if that is unused; a task.",
-          .handler = undo_setup },
+          .job = { "lunsetupundo", "{storage}", run_undo_setup } },
         { 0 },
 };

@@ -15,6 +15,7 @@
 #include "base/fault.h"
 #include "base/macro.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/storage/action.h"
@@ -830,26 +831,23 @@ static int protect(Job *j, Vg *v, struct storaged_error *err)
 }
 
 static const struct {
-        const char *task;
         int (*run)(Job *j, Vg *v, struct storaged_error *err);
         int (*choose_nodes)(Job *j, Vg *v, struct storaged_error *err); /* NULL: `run` does that */
 } works[] = {
-        [VG_CREATE] = { "vgcreate", create },
-        [VG_EXTEND] = { "vgextend", extend, choose_users },
-        [VG_REDUCE] = { "vgreduce", reduce, choose_all_that_see },
-        [VG_DESTROY] = { "vgdestroy", destroy, choose_all_that_see },
-        [VG_CONVERT] = { "vgconvert", convert, choose_all_that_see },
-        [VG_START] = { "vgstart", start, choose_users },
-        [VG_ACCEPT] = { "vgaccept", accept_group },
-        [VG_PROTECT] = { "vgprotect", protect, choose_users },
+        [VG_CREATE] = { create },
+        [VG_EXTEND] = { extend, choose_users },
+        [VG_REDUCE] = { reduce, choose_all_that_see },
+        [VG_DESTROY] = { destroy, choose_all_that_see },
+        [VG_CONVERT] = { convert, choose_all_that_see },
+        [VG_START] = { start, choose_users },
+        [VG_ACCEPT] = { accept_group },
+        [VG_PROTECT] = { protect, choose_users },
 };
 
-static int vg_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int vg_run(Job *j, Vg *v, struct storaged_error *err)
 {
-        Vg *v = data;
         int r = works[v->work].choose_nodes ? works[v->work].choose_nodes(j, v, err) : 0;
 
-        (void) ret;
         if (r >= 0)
                 r = works[v->work].run(j, v, err);
         if (v->wwid)
@@ -857,10 +855,8 @@ static int vg_run(Job *j, void *data, json_object **ret, struct storaged_error *
         return r;
 }
 
-void vg_free(void *data)
+void vg_free(Vg *v)
 {
-        Vg *v = data;
-
         if (!v)
                 return;
         for (size_t i = 0; v->devices && i < v->nodes.n; i++)
@@ -912,32 +908,22 @@ Vg *vg_new(Core *c, const VgCall *call)
 int job_vg(Job *j, const VgCall *call, struct storaged_error *err)
 {
         Vg *v = vg_new(job_get_core(j), call);
-        int r = v ? vg_run(j, v, NULL, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        int r = v ? vg_run(j, v, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         vg_free(v);
         return r;
 }
 
-void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata)
+int job_vg_task(Job *j, const VgCall *call, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        JobSpec spec = { .name = works[call->work].task,
-                         .id = call->vg,
-                         .has_task = true,
-                         .user = call->user,
-                         .lock = VG_LOCK_NAME,
-                         .lock_wait_usec = LOCK_WAIT_LONG_USEC,
-                         .run = vg_run,
-                         .free_data = vg_free };
+        const Core *c = job_get_core(j);
 
         assert(call->vg && (call->work == VG_ACCEPT || (call->wwid != NULL) == (call->work <= VG_REDUCE)));
-        if (membership_check_quorum(c->members, &err) >= 0 && vg_check_node_names(c, call->nodes, &err) >= 0 &&
-            !(spec.data = vg_new(c, call)))
-                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        if (err.code < 0)
-                fn(userdata, NULL, &err);
-        else
-                job_begin(c, &spec, fn, userdata);
+        TRY(membership_check_quorum(c->members, err));
+        TRY(vg_check_node_names(c, call->nodes, err));
+        TRY(job_become_task(j, &(TaskSpec) { call->user }, err));
+        TRY(job_hold_lock(j, VG_LOCK_NAME, LOCK_WAIT_LONG_USEC, err));
+        return job_vg(j, call, err);
 }
 
 /* --- what all nodes know of a group */
@@ -967,14 +953,13 @@ static int merge(const Answers *answers, json_object *ret)
         return r;
 }
 
-static int query_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_vg_query(Job *j, const char *vg, json_object **ret, struct storaged_error *err)
 {
-        JobAction a = { .type = "lvm", .action = "vg-info", .is_question = true, .args = { { "vgname", data } } };
+        JobAction a = { .type = "lvm", .action = "vg-info", .is_question = true, .args = { { "vgname", vg } } };
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO_JSON *o = json_object_new_object();
         bool is_seen = false;
-        int r = data && o ? job_act(j, &a, &answers, err)
-                          : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        int r = o ? job_act(j, &a, &answers, err) : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
 
         for (size_t i = 0; i < answers.n; i++)
                 is_seen |= answers.items[i].data != NULL;
@@ -986,11 +971,4 @@ static int query_run(Job *j, void *data, json_object **ret, struct storaged_erro
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         *ret = TAKE(o);
         return 0;
-}
-
-void vg_query(Core *c, const char *vg, reply_fn fn, void *userdata)
-{
-        JobSpec spec = { .name = "vginfo", .id = vg, .run = query_run, .data = strdup(vg), .free_data = free };
-
-        job_begin(c, &spec, fn, userdata);
 }

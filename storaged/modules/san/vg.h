@@ -23,12 +23,12 @@ typedef struct VgCall {
         const char *user;
 } VgCall;
 
-/* Everything is copied. Reply: the task's UPID. `fn` is called once. */
-void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata);
-/* reply->data: {"vg", "uuid", "locking", …, "nodes": {NODE: {"active", "error"?}}} */
-void vg_query(Core *c, const char *vg, reply_fn fn, void *userdata);
+/* Checks the call, makes the job a task, takes the lock VG_LOCK_NAME and does the work. */
+int job_vg_task(Job *j, const VgCall *call, struct storaged_error *err);
+/* *ret: {"vg", "uuid", "locking", …, "nodes": {NODE: {"active", "error"?}}} */
+int job_vg_query(Job *j, const char *vg, json_object **ret, struct storaged_error *err);
 
-/* --- for jobs */
+/* --- for other jobs */
 
 /* The work as a part of a job that has the lock VG_LOCK_NAME, which only VG_PROTECT can do without. */
 int job_vg(Job *j, const VgCall *call, struct storaged_error *err);
@@ -38,7 +38,7 @@ typedef struct Vg Vg;
 /* Everything is copied. NULL: out of memory. */
 Vg *vg_new(Core *c, const VgCall *call);
 /* `v` may be NULL. */
-void vg_free(void *v);
+void vg_free(Vg *v);
 /* Checks the LUN and the locks on all nodes, and allows a LUN without a map. Nothing is written to the LUN. */
 int job_vg_check_new(Job *j, Vg *v, struct storaged_error *err);
 /* Creates the group on this node. */

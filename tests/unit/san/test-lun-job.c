@@ -165,18 +165,24 @@ static int setup(void **state)
         return 0;
 }
 
-typedef void (*begin_fn)(Core *c, const LunRequest *rq, reply_fn fn, void *userdata);
+typedef int (*request_fn)(Job *j, const LunRequest *rq, json_object **ret, struct storaged_error *err);
 
-static begin_fn job;
+static request_fn job;
 static LunRequest rq;
+
+static int run_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job(j, &rq, ret, err);
+}
 
 static void begin(Core *c)
 {
-        job(c, &rq, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "lun", .id = "", .run = run_job }, play_on_end, NULL);
 }
 
 /* Runs the job; returns how its task ended. What the nodes were asked for is in play->calls. */
-static const char *run_request(begin_fn fn, const LunRequest *request)
+static const char *run_request(request_fn fn, const LunRequest *request)
 {
         AUTO_JSON *locks = NULL;
 
@@ -192,9 +198,9 @@ static const char *run_request(begin_fn fn, const LunRequest *request)
         return play->text;
 }
 
-static const char *run(begin_fn fn)
+static const char *run(request_fn fn)
 {
-        return run_request(fn, &(LunRequest) { .wwid = fn == lun_scan ? NULL : WWID });
+        return run_request(fn, &(LunRequest) { .wwid = fn == job_lun_scan ? NULL : WWID });
 }
 
 static const char *result(const char *key)
@@ -237,13 +243,13 @@ static void assert_untouched(void)
 static void remove_in_order(void **state)
 {
         (void) state;
-        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(run(job_lun_remove), "OK");
         assert_string_equal(play->calls.data, LOOK TAKEN);
         assert_string_equal(result("step"), "unmap");
         assert_contains(result("message"), "removed from all nodes; now unmap the LUN on the array");
         assert_string_equal(journal_step(), "unmap");
         is_mapped = false;
-        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(run(job_lun_remove), "OK");
         assert_string_equal(play->calls.data, PROVE UNBLOCK("1"));
         assert_string_equal(result("message"), "the LUN is gone from all nodes");
         assert_string_equal(journal_step(), "");
@@ -254,7 +260,7 @@ static void remove_already_unmapped(void **state)
 {
         (void) state;
         is_mapped = false;
-        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(run(job_lun_remove), "OK");
         assert_string_equal(play->calls.data, LOOK TAKEN PROVE UNBLOCK("1"));
         assert_string_equal(result("step"), "gone");
 }
@@ -264,7 +270,7 @@ static void remove_an_empty_map(void **state)
         (void) state;
         is_mapped = false;
         nodes[1].has_no_path = nodes[2].has_no_path = true;
-        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(run(job_lun_remove), "OK");
         assert_string_equal(play->calls.data, LOOK TAKEN BOTH("lun-prove places=all,all") UNBLOCK("1"));
         assert_string_equal(journal_step(), "");
 }
@@ -272,8 +278,8 @@ static void remove_an_empty_map(void **state)
 static void remove_still_mapped(void **state)
 {
         (void) state;
-        assert_string_equal(run(lun_remove), "OK");
-        assert_contains(run(lun_remove), "the array still shows LUN " WWID " to n2, n1");
+        assert_string_equal(run(job_lun_remove), "OK");
+        assert_contains(run(job_lun_remove), "the array still shows LUN " WWID " to n2, n1");
         assert_string_equal(play->calls.data, PROVE TAKEN);
         assert_string_equal(journal_step(), "unmap");
         assert_false(nodes[1].has_disks || nodes[2].has_disks);
@@ -304,15 +310,15 @@ static void remove_refused_by_checks(void **state)
         for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
                 nodes[2].extra = rows[i].extra;
                 nodes[1].extra = rows[i].is_common ? rows[i].extra : NULL;
-                assert_contains(run(lun_remove), rows[i].reason);
+                assert_contains(run(job_lun_remove), rows[i].reason);
                 assert_string_equal(play->calls.data, LOOK);
                 assert_untouched();
         }
         nodes[1].extra = nodes[2].extra = NULL;
-        assert_contains(run_request(lun_remove, &other), "no node sees LUN 3600b");
+        assert_contains(run_request(job_lun_remove, &other), "no node sees LUN 3600b");
         nodes_members[0].is_online = false;
-        assert_contains(run(lun_remove), "node n2 can't be reached");
-        assert_contains(run_request(lun_remove, &other), "node n2 can't be reached"); /* n2 may see that LUN */
+        assert_contains(run(job_lun_remove), "node n2 can't be reached");
+        assert_contains(run_request(job_lun_remove, &other), "node n2 can't be reached"); /* n2 may see that LUN */
         assert_untouched();
 }
 
@@ -324,16 +330,17 @@ static void remove_forced_or_without_paths(void **state)
 {
         (void) state;
         nodes[2].extra = ",\"n_open\":1";
-        assert_contains(run_request(lun_remove, &(LunRequest) { .wwid = WWID, .force = true }), "is open on node n2");
+        assert_contains(run_request(job_lun_remove, &(LunRequest) { .wwid = WWID, .force = true }),
+                        "is open on node n2");
         assert_untouched();
         nodes[1].extra = nodes[2].extra = ",\"vg\":\"vg1\"";
-        assert_string_equal(run_request(lun_remove, &(LunRequest) { .wwid = WWID, .force = true }), "OK");
+        assert_string_equal(run_request(job_lun_remove, &(LunRequest) { .wwid = WWID, .force = true }), "OK");
         assert_contains(play->calls.data, "lun-flush force=1 wwid=" WWID);
         assert_string_equal(journal_step(), "unmap");
         new_cluster();
         is_mapped = false;
         nodes[2].extra = ",\"n_open\":1";
-        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(run(job_lun_remove), "OK");
         assert_string_equal(result("step"), "gone");
 }
 
@@ -343,13 +350,13 @@ static void remove_undone(void **state)
 {
         (void) state;
         refuses = "lun-flush";
-        assert_string_equal(run(lun_remove), "played");
+        assert_string_equal(run(job_lun_remove), "played");
         assert_string_equal(play->calls.data,
                             LOOK BOTH("lun-block") BOTH("lun-flush")
                                     FLUSH_AGAIN FLUSH_AGAIN FLUSH_AGAIN FLUSH_AGAIN FLUSH_AGAIN UNBLOCK("0"));
         assert_untouched();
         refuses = "lun-block";
-        assert_string_equal(run(lun_remove), "played");
+        assert_string_equal(run(job_lun_remove), "played");
         assert_string_equal(play->calls.data, LOOK BOTH("lun-block") UNBLOCK("0"));
         assert_untouched();
 }
@@ -362,16 +369,16 @@ static void remove_after_the_flush(void **state)
 {
         (void) state;
         refuses = "lun-delete";
-        assert_string_equal(run(lun_remove), "played; run pvesm lun remove " WWID " again to resume");
+        assert_string_equal(run(job_lun_remove), "played; run pvesm lun remove " WWID " again to resume");
         assert_string_equal(journal_step(), "delete");
         nodes_members[0].is_online = false;
         is_quorate = false; /* without quorum, the node can't tell which nodes are down */
-        assert_contains(run(lun_remove), "played; run pvesm lun remove");
+        assert_contains(run(job_lun_remove), "played; run pvesm lun remove");
         is_quorate = true;
-        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(run(job_lun_remove), "OK");
         assert_contains(result("message"), "removed from all nodes but n2, which is down");
         is_mapped = false;
-        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(run(job_lun_remove), "OK");
         assert_string_equal(result("message"), "the LUN is gone from all nodes but n2, which is down");
 }
 
@@ -382,14 +389,14 @@ static void remove_while_a_node_dies(void **state)
                 new_cluster();
                 dies_at = "lun-flush"; /* n2 may still have had data to write, so the removal must be undone */
                 is_noticed = i == 1;
-                assert_string_equal(run(lun_remove), "played");
+                assert_string_equal(run(job_lun_remove), "played");
                 assert_string_equal(play->calls.data, LOOK BOTH("lun-block") BOTH("lun-flush") UNBLOCK("0"));
                 assert_string_equal(journal_step(), "");
                 assert_true(nodes[1].has_map && !nodes[1].is_blocked);
         }
         new_cluster();
         dies_at = "lun-delete";
-        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(run(job_lun_remove), "OK");
         assert_string_equal(play->calls.data, LOOK TAKEN "pause\n" BOTH("lun-delete"));
         assert_contains(result("message"), "but n2, which is down");
 }
@@ -442,7 +449,7 @@ static void remove_with_a_fault_at_each_point(void **state)
 
                         set_harm(harm, at);
                         do {
-                                (void) run(lun_remove);
+                                (void) run(job_lun_remove);
                                 assert_removal_consistent(harm);
                                 is_mapped &= !str_eq(result("step"), "unmap");
                                 assert_true(++n_runs <= 3);
@@ -501,18 +508,18 @@ static void resize_in_order(void **state)
 {
         (void) state;
         nodes[1].extra = nodes[2].extra = IN_VG;
-        assert_string_equal(run(lun_resize), "OK");
+        assert_string_equal(run(job_lun_resize), "OK");
         assert_string_equal(play->calls.data, LOOK BOTH("lun-rescan") BOTH(RESIZE_MAP) "n1 pv-resize device=/dev/" WWID
                                                                                        " vgname=vg1 (storage-ibm)\n");
         assert_int_equal(json_get_uint(play->result, "old", 0), 1024);
         assert_int_equal(json_get_uint(play->result, "size", 0), 2048);
         nodes[1].extra = nodes[2].extra = ",\"vg\":\"guest\"";
-        assert_string_equal(run(lun_resize), "OK");
+        assert_string_equal(run(job_lun_resize), "OK");
         assert_string_equal(play->calls.data, LOOK BOTH("lun-rescan") BOTH(RESIZE_MAP));
         assert_contains(json_get_string(play->result, "advice"), "no storage uses it");
         nodes[1].extra = nodes[2].extra = NULL;
         nodes[2].has_disks = false; /* n2 no longer sees the LUN, and is left out */
-        assert_string_equal(run(lun_resize), "OK");
+        assert_string_equal(run(job_lun_resize), "OK");
         assert_string_equal(play->calls.data, LOOK N1("lun-rescan") N1(RESIZE_MAP));
 }
 
@@ -520,20 +527,20 @@ static void resize_refused(void **state)
 {
         (void) state;
         nodes[2].size = 1536;
-        assert_contains(run(lun_resize), "has 2048 bytes on node n1, but 1536 on node n2; no map was changed");
+        assert_contains(run(job_lun_resize), "has 2048 bytes on node n1, but 1536 on node n2; no map was changed");
         nodes[1].size = nodes[2].size = 512;
-        assert_contains(run(lun_resize), "shrank from 1024 to 512 bytes");
+        assert_contains(run(job_lun_resize), "shrank from 1024 to 512 bytes");
         assert_string_equal(play->calls.data, LOOK BOTH("lun-rescan"));
         nodes[1].extra = nodes[2].extra = ",\"held\":1";
-        assert_contains(run(lun_resize), "is being removed");
+        assert_contains(run(job_lun_resize), "is being removed");
         nodes[2].extra = "}],\"stale\":\"hangs\",\"x\":[{";
-        assert_contains(run(lun_resize), "node n2 can't tell the state of the LUN: hangs");
+        assert_contains(run(job_lun_resize), "node n2 can't tell the state of the LUN: hangs");
         nodes_members[0].is_online = false;
-        assert_contains(run(lun_resize), "node n2 can't be reached");
+        assert_contains(run(job_lun_resize), "node n2 can't be reached");
         nodes_members[0].is_online = true;
         nodes[1].has_disks = nodes[2].has_disks = false;
         nodes[2].extra = NULL;
-        assert_contains(run(lun_resize), "no node sees LUN " WWID);
+        assert_contains(run(job_lun_resize), "no node sees LUN " WWID);
         assert_string_equal(play->calls.data, LOOK);
         assert_int_equal(nodes[1].map_size, 1024);
 }
@@ -543,13 +550,13 @@ static void resize_refused(void **state)
 static void scan_all_or_one(void **state)
 {
         (void) state;
-        assert_string_equal(run(lun_scan), "OK");
+        assert_string_equal(run(job_lun_scan), "OK");
         assert_string_equal(play->calls.data, "n2 lun-scan\nn1 lun-scan\n");
         assert_non_null(json_get(play->result, "n2"));
-        assert_string_equal(run_request(lun_scan, &(LunRequest) { .node = "n2", .target = "t", .lun = "5" }), "OK");
+        assert_string_equal(run_request(job_lun_scan, &(LunRequest) { .node = "n2", .target = "t", .lun = "5" }), "OK");
         assert_string_equal(play->calls.data, "n2 lun-scan lun=5 target=t\n");
         refuses = "lun-scan";
-        assert_string_equal(run(lun_scan), "played");
+        assert_string_equal(run(job_lun_scan), "played");
         assert_non_null(json_get(play->result, "n1"));
         assert_null(json_get(play->result, "n2"));
 }
@@ -557,7 +564,7 @@ static void scan_all_or_one(void **state)
 /* Whatever happens during a resize or a scan, the same command completes it. */
 static void resize_and_scan_with_a_fault_at_each_point(void **state)
 {
-        static const begin_fn jobs[] = { lun_resize, lun_scan };
+        static const request_fn jobs[] = { job_lun_resize, job_lun_scan };
 
         (void) state;
         for (int i = 0; i < 2; i++)

@@ -57,13 +57,20 @@ static int setup(void **state)
         return nodes_teardown(state);
 }
 
+static int run_allow(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_multipath_allow(j, wwid, alias, allow, ret, err);
+}
+
 static void begin(Core *c)
 {
         AUTO(freep) char *path = NULL;
 
         assert_int_equal(str_printf(&path, "%s/multipath.cfg", c->paths.cluster), 0);
         assert_int_equal(fs_write_atomic(path, BEFORE, strlen(BEFORE), 0640), 0);
-        multipath_config_allow(c, wwid, alias, allow, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = allow ? "allow" : "disallow", .id = wwid, .run = run_allow }, play_on_end,
+                  NULL);
 }
 
 /* Runs the job, and compares the requests to the nodes, the file, and the reply or the error. */

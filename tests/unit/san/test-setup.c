@@ -53,42 +53,78 @@ static int setup(void **state)
 static json_object *plan_new(void)
 {
         return json_tokener_parse("{\"wwid\":\"3600\",\"vgname\":\"vg2\",\"storage\":\"new\",\"locking\":\"dlm\","
-                                  "\"wipe\":\"ext4\",\"properties\":{}}");
+                                  "\"wipe\":\"ext4\",\"user\":\"root@pam\",\"properties\":{}}");
+}
+
+static int run_setup(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *plan = plan_new();
+
+        (void) data;
+        return job_setup_run(j, plan, ret, err);
 }
 
 static void begin(Core *c)
 {
+        world.has_group = world.has_storage = false;
+        job_begin(c, &(JobSpec) { .name = "lunsetup", .id = "new", .run = run_setup }, play_on_end, NULL);
+}
+
+static int run_check(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
         AUTO_JSON *plan = plan_new();
 
-        world.has_group = world.has_storage = false;
-        setup_begin(c, plan, play_on_end, NULL);
+        (void) data;
+        return job_setup_check(j, plan, ret, err);
 }
 
 static void dry_run(Core *c)
 {
-        AUTO_JSON *plan = plan_new();
+        job_begin(c, &(JobSpec) { .name = "lunsetup", .id = "new", .run = run_check }, play_on_end, NULL);
+}
 
-        setup_check(c, plan, play_on_end, NULL);
+static int run_resume(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_setup_resume(j, "new", "root@pam", ret, err);
 }
 
 static void resume(Core *c)
 {
-        setup_resume(c, "new", NULL, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "lunsetup", .id = "new", .run = run_resume }, play_on_end, NULL);
+}
+
+static int run_undo(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return job_setup_undo(j, "new", false, "root@pam", err);
 }
 
 static void undo(Core *c)
 {
-        setup_undo(c, "new", false, NULL, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "lunsetupundo", .id = "new", .run = run_undo }, play_on_end, NULL);
+}
+
+static int run_forget(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return job_setup_undo(j, "new", true, "root@pam", err);
 }
 
 static void forget(Core *c)
 {
-        setup_undo(c, "new", true, NULL, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "lunsetupundo", .id = "new", .run = run_forget }, play_on_end, NULL);
+}
+
+static int run_list(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_setup_list(j, ret, err);
 }
 
 static void list(Core *c)
 {
-        setup_list(c, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "list", .id = "setups", .run = run_list }, play_on_end, NULL);
 }
 
 /* Runs another job on the same cluster, without faults, and returns how it ended. */

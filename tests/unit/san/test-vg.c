@@ -77,9 +77,16 @@ static int setup(void **state)
         return nodes_teardown(state);
 }
 
+static int run_task(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        call.user = "root@pam";
+        return job_vg_task(j, &call, err);
+}
+
 static void begin(Core *c)
 {
-        vg_call(c, &call, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "vg", .id = call.vg, .run = run_task }, play_on_end, NULL);
 }
 
 static void set_call(enum vg_work work, const char *vg)
@@ -334,9 +341,15 @@ static void no_host_ids_without_the_lock(void **state)
 
 /* --- tests of querying all nodes about a volume group */
 
+static int run_query(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_vg_query(j, "vg1", ret, err);
+}
+
 static void begin_query(Core *c)
 {
-        vg_query(c, "vg1", play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "vginfo", .id = "vg1", .run = run_query }, play_on_end, NULL);
 }
 
 static void check_query_refused(Core *c)
