@@ -30,7 +30,11 @@ class Messages(DaemonTest):
         forms = (r'\{ (?:\.name = )?"([\w-]+)",[^{};]*(?:\.has_task = |STORAGED_ACTION_TASK)',
                  r'\[VOLUME_\w+\] = \{ "\w+", "(\w+)"', r'"(auth-realm[\w-]+)"')
         types = {name for form in forms for name in re.findall(form, code)}
-        self.assertGreater(len(types), 30)
+        # The job of a route is a task if the route answers with a UPID. Its description finds the route in the manual.
+        with_upid = re.findall(r"^### .*\n(.*)\n(?:.+\n)*?Answer: .*\[Upid\]", (TOP / "docs/api.md").read_text("utf-8"), re.M)
+        rows = re.findall(r'"([^"\n]+)",\s*\.job = \{ "([\w-]+)"', code)
+        types |= {name for text, name in rows if any(description.endswith(text) for description in with_upid)}
+        self.assertGreater(len(types), 50)
         self.assertEqual(types - names, set(), "add these to web/src/views/tasks/names.ts")
 
     def test_refusals(self):
