@@ -16,6 +16,7 @@ from tests.random.world import storage_of
 
 CLUSTER = 128 << 10  # of a thin disk
 HA_MARGIN = 8  # seconds in which Corosync drops a node, and HA starts a guest after the watchdog's timeout
+ALARM_SECONDS = 150  # until an alarm names an HA guest that is down; --scale does not shorten that
 ALIVE = ("others-start", "start-waits", "site-changes", "fails-over", "keeps-running", "starts-again",
          "quorum", "no-hang", "no-reset", "nothing-left")
 UNFINISHED = "/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots"
@@ -233,6 +234,9 @@ def guest_fails_over(w, is_idle):
     guest = w.guest
     if not guest.has_ha or not guest.should_run or "typo" in w.cures or w.has_local_disk():
         return
+    if w.has_unseen_switch and (not w.site.is_on(w.sick) or "split" in w.cures):
+        guest_runs_or_alarm_explains(w)
+        return
     if is_idle and set(w.cures) == {"split"}:  # a shorter split would never show whether HA waits until the node is reset
         try:
             wait_until(lambda: guest.look() and set(guest.nodes) - {w.sick}, "the failover", w.patience, 0.5)
@@ -242,6 +246,22 @@ def guest_fails_over(w, is_idle):
         guest_writes(w, guest, "fails-over")
         if is_idle:
             insist(2, no_write_is_lost, w)
+
+
+def guest_runs_or_alarm_explains(w):
+    """After an unrecorded switch, the files may not show which image is current. That is a stated limit, if an alarm says what to do."""
+    def is_settled():
+        w.guest.look()
+        rows = json.loads(w.peek(w.healthy(), "pvesm alarm list --output-format json") or "[]")
+        alarms = [row["summary"] for row in rows if row["id"] == f"ha-resource:vm:{w.guest.name}"]
+        if alarms and "may have its last writes" not in alarms[0]:
+            raise Violation("fails-over", f"the alarm does not say why the guest waits: {alarms[0]}")
+        return alarms or set(w.guest.nodes) - {w.sick}
+
+    try:
+        wait_until(is_settled, "a failover or an alarm", w.patience + ALARM_SECONDS, 2)
+    except AssertionError as e:
+        raise Violation("fails-over", str(e)) from None
 
 
 def ha_has_time_to_err(w):

@@ -31,15 +31,23 @@ class ByLimit(Unheld):
     def __init__(self, w, n):
         self.w, self.n, self.options = w, n, " --bwlimit 256"
 
+    def tasks_on(self, n):
+        return json.loads(self.w.peek(n, "pvesm task list --source active --output-format json 2> /dev/null") or "[]")
+
     def tasks(self):
-        return json.loads(self.w.peek(self.n, "pvesm task list --source active --output-format json 2> /dev/null") or "[]")
+        """A command runs on the node that holds its volume, so the guest's node is asked if the step's node has no task."""
+        home = self.w.guest.home
+        found = [(self.n, task) for task in self.tasks_on(self.n)]
+        if found or home == self.n or home in self.w.ailments:
+            return found
+        return [(home, task) for task in self.tasks_on(home)]
 
     def limit(self, kib):
-        for task in self.tasks():
-            self.w.peek(self.n, f"pvesm task limit {task['upid']} {kib}")
+        for n, task in self.tasks():
+            self.w.peek(n, f"pvesm task limit {task['upid']} {kib}")
 
     def is_reached(self):
-        if is_reached := any(task.get("progress", {}).get("done", 0) >= 512 << 10 for task in self.tasks()):
+        if is_reached := any(task.get("progress", {}).get("done", 0) >= 512 << 10 for _, task in self.tasks()):
             self.limit(32)
         return is_reached
 

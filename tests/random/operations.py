@@ -507,6 +507,7 @@ def commit_overlays(w, options):
         path = w.guest.virsh("domblklist").partition(f" vd{letter} ")[2].split()[0]  # on a full disk, the stored definition lags
         w.guest.virsh("blockcommit", f"vd{letter} --active --pivot{options}")
         del w.overlays[letter]
+        w.has_unseen_switch |= "storaged" in w.cures
         w.sh(w.guest.home, f"rm {path}")
 
 

@@ -176,6 +176,7 @@ class Player:
             checks.unrelated_guest_starts(w, w.healthy(), "others-start", f"n{w.sick} is sick ({', '.join(w.cures)})"
                                           + (f" and {w.held.verb} is held" if w.held else ""))
         self.end_faults()
+        w.has_unseen_switch = False
         if w.sick:
             for n in w.site.nodes:
                 w.wait_quorum(n)

@@ -62,6 +62,7 @@ class World(Cluster):
         self.numbers = itertools.count(1)
         self.overlays = {}  # letter -> the volume below the overlay of a backup script
         self.are_overlays_unsaved = False  # they were made while the root disk was full
+        self.has_unseen_switch = False  # libvirt has switched a disk's image while storaged was down
         self.has_backup = False
         self.tool, self.n_rollbacks = TOOLS[history.owner](self), 0
         self.held = self.held_on = None  # the step that is held half-way, and its node
