@@ -277,3 +277,13 @@ uint64_t guard_get_silence_usec(void)
         }
         return longest;
 }
+
+bool guard_is_slow(void)
+{
+        return guard_get_silence_usec() >= GUARD_GLANCE_USEC;
+}
+
+bool guard_is_hanging(void)
+{
+        return guard_get_silence_usec() >= GUARD_READ_USEC;
+}

@@ -36,7 +36,14 @@ bool guard_covers(const char *path);
  * one.
  */
 int guard_run(enum guard_lane lane, GuardJob *job, uint64_t bound_usec);
-/* How long the oldest call has been waiting for an answer; 0: none is. */
+/*
+ * How long the oldest call has been waiting for an answer; 0: none is. This is often above 0 on a healthy node, because
+ * other threads make calls, too. So decide by one of the two functions below.
+ */
 uint64_t guard_get_silence_usec(void);
+/* Whether a call has waited for longer than a glance may. That is a reason to skip optional work, but not to refuse. */
+bool guard_is_slow(void);
+/* Whether a call has waited for longer than a read may. */
+bool guard_is_hanging(void);
 /* For threads: 0, or -ENOTCONN if the file system is not mounted where it was. May block. */
 int guard_check_mounted(void);

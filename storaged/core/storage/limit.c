@@ -126,7 +126,7 @@ static void read_run(Aside *work)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         Limit *l = work->userdata;
 
-        if (guard_get_silence_usec() == 0)
+        if (!guard_is_slow())
                 (void) options_read(work->core, &l->read_options, &ignored);
 }
 

@@ -311,7 +311,7 @@ static int get_ctime(Job *j, const VolumeJob *v, int64_t *ret, struct storaged_e
 static bool is_cut_off(int r)
 {
         return r == -EROFS || r == -EACCES || r == -EPERM || r == -ENOTCONN || r == -ENOSPC ||
-               (r < 0 && r != -ECANCELED && guard_get_silence_usec() > 0);
+               (r < 0 && r != -ECANCELED && guard_is_slow());
 }
 
 /* Returns whether the volume shares its lock with other volumes, so that work on one of those may have delayed us. */

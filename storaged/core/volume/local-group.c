@@ -321,7 +321,7 @@ static int load_lease(Core *c, void *wanted, struct storaged_error *err)
 
 static int check_directory_answers(struct storaged_error *err)
 {
-        return guard_get_silence_usec() > 0 ? error_set(err, -ETIMEDOUT, "%s", fs_strerror(-ETIMEDOUT)) : 0;
+        return guard_is_hanging() ? error_set(err, -ETIMEDOUT, "%s", fs_strerror(-ETIMEDOUT)) : 0;
 }
 
 /* Publishes this node's use of the group, and then reads what the cluster directory says about the other nodes. */
@@ -397,7 +397,7 @@ static int check_users(Job *j, Wanted *v, bool is_forced, struct storaged_error 
         if (!ours)
                 return 0;
         if (v->is_declared) { /* the record is only for the case that the storage becomes shared later */
-                if (check_directory_answers(&why) >= 0)
+                if (!guard_is_slow())
                         (void) publish_use(j, ours, &why);
                 return job_check_stop(j, err);
         }

@@ -15,7 +15,7 @@ int draining_check(const Core *c, const char *storage, struct storaged_error *er
 {
         AUTO(freep) char *path = NULL;
 
-        if (guard_get_silence_usec() > 0 || record_path(&c->paths, &drain_record_kind, storage, &path) < 0 ||
+        if (guard_is_slow() || record_path(&c->paths, &drain_record_kind, storage, &path) < 0 ||
             fs_glance_exists(path) <= 0)
                 return 0;
         return error_set(err, -EBUSY,

@@ -13,7 +13,7 @@ void problems_of_drains(Problems *list)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(record_list_deinit) RecordList drains = { 0 };
 
-        if (list->use != PROBLEMS_SHOWN || guard_get_silence_usec() > 0)
+        if (list->use != PROBLEMS_SHOWN || guard_is_slow())
                 return;
         (void) job_record_list(list->job, &drain_record_kind, &drains,
                                &ignored); /* another check reports a failing cluster directory */

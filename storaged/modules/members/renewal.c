@@ -275,8 +275,7 @@ static int continue_renewal(Job *j, void *data, struct storaged_error *err)
         /*
          * Give the cluster directory more time to answer after two checks have timed out, unless it is known to hang.
          */
-        bool is_patient = background_task_get_pause(c, &renewal_background_task) >= 4 * PAUSE_USEC &&
-                          guard_get_silence_usec() == 0;
+        bool is_patient = background_task_get_pause(c, &renewal_background_task) >= 4 * PAUSE_USEC && !guard_is_slow();
         int r = has_work(c, is_patient);
 
         (void) data;

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Several nodes use one volume group through a local storage. Real LVM, Corosync and clusterfs."""
+import concurrent.futures
 import json
 import os
+import threading
 import unittest
 from pathlib import Path
 
@@ -66,6 +68,24 @@ class LocalGroup(ClusterfsTest):
     def cut_off_n3(self):
         self.n3.stop_network()
         wait_until(lambda: self.n1.online() == ["n1", "n2"] and self.n1.is_writable(), "n3 is gone", 60)
+
+    def test_activations_do_not_take_a_busy_cluster_directory_for_a_hung_one(self):
+        self.start()
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            is_done = threading.Event()
+
+            def read_the_directory():
+                while not is_done.is_set():
+                    self.n1.d.get("/nodes/n1/moves")
+
+            readers = [pool.submit(read_the_directory) for _ in range(4)]
+            try:
+                refusals = {self.refusal(self.n1, OTHER) for _ in range(15)}
+            finally:
+                is_done.set()
+        for reader in readers:
+            reader.result()
+        self.assertEqual(refusals, {""})
 
     def test_a_silent_node_blocks_only_its_volumes_and_only_until_there_is_proof(self):
         self.start()

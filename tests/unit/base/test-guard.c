@@ -143,9 +143,10 @@ static void hang_costs_one_timeout_and_recovers(void **state)
         for (int i = 0; i < 100; i++)
                 assert_int_equal(fs_glance(path_of("a"), &seen), -ETIMEDOUT);
         assert_true(ms_since(begun) < yardstick_allows_ms(100 * GUARD_GLANCE_USEC / 1000 / 4));
-        assert_true(guard_get_silence_usec() >= GUARD_GLANCE_USEC);
+        assert_true(guard_is_slow());
         is_hanging = false;
         wait_idle();
+        assert_false(guard_is_slow());
         assert_int_equal(fs_look(path_of("a"), &seen), 0);
 }
 
@@ -158,7 +159,7 @@ static void reads_continue_while_a_write_hangs(void **state)
         hang(1);
         assert_int_equal(fs_write_atomic(path_of("a"), "late", 4, 0600), -ETIMEDOUT);
         assert_int_equal(fs_look(path_of("a"), &seen), 0);
-        assert_true(guard_get_silence_usec() > 0);
+        assert_true(guard_is_hanging());
         is_hanging = false;
         wait_idle();
         assert_int_equal(fs_look(path_of("a"), &seen), 0);

@@ -104,7 +104,7 @@ static bool has_ticket(const Claim *c)
 {
         AUTO(freep) char *path = NULL;
 
-        return c->is_shared && guard_get_silence_usec() == 0 && ticket_path(&c->core->paths, c->volid, &path) >= 0 &&
+        return c->is_shared && !guard_is_slow() && ticket_path(&c->core->paths, c->volid, &path) >= 0 &&
                fs_glance_exists(path) > 0;
 }
 
@@ -164,7 +164,7 @@ static void begin_deactivation(Claim *c)
 
 static bool should_clear_before_change(const Claim *c)
 {
-        return c->is_shared && (c->options.reclaim || (!c->is_unleased && guard_get_silence_usec() == 0));
+        return c->is_shared && (c->options.reclaim || (!c->is_unleased && !guard_is_slow()));
 }
 
 static bool is_forced_activation(const Claim *c)
