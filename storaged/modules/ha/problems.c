@@ -123,14 +123,15 @@ static void check_resource(Problems *list, const HaView *v, int i, HaStatus stat
                             has_failed || (is_wanted && !is_running) ? SEVERITY_ERROR : SEVERITY_WARNING, .object = id,
                             .remedy = PUBLIC_MSG(DO_SHOW_HA, "`ha-manager status` shows its node and state"),
                             .alarm = { "ha-resource", .is_shared = true, .is_immediate = has_failed || is_late } };
-        char why[256];
+        char buffer[256];
+        const char *state = ha_status_describe(&v->cluster, i, status, buffer, sizeof(buffer));
+        /* A blocked start is tried again and again, so its last error is also shown while a try runs. */
+        AUTO(freep) char *why = error ? xasprintf("%s (%s)", state, error) : xstrdup(state);
 
         if (has_failed || needs_help(status.reason))
-                problem_add(list, &p, "%s: %s%s%s%s", id, ha_status_describe(&v->cluster, i, status, why, sizeof(why)),
-                            error ? " (" : "", error ?: "", error ? ")" : "");
+                problem_add(list, &p, "%s: %s", id, why);
         else if (is_late)
-                problem_add(list, &p, MSG(SHOULD_RUN, "%s should run, and does not: %s"), id,
-                            ha_status_describe(&v->cluster, i, status, why, sizeof(why)));
+                problem_add(list, &p, MSG(SHOULD_RUN, "%s should run, and does not: %s"), id, why);
 }
 
 static void check_name_conflicts(Problems *list, const HaView *v, int i)
