@@ -145,6 +145,8 @@ typedef struct ModuleHooks {
         void (*warn_of_fewer_votes)(Job *j, const char *node, StrList *ret);
         /* Tells whether the storage's server would keep QEMU's lock on a disk after this node has died. */
         bool (*has_lasting_locks)(const Core *c, const char *storage);
+        /* Appends the ids of the storage's volumes that no other node can activate now, because pvmove moves them. */
+        int (*list_pinned_volumes)(Job *j, const char *storage, StrList *ret, struct storaged_error *err);
         /* Refuses if `vgchange -aly` on this node could take disks of the storage's volume group from other nodes. */
         int (*check_group_activation)(Job *j, const char *storage, struct storaged_error *err);
         /* May refuse a new fencing mode. */

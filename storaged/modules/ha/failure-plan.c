@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/module.h"
 #include "modules/ha/admin.h"
 #include "modules/ha/can-fence.h"
 #include "modules/ha/lasting-locks.h"
@@ -20,6 +21,7 @@ typedef struct FailurePlan {
         const HaView *view;
         const Core *core;
         StrList lasting_locks[HA_NODES_MAX]; /* for each node, the storages on which its locks would outlive it */
+        StrList pinned;                      /* the volumes that pvmove ties to one node */
         StrBuf json;
         unsigned detect_s, restart_s;
         char obstacle[640]; /* the first reason why the cluster is not ready */
@@ -28,33 +30,70 @@ typedef struct FailurePlan {
 static void failure_plan_deinit(FailurePlan *o)
 {
         strbuf_deinit(&o->json);
+        strlist_deinit(&o->pinned);
         for (size_t i = 0; i < HA_NODES_MAX; i++)
                 strlist_deinit(&o->lasting_locks[i]);
 }
 
-/* Returns the storage on which the failed node's lock would block the resource's start, or NULL. */
-static const char *find_lasting_lock(const FailurePlan *o, const HaFate *fate)
+static const StrList *get_volumes(const HaView *v, int resource)
 {
-        const HaSection *s = o->view->store.policy.resources[fate->resource].section;
-        const StrList *volumes = s->type == HA_TYPE_UNIT ? &s->volumes : &o->view->profiles[fate->resource].volumes;
+        const HaSection *s = v->store.policy.resources[resource].section;
 
-        if (fate->to == HA_NONE || s->request != HA_REQUEST_STARTED)
-                return NULL;
-        return ha_find_lasting_lock(o->core, &o->lasting_locks[fate->from], volumes);
+        return s->type == HA_TYPE_UNIT ? &s->volumes : &v->profiles[resource].volumes;
 }
 
-/* Writes one resource's fate, and marks it as lost if a lock would block its start. */
+/* A storage that does not answer is skipped: its own status reports that. */
+static int find_pinned_volumes(Job *j, FailurePlan *o, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+
+        for (int i = 0; i < o->view->store.policy.n_resources; i++)
+                VEC_EACH (volid, get_volumes(o->view, i)) {
+                        AUTO(freep) char *storage = xstrndup(*volid, strcspn(*volid, ":"));
+
+                        if (!strlist_has(&storages, storage))
+                                strlist_append(&storages, storage);
+                }
+        VEC_EACH (storage, &storages) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+                (void) MODULE_CALL(list_pinned_volumes, 0, j, *storage, &o->pinned, &ignored);
+        }
+        return job_check_stop(j, err);
+}
+
+/* Returns why a disk would block the resource's start on another node, or NULL. The caller frees the text. */
+static char *explain_blocked_disk(const FailurePlan *o, const HaFate *fate)
+{
+        const StrList *volumes = get_volumes(o->view, fate->resource);
+        const char *locked;
+
+        if (o->view->store.policy.resources[fate->resource].section->request != HA_REQUEST_STARTED)
+                return NULL;
+        VEC_EACH (volid, volumes)
+                if (strlist_has(&o->pinned, *volid))
+                        return xasprintf(
+                                MSG(PVMOVE_PREVENTS_FAILOVER,
+                                    "pvmove is moving volume '%s', which no other node can use until that ends"),
+                                *volid);
+        if (fate->to == HA_NONE)
+                return NULL;
+        locked = ha_find_lasting_lock(o->core, &o->lasting_locks[fate->from], volumes);
+        return locked ? xasprintf(LASTING_LOCK_TEXT, locked) : NULL;
+}
+
+/* Writes one resource's fate, and marks it as lost if a disk would block its start. */
 static void write_fate(FailurePlan *o, HaFate *fate, const char *nodes)
 {
         const HaPolicy *p = &o->view->store.policy;
-        const char *id = p->resources[fate->resource].section->id, *locked = find_lasting_lock(o, fate);
-        AUTO(freep)
-        char *why = locked ? xasprintf(LASTING_LOCK_TEXT, locked)
-                           : ha_fate_explain(o->core, o->view, &o->view->cluster, fate);
+        const char *id = p->resources[fate->resource].section->id;
+        AUTO(freep) char *why = explain_blocked_disk(o, fate);
 
-        if (locked) {
+        if (why) {
                 fate->to = HA_NONE;
                 fate->is_lost = true;
+        } else {
+                why = ha_fate_explain(o->core, o->view, &o->view->cluster, fate);
         }
         jsonw_object_begin(&o->json);
         jsonw_add_string(&o->json, "sid", id);
@@ -157,6 +196,7 @@ int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct s
         ha_can_fence_refresh(job_get_core(j));
         TRY(job_ha_view_load(j, &v, err));
         TRY(job_ha_find_hazards(j, &v, &hazards, o.lasting_locks, err));
+        TRY(find_pinned_volumes(j, &o, err));
         o.detect_s = (unsigned) ((membership_get_stall_usec(c->members) + USEC_PER_SEC - 1) / USEC_PER_SEC);
         (void) snprintf(o.obstacle, sizeof(o.obstacle), "%s", find_standstill(c, &v.store));
         jsonw_object_begin(&o.json);

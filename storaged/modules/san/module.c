@@ -95,6 +95,7 @@ const Module san_module = {
                 .check_definition = job_lun_check_dependents,
                 .after_definition = after_definition,
                 .check_group_activation = job_vg_check_activation,
+                .list_pinned_volumes = job_vg_list_moving,
                 .after_manage = vg_protect_new_disks,
                 .before_unmanage = vg_protect_clear_for_unmanage,
         },

@@ -57,16 +57,42 @@ static int is_running(Job *j, const char *vg, struct storaged_error *err)
         return r;
 }
 
-/* Notes the volumes of an interrupted move on one storage. Returns 1 if it has to be examined again later. */
-static int examine(Job *j, const char *id, struct storaged_error *err)
+/* Returns [{"lv"}] for the volumes that a move has locked. */
+static int ask_moving(Job *j, const StorageConfig *s, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = JSON_OBJECT(J_STRING("action", ACTION), J_VALUE("params", json_empty_object()));
         const StorageCall call = { .op = "act", .args = args, .fd = -1, .timeout_usec = TIMEOUT_USEC };
+        AUTO_JSON *answer = NULL;
+
+        TRY(job_storage(j, s, &call, &answer, err));
+        *ret = json_object_get(json_get(answer, "moving"));
+        return 0;
+}
+
+int job_vg_list_moving(Job *j, const char *storage, StrList *ret, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, storage);
+        AUTO_JSON *moving = NULL;
+
+        if (!is_watched(c, s) || storage_get_status(c, s)->state != STORAGE_ACTIVE)
+                return 0;
+        TRY(ask_moving(j, s, &moving, err));
+        JSON_EACH (row, moving) {
+                AUTO(freep) char *volid = xasprintf("%s:%s", storage, json_get_string(row, "lv"));
+
+                strlist_append(ret, volid);
+        }
+        return 0;
+}
+
+/* Notes the volumes of an interrupted move on one storage. Returns 1 if it has to be examined again later. */
+static int examine(Job *j, const char *id, struct storaged_error *err)
+{
         Core *c = job_get_core(j);
         const StorageConfig *s = config_find(c->config, id);
         AUTO(freep) char *vg = NULL;
-        AUTO_JSON *answer = NULL;
-        json_object *moving;
+        AUTO_JSON *moving = NULL;
         bool is_interrupted;
 
         if (!is_watched(c, s))
@@ -74,8 +100,7 @@ static int examine(Job *j, const char *id, struct storaged_error *err)
         if (storage_get_status(c, s)->state != STORAGE_ACTIVE)
                 return 1;
         vg = xstrdup(storage_get_volume_group(s));
-        TRY(job_storage(j, s, &call, &answer, err));
-        moving = json_get(answer, "moving");
+        TRY(ask_moving(j, s, &moving, err));
         is_interrupted = json_count_rows(moving) > 0 && TRY(is_running(j, vg, err)) == 0;
         JSON_SET(san_module_state(c)->interrupted_moves,
                  J_VALUE(id, is_interrupted ? json_object_get(moving) : json_array()));

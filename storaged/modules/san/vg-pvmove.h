@@ -9,3 +9,5 @@
 
 extern const BackgroundTask vg_pvmove_background_task;
 void problems_of_pvmove(Problems *list);
+/* The hook list_pinned_volumes. It lists nothing for a storage that is not active on this node. */
+int job_vg_list_moving(Job *j, const char *storage, StrList *ret, struct storaged_error *err);

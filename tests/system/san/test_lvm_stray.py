@@ -10,11 +10,21 @@ from tests.lib.api.monitoring import Inbox
 from tests.lib.base.harness import main, needs_program, needs_root, wait_until
 from tests.lib.cluster.cluster import ClusterTest
 from tests.lib.guests.qemuguest import write_conf
+from tests.lib.ha.hacase import HaCase
 from tests.lib.storage.lockd import Lockd
 
 LV = "vm-100-disk-0"
 EXTENT = 8192  # sectors
 NO_ALLOCATION = "nothing is allocated in volume group san while a disk on node 'n2'"
+
+
+def lock_as_pvmove_does(lockd, folder):
+    """pvmove needs device-mapper, so only its lock on the volumes is made here."""
+    metadata = Path(folder, "moving")
+    lockd.lvm("vgcfgbackup", "-f", str(metadata), "san")
+    head, volumes = metadata.read_text().split("logical_volumes")
+    metadata.write_text(head + "logical_volumes" + re.sub(r'"VISIBLE"', '"VISIBLE", "LOCKED"', volumes))
+    lockd.lvm("vgcfgrestore", "-y", "-f", str(metadata), "san")
 
 
 @needs_root()
@@ -102,9 +112,7 @@ class TwoNodes(ClusterTest):
 
     def test_one_alarm_names_the_guests_of_a_pvmove_whose_node_is_lost(self):
         self.back_up("before")
-        head, volumes = Path(self.tmp, "before").read_text().split("logical_volumes")
-        Path(self.tmp, "moving").write_text(head + "logical_volumes" + re.sub(r'"VISIBLE"', '"VISIBLE", "LOCKED"', volumes))
-        self.restore("moving")
+        lock_as_pvmove_does(self.lockd, self.tmp)
         self.n2.d.kill()
         self.n2.kill_corosync()
         wait_until(lambda: self.n1.online() == ["n1"], "n2 is gone", 60)
@@ -115,6 +123,32 @@ class TwoNodes(ClusterTest):
         self.assertIn("PVMOVE_INTERRUPTED", [row["code"] for row in self.n2.d.get("/nodes/n2/doctor")])
         self.restore("before")
         wait_until(lambda: not self.alarms("pvmove-interrupted"), "the alarm ends", 60)
+
+
+@needs_program("losetup")
+class UnderHa(HaCase):
+    def test_the_plan_of_a_failure_knows_of_a_pvmove(self):
+        def plan():
+            return self.n1.d.pvesm("ha", "plan", "--fail", "n1", check=False).out
+
+        os.mkdir(self.tmp + "/lvm")
+        lockd = Lockd(self.tmp + "/lvm")
+        self.addCleanup(lockd.stop)
+        lockd.group("san", locks="none")
+        lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", LV, "san")
+        self.env.update(lockd.env)
+        with open(Path(self.n1.pve, "storage.cfg"), "a") as f:
+            f.write("\nlvm: san\n\tvgname san\n\tcontent images\n\tshared 1\n")
+        for n in self.nodes:
+            n.d.stop()
+            n.start()
+            n.d.settled("san", "active")
+        self.add_guests(has_volume=False, web=self.n1)
+        self.write_ha("resources.cfg", f"unit: web\n\tvolumes san:{LV}\n")  # no start follows, which would need device-mapper
+        self.wait(lambda: "unit:web goes to" in plan(), "the guest can fail over")
+        lock_as_pvmove_does(lockd, self.tmp)
+        self.wait(lambda: f"pvmove is moving volume 'san:{LV}'" in plan(), "the plan names the move")
+        self.assertNotIn("may fail", plan())
 
 
 if __name__ == "__main__":
