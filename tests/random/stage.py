@@ -83,7 +83,7 @@ def make_site(order, history):
     if order["is_lab"]:
         return LabSite(order["top"], order["build"], history)
     builds = {n: order["old" if f"old{n}" in history.options else "build"] for n in (1, 2, 3, 4)}
-    return Namespaces(history, order["top"], order["kit"], builds, Timeouts(order["scale"], "qdevice" in history.options))
+    return Namespaces(history, order["top"], order["kit"], builds, Timeouts(order["scale"], tuple(history.options)))
 
 
 def perform(order):

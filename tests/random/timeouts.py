@@ -5,13 +5,13 @@ import math
 from typing import ClassVar
 
 LEAST_WATCHDOG = 7  # storaged refuses less, because Corosync may need 3 s to drop a node, and the guard acts before the watchdog
-LEAST_WATCHDOG_WITH_QDEVICE = 11  # Corosync also waits for the device's vote
+LEAST_WATCHDOG_OF_SHAPES = {"growing": 8, "qdevice": 11}  # Corosync waits longer with a fourth node, or for a device's vote
 
 
 @dataclasses.dataclass(frozen=True)
 class Timeouts:
     scale: float = 1
-    has_qdevice: bool = False
+    options: tuple[str, ...] = ()  # of the world
     # These two are not scaled, because their checks would then demand less of storaged.
     stall: ClassVar[int] = 15  # as long as multipath may need to change the path
     pause: ClassVar[int] = 20  # the silence after which a guest counts as paused
@@ -30,7 +30,7 @@ class Timeouts:
 
     @property
     def watchdog(self) -> int:
-        return self.scaled(15, LEAST_WATCHDOG_WITH_QDEVICE if self.has_qdevice else LEAST_WATCHDOG)
+        return self.scaled(15, max([LEAST_WATCHDOG, *(LEAST_WATCHDOG_OF_SHAPES.get(word, 0) for word in self.options)]))
 
     @property
     def fence_delay(self) -> int:
