@@ -35,7 +35,7 @@ class SingleNode(DaemonTest):
         self.assertEqual(self.d.pvesm("separate", "status").out, "Separations: 0\n")
 
     def test_reservation_that_outlives_a_separation_is_reported(self):
-        rows = {name: {"fenced": 1, "proof": "done", "params": {}} for name in ("ibm", "filer")}
+        rows = {name: {"fenced": 1, "method": "reservation", "proof": "done", "params": {}} for name in ("ibm", "filer")}
         path = pathlib.Path(self.root, "etc/pve/priv/storaged/fencing/state.json")
         path.parent.mkdir(parents=True)
         path.write_text(json.dumps({"version": 1, "nodes": {"n3": {"state": "separated", "storages": rows}}}))
