@@ -119,7 +119,8 @@ $(B)/obj/plugins/%.o: plugins/%.c
 # Each folder with a module.c is a module of the daemon: storaged/core/module.h.
 MODULES := $(sort $(patsubst storaged/modules/%/module.c,%,$(wildcard storaged/modules/*/module.c)))
 %/obj/storaged/modules/modules.o: private CPPFLAGS_OURS += -DALL_MODULES='$(foreach m,$(MODULES),MODULE($(subst -,_,$(m))))'
-$(B)/obj/storaged/modules/modules.o: $(MODULES:%=storaged/modules/%/module.c)
+# The time of the folder changes when a module is removed or renamed.
+$(B)/obj/storaged/modules/modules.o build-fuzz/obj/storaged/modules/modules.o: storaged/modules $(MODULES:%=storaged/modules/%/module.c)
 
 # The daemon without any module, for tests/system/daemon/test_core_alone.py. Every object of the core is linked and kept, so a
 # call from the core into a module fails here.
