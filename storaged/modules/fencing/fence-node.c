@@ -684,6 +684,7 @@ static int run(Job *j, const FenceRequest *f, struct storaged_error *err)
 
 int job_fence_node_request(Job *j, const FenceRequest *request, struct storaged_error *err)
 {
+        job_rename(j, NULL, request->node);
         TRY(job_become_task(j, &(TaskSpec) { request->user }, err));
         return run(j, request, err);
 }

@@ -53,6 +53,10 @@ class Fence(FenceCase):
         self.n1.d.pvesm("unfence", "n3")
         self.n3.d.pvesm("activate", self.n3.d.alloc("plain"))
 
+    def test_the_task_names_the_node_and_not_localhost(self):
+        upid = self.n1.d.delete("/cluster/fence/localhost", force=1)
+        self.assertEqual(self.n1.d.wait_task(upid)["id"], "n1")
+
     def test_a_node_without_the_plugin_unfences_through_another_one(self):
         self.hook()
         self.n1.d.pvesm("fence", "n3")
