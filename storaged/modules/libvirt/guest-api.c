@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/stranded.h"
+#include "modules/guest/follow.h"
 #include "modules/guest/guest-permission.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/migration.h"
@@ -71,6 +72,16 @@ static int list_guests(Job *j, Request *r, json_object **ret, struct storaged_er
 static int locate(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         return job_guest_find_volid(j, request_get(r, "file"), ret, err);
+}
+
+/*
+ * Starts tracking the running guests, because nothing watches them yet if libvirt was started after storaged. This also
+ * updates the leases later if the node has no job for the event now.
+ */
+static void begin_event(Request *r)
+{
+        background_task_schedule(r->core, &follow_background_task, 0);
+        request_begin_job(r);
 }
 
 static int report_event(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -343,7 +354,7 @@ const Route guest_routes[] = {
           .job = { "describe", "{volume}", describe_disk } },
         { "POST", "/nodes/{node}/guests/hook", hook_params, .permission = PERMIT_ROOT,
           .description = "For libvirt's hook: checks a guest, and takes or releases its leases.",
-          .job = { "hook", "", report_event } },
+          .handler = begin_event, .job = { "hook", "", report_event } },
         { "GET", "/nodes/{node}/guests/saved", uuid_params, .permission = PERMIT_ROOT,
           .description = "For other nodes: this node's note about a guest's saved memory, or null.",
           .handler = show_saved },

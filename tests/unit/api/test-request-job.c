@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/module.h"
+#include "modules/guest/follow.h"
 #include "tests/unit/core/play.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -88,9 +89,9 @@ static void open_gate(void)
 }
 
 /* Dispatches a request. Its job begins when the event loop runs. */
-static Request *dispatch(const char *method, const char *query)
+static Request *dispatch_to(const char *method, const char *path, const char *query)
 {
-        AUTO(freep) char *target = xasprintf("/api2/json/try?%s", query);
+        AUTO(freep) char *target = xasprintf("/api2/json%s?%s", path, query);
         Request *r = NULL;
 
         assert_int_equal(request_new(&r, &play->core, method, target), 0);
@@ -98,6 +99,11 @@ static Request *dispatch(const char *method, const char *query)
         request_begin(r);
         request_dispatch(r, NULL);
         return r;
+}
+
+static Request *dispatch(const char *method, const char *query)
+{
+        return dispatch_to(method, "/try", query);
 }
 
 /* Returns the status of the only task, or NULL if there is no task. */
@@ -262,6 +268,33 @@ static void the_limit_of_jobs_refuses_a_request(void **state)
         assert_null(get_task());
 }
 
+static unsigned n_lease_updates;
+
+void __real_background_task_schedule(Core *c, const BackgroundTask *d, uint64_t usec);
+void __wrap_background_task_schedule(Core *c, const BackgroundTask *d, uint64_t usec);
+void __wrap_background_task_schedule(Core *c, const BackgroundTask *d, uint64_t usec)
+{
+        if (d == &follow_background_task)
+                n_lease_updates++;
+        else
+                __real_background_task_schedule(c, d, usec);
+}
+
+static void a_refused_hook_still_updates_the_leases(void **state)
+{
+        AUTO(request_unrefp) Request *hook = NULL, *old_hook = NULL;
+
+        (void) state;
+        n_lease_updates = 0;
+        play->core.n_jobs = JOBS_MAX;
+        hook = dispatch_to("POST", "/nodes/localhost/guests/hook", "event=%7B%7D");
+        old_hook = dispatch_to("POST", "/nodes/localhost/ha-gate", "domain=web");
+        play->core.n_jobs = 0;
+        assert_answer(hook, 503, "has reached its limit");
+        assert_answer(old_hook, 503, "has reached its limit");
+        assert_int_equal(n_lease_updates, 2);
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, play_setup, play_teardown)
 
 int main(void)
@@ -277,6 +310,7 @@ int main(void)
                 TEST(no_task_begins_while_storaged_stops),
                 TEST(a_passive_core_refuses_a_task),
                 TEST(the_limit_of_jobs_refuses_a_request),
+                TEST(a_refused_hook_still_updates_the_leases),
         };
 
         modules_register_all();

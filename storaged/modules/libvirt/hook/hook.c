@@ -672,7 +672,5 @@ int job_hook_handle(Job *j, const char *event, json_object **ret, struct storage
         if (json_parse(event, strlen(event), &o) < 0 || hook_event_from_json(o, &h.event, NULL) < 0)
                 return error_set_param(err, -EINVAL, "event", "this is no event of libvirt's hook");
         job_rename(j, NULL, h.event.name);
-        /* Start tracking the running guests. If libvirt was started after storaged, nothing watches its guests yet. */
-        background_task_schedule(h.core, &follow_background_task, 0);
         return handle_and_answer(j, &h, ret, err);
 }
