@@ -44,7 +44,8 @@ static int migrate(Job *j, Request *r, json_object **ret, struct storaged_error 
         while (!str_eq(ops[what.op], request_get(r, "op"))) /* params.c has checked it */
                 what.op++;
         if (!what.volume == !what.vmid)
-                return error_set_param(err, -EINVAL, "volume", "give either a volume or the vmid of a guest");
+                return error_set_param(err, -EINVAL, "volume",
+                                       MSG(GIVE_EITHER_VOLUME_VMID, "give either a volume or the vmid of a guest"));
         if (what.op == MIGRATE_PREPARE && !what.target)
                 return error_set_param(err, -EINVAL, "target", MSG(NO_TARGET_NODE_GIVEN, "no target node was given"));
         if (uuid && domain_is_staying(r->core, uuid)) {

@@ -126,7 +126,8 @@ static int run_scan(Job *j, Request *r, json_object **ret, struct storaged_error
         const LunRequest rq = decode_request(r);
 
         if (rq.lun && !rq.target)
-                return error_set_param(err, -EINVAL, "lun", "a LUN number needs a target: add 'target'");
+                return error_set_param(err, -EINVAL, "lun",
+                                       MSG(LUN_NUMBER_NEEDS_TARGET, "a LUN number needs a target: add 'target'"));
         return job_lun_scan(j, &rq, ret, err);
 }
 

@@ -21,7 +21,8 @@ static int check_wipe(const Request *r, struct storaged_error *err)
                 return 0;
         return error_set_param(
                 err, -EINVAL, is_named ? "force" : "wipe-signature",
-                "give --force and --wipe-signature TYPE together: only the data that you name is erased");
+                MSG(GIVE_FORCE_AND_WIPE_SIGNATURE,
+                    "give --force and --wipe-signature TYPE together: only the data that you name is erased"));
 }
 
 static int run_vg(Job *j, Request *r, json_object **ret, struct storaged_error *err)
