@@ -9,11 +9,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/once.h"
 #include "api/request.h"
 #include "base/str.h"
 #include "core/nodes/everywhere.h"
 
-static void route_internal(Core *c, const EverywhereCall *call, const char *target, reply_fn fn, void *userdata)
+void api_route_internal(Core *c, const EverywhereCall *call, const char *target, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(request_unrefp) Request *r = NULL;
@@ -34,7 +35,7 @@ static void route_internal(Core *c, const EverywhereCall *call, const char *targ
 
 void api_serve_core(void)
 {
-        everywhere_set_router(route_internal);
+        everywhere_set_router(api_route_internal);
 }
 
 int api_once(Core *c, const char *method, const char *target, const char *body, size_t len, const char *content_type,

@@ -101,7 +101,7 @@ class RealAnswers(DaemonTest):
             elif method == "GET" and is_json and "/ceph/" not in path and path != "/cluster/config/join" and required.keys() <= values.keys():
                 values["volume"] = "st:import/a.ovf" if path.endswith("/import-metadata") else self.volume
                 with self.subTest(path):
-                    client = self.d if "root@pam" in operation["x-permission"] or "nodes of" in operation["x-permission"] else admin
+                    client = self.d if "root" in operation["x-permission"] or "nodes of" in operation["x-permission"] else admin
                     client.get(path.format(**values), **{name: values[name] for name, place in required.items() if place == "query"})
 
     def test_changes_of_volumes(self):
