@@ -1,7 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* pvesm manage and unmanage. */
+#include "cli/output.h"
 #include "cli/run.h"
 #include "cli/verbs.h"
+#include "wire/json-rows.h"
+
+static void show_plan(Cli *c, json_object *data)
+{
+        if (!args_get_bool(&c->args, "dry-run"))
+                return;
+        (void) puts(json_count_rows(json_get(data, "changes")) > 0 ? "This would change:" : "Nothing would change.");
+        JSON_EACH (change, json_get(data, "changes")) {
+                (void) fputs("  ", stdout);
+                output_text(stdout, json_object_get_string(change));
+                (void) fputc('\n', stdout);
+        }
+}
+
+static int run_manage(Cli *c)
+{
+        return args_get_bool(&c->args, "dry-run") ? run_warned(c) : run_task(c);
+}
 
 static const Verb manage_verbs[] = {
         { .name = "manage",
@@ -11,7 +30,8 @@ static const Verb manage_verbs[] = {
           .flags = VERB_EXACT,
           .method = "PUT",
           .path = "/storage/{storage}/managed",
-          .run = run_task,
+          .show = show_plan,
+          .run = run_manage,
           .subject = SUBJECT_STORAGES },
         { .name = "unmanage",
           .text = "Leave a storage to Proxmox VE's own code. Guests keep running and lose their leases. On a volume "

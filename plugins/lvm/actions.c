@@ -419,9 +419,13 @@ static int sharing(Act *a)
                         json_object_object_add(a->answer, "locking", json_object_new_string(v.lock_type));
                 else if (has_shared_tag(a))
                         json_object_object_add(a->answer, "shared", json_object_new_int(1));
-                for (size_t i = 0; i < v.n_lvs; i++)
-                        if (thin_is(&v.lvs[i]))
+                for (const VgLv *lv = v.lvs; lv < v.lvs + v.n_lvs; lv++) {
+                        if (thin_is(lv))
                                 json_object_object_add(a->answer, "thin", json_object_new_int(1));
+                        /* A template in a thin pool belongs to a storage of type lvmthin. */
+                        if (str_skip(lv->name, "base-") && !lv->pool[0])
+                                json_object_object_add(a->answer, "template", json_object_new_string(lv->name));
+                }
                 if (vg_is_shared(&v) && !h.uses_lockd)
                         json_object_object_add(a->answer, "host-problem",
                                                json_object_new_string("LVM's configuration lacks use_lvmlockd = 1"));
@@ -445,6 +449,18 @@ static int check_discard(Act *a)
                 if (!pv->is_missing && !discard_is_supported(pv->device))
                         r = json_add_string(a->answer, "unable", pv->device);
         return r < 0 ? error_set(a->err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
+}
+
+/* {"needed"}: whether host_setup() would change anything */
+static int host_check(Act *a)
+{
+        const int r = host_lvm_check_lockd(a->host, a->err);
+
+        if (r < 0)
+                return r;
+        a->answer = json_object_new_object();
+        json_object_object_add(a->answer, "needed", json_object_new_int(r));
+        return 0;
 }
 
 static int host_setup(Act *a)
@@ -862,6 +878,7 @@ static const struct {
         { "vg-info", vg_info },
         { "sharing", sharing },
         { "check-discard", check_discard },
+        { "host-check", host_check },
         { "host-setup", host_setup },
         { "vg-create", vg_create, .is_changing = true },
         { "vg-extend", vg_extend, .is_changing = true },
@@ -911,6 +928,7 @@ const struct storaged_action lvm_actions[] = {
         { "vg-info", "Show a volume group, and its volumes that are active on this node.", READ | SLOW | SERIES, p_vg },
         { "sharing", "Tell whether nodes share a volume group, by its locks and its LUNs.", READ | SERIES, p_vg },
         { "check-discard", "Check that all devices of a volume group support discard.", READ | SERIES, p_vg },
+        { "host-check", "Tell whether host-setup would change anything.", READ | SERIES, p_none },
         { "host-setup", "Let this node's own LVM use volume groups with locks.", SERIES, p_none },
         { "vg-create", "Create a volume group on an empty LUN.", SLOW | SERIES, p_create },
         { "vg-extend", "Add an empty LUN to a volume group.", SLOW, p_extend },

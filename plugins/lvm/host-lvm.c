@@ -228,9 +228,8 @@ int host_lvm_limit(const struct storaged_host *host, struct storaged_error *err)
         return append_local(host, BLOCK, true, err);
 }
 
-int host_lvm_use_lockd(const struct storaged_host *host, struct storaged_error *err)
+int host_lvm_check_lockd(const struct storaged_host *host, struct storaged_error *err)
 {
-        char path[PATH_MAX];
         HostLvm h;
 
         host_lvm_read(host, &h);
@@ -243,6 +242,16 @@ int host_lvm_use_lockd(const struct storaged_host *host, struct storaged_error *
                                  "node %s: " MSG(SETS_USE_LVMLOCKD_REMOVE_LINE,
                                                  LOCAL " sets use_lvmlockd = 0; remove that line"),
                                  host->node);
+        return 1;
+}
+
+int host_lvm_use_lockd(const struct storaged_host *host, struct storaged_error *err)
+{
+        char path[PATH_MAX];
+        const int r = host_lvm_check_lockd(host, err);
+
+        if (r <= 0)
+                return r;
         path_of(host, "/etc/lvm", path);
         (void) mkdir(path, 0755); /* usually exists; if this fails, the next step reports it */
         return append_local(host, "# storaged: LVM's own commands use shared volume groups.\n" USE_LOCKD " = 1\n",

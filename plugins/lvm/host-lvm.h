@@ -27,6 +27,8 @@ bool host_lvm_lists(const struct storaged_host *host, const char *pv_uuid);
 int host_lvm_limit(const struct storaged_host *host, STORAGED_ERR);
 /* Sets use_lvmlockd = 1 in lvmlocal.conf, unless it is in effect. Fails if that file turns it off. */
 int host_lvm_use_lockd(const struct storaged_host *host, STORAGED_ERR);
+/* Its dry run. Returns 1 if it would change the file, 0 if not, or its refusal. */
+int host_lvm_check_lockd(const struct storaged_host *host, STORAGED_ERR);
 /* Creates an empty devices file. */
 int host_lvm_begin_list(const struct storaged_host *host, STORAGED_ERR);
 /* Undoes everything: removes our block from lvmlocal.conf and our devices file. */

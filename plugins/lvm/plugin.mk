@@ -16,7 +16,7 @@ $(LVM_SCRIPTS): $(B)/%: plugins/lvm/program/%
 
 install: install-lvm
 .PHONY: install-lvm
-install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS) dist/storaged-wait-active
+install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS) dist/storaged-wait-active dist/storaged-remove-check
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^
 	sed 's|@libdir@|$(libdir)|' dist/lvmlockd-adopt.conf | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/lvmlockd.service.d/storaged.conf
 	install -D -m 0644 dist/sanlock-name.conf $(DESTDIR)$(unitdir)/sanlock.service.d/storaged.conf

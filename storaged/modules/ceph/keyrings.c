@@ -13,6 +13,7 @@
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/pve-ceph.h"
+#include "core/volume/consent.h"
 
 #define LOCK_NAME "file-storage_cfg"
 
@@ -43,18 +44,30 @@ static int provide_each(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
+static bool has_login(const Config *config)
+{
+        PveCephLogin login;
+
+        for (size_t i = 0; config && i < config->n_storages; i++)
+                if (pve_ceph_get_login(config->storages[i], &login))
+                        return true;
+        return false;
+}
+
 static int run_round(Job *j, Round *round, struct storaged_error *err)
 {
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         const Core *c = job_get_core(j);
 
-        for (size_t i = 0; c->config && i < c->config->n_storages; i++) {
+        if (!has_login(c->config) || !pve_ceph_exists(&c->paths))
+                return 0;
+        TRY(job_consent_list(j, (ConsentFacts) { CONSENT_UPKEEP }, &storages, err));
+        VEC_EACH (id, &storages) {
                 PveCephLogin login;
 
-                if (pve_ceph_get_login(c->config->storages[i], &login))
+                if (pve_ceph_get_login(config_find(c->config, *id), &login))
                         VEC_APPEND(&round->logins, login);
         }
-        if (round->logins.n == 0 || !pve_ceph_exists(&c->paths))
-                return 0;
         return job_in_io_thread(j, provide_each, round, err);
 }
 
@@ -79,10 +92,19 @@ static int provide_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
+static void on_event(Core *c, const BackgroundEvent *e)
+{
+        /* Proxmox VE's cluster file system often reports a change without naming a file. That is not worth a round. */
+        if (e->trigger != WAKE_ON_FILE || e->path)
+                background_task_schedule(c, &ceph_keyrings_background_task, 0);
+}
+
 const BackgroundTask ceph_keyrings_background_task = {
         .name = "provide",
         .id = "ceph-keyrings",
         .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG,
+        .files = WATCHED_FILES(CONSENT_FILES),
+        .on_event = on_event,
         .run = provide_all,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,

@@ -66,7 +66,7 @@ static int job_take_leases(Job *j, const char *storage, struct storaged_error *e
         r = job_managed_get(j, storage, err);
         if (r <= 0)
                 return r;
-        TRY(job_manage_reconcile_here(j, storage, true, &result, err));
+        TRY(job_manage_reconcile_here(j, storage, true, false, &result, err));
         JSON_EACH (line, json_get(result, "done"))
                 log_info("after an emergency start: %s", json_object_get_string(line));
         failure = json_object_get_string(json_get_row(json_get(result, "failed"), 0));

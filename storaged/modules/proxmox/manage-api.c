@@ -7,6 +7,7 @@
 #include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "core/volume/consent.h"
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/manage.h"
 
@@ -21,18 +22,21 @@ static int run_change(Job *j, Request *r, json_object **ret, struct storaged_err
                             .user = r->user,
                             .is_managed = str_eq(r->route->method, "PUT") };
 
-        (void) ret;
         PARAMS_DECODE(&r->params, r->route->params, ManageCall, &call);
-        return job_manage_run(j, &call, err);
+        return job_manage_run(j, &call, ret, err);
 }
 
 static int run_reconcile(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         const char *storage = request_get(r, "storage");
+        const bool is_dry_run = params_get_bool(&r->params, "dry-run", false);
 
         if (params_get_bool(&r->params, "check", false))
                 return job_manage_check_here(j, storage, ret, err);
-        return job_manage_reconcile_here(j, storage, params_get_bool(&r->params, "managed", false), ret, err);
+        if (!is_dry_run)
+                consent_notify(job_get_core(j));
+        return job_manage_reconcile_here(j, storage, params_get_bool(&r->params, "managed", false), is_dry_run, ret,
+                                         err);
 }
 
 static int run_show_plugin(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -49,11 +53,12 @@ static int permit_storage(const Request *r, struct storaged_error *err)
 
 static const ParamSpec manage_params[] = {
         OPTION(ManageCall, is_forced, "force", PARAM_BOOLEAN, "Pass over nodes that are offline."),
+        OPTION(ManageCall, is_dry_run, "dry-run", PARAM_BOOLEAN, "Only check it, and say what would change."),
         { 0 },
 };
 static const ParamSpec unmanage_params[] = {
         OPTION(ManageCall, is_forced, "force", PARAM_BOOLEAN,
-               "Even if guests with thin disks can then no longer start."),
+               "Even if guests with thin disks or linked clones can then no longer start."),
         { 0 },
 };
 static const ParamSpec reconcile_params[] = {
@@ -64,6 +69,7 @@ static const ParamSpec reconcile_params[] = {
         { .name = "check",
           .type = PARAM_BOOLEAN,
           .description = "Change nothing; report the guests' volumes that can't be activated." },
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "With managed: only say what would be done." },
         { 0 },
 };
 

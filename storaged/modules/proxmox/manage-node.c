@@ -25,7 +25,7 @@
 
 typedef struct Reconciliation {
         const char *storage;
-        bool is_managed, is_shared, is_check;
+        bool is_managed, is_shared, is_check, is_dry_run;
         const char *node;
         Inventory guests;
         StrList leased;      /* the ids of the volumes whose leases this node holds */
@@ -155,6 +155,12 @@ static void take_leases(Job *j, const Reconciliation *s, const Guest *g)
 
                 if (!volname || !needs_lease)
                         continue;
+                if (s->is_dry_run) {
+                        if (!strlist_has(&s->leased, n->volid))
+                                note(s, "done", MSG(GUEST_GETS_LEASE_OF, "guest %s gets the lease of %s"), g->id,
+                                     n->volid);
+                        continue;
+                }
                 if (activate(j, s, volname, &why) < 0)
                         note(s, "failed", "guest %s has no lease for %s: %s", g->id, n->slot, why.text);
                 else
@@ -195,7 +201,7 @@ static int deactivate_leftover(Job *j, const Reconciliation *s, const char *voli
         ClusterLock *lock = NULL;
         int r = is_left_active(j, s, volname, err);
 
-        if (r <= 0)
+        if (r <= 0 || s->is_dry_run)
                 return r;
         r = job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err);
         if (r >= 0)
@@ -222,7 +228,10 @@ static int deactivate_leftovers(Job *j, const Reconciliation *s, struct storaged
                 if (!name_of(s, volid) || inventory_find_user(&s->guests, volid, NULL))
                         continue;
                 n = deactivate_leftover(j, s, volid, &why);
-                if (n > 0)
+                if (n > 0 && s->is_dry_run)
+                        note(s, "done", MSG(DEACTIVATED_UNLESS_OPEN, "%s is deactivated, unless a program has it open"),
+                             volid);
+                else if (n > 0)
                         note(s, "done", "deactivated %s, which nobody uses", volid);
                 else if (n < 0)
                         note(s, n == -EBUSY ? "kept" : "failed", "%s stays active without a lease: %s", volid,
@@ -297,20 +306,24 @@ static int reconcile(Job *j, Reconciliation *s, json_object **ret, struct storag
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_ALL }, &s->guests, err);
         if (r >= 0 && s->is_check)
                 return check_volumes(j, s, err);
-        if (r >= 0 && !s->is_managed)
+        if (r >= 0 && (!s->is_managed || s->is_dry_run))
                 r = job_in_io_thread(j, read_leases, s, err);
-        for (size_t i = 0; r >= 0 && i < s->leased.n; i++)
+        for (size_t i = 0; r >= 0 && !s->is_managed && i < s->leased.n; i++)
                 drop_lease(j, s, s->leased.items[i]);
         for (size_t i = 0; r >= 0 && s->is_managed && i < s->guests.guests.n; i++)
                 take_leases(j, s, &s->guests.guests.items[i]);
         return r >= 0 && s->is_managed && activates ? deactivate_leftovers(j, s, err) : r;
 }
 
-int job_manage_reconcile_here(Job *j, const char *storage, bool is_managed, json_object **ret,
+int job_manage_reconcile_here(Job *j, const char *storage, bool is_managed, bool is_dry_run, json_object **ret,
                               struct storaged_error *err)
 {
-        AUTO(reconciliation_deinit) Reconciliation s = { .storage = storage, .is_managed = is_managed };
+        AUTO(reconciliation_deinit)
+        Reconciliation s = { .storage = storage, .is_managed = is_managed, .is_dry_run = is_dry_run };
 
+        if (is_dry_run && !is_managed)
+                return error_set_param(err, -EINVAL, "dry-run",
+                                       MSG(ONLY_MANAGE_HAS_DRY_RUN, "only `manage` has a dry run"));
         return reconcile(j, &s, ret, err);
 }
 

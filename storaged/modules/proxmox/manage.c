@@ -1,30 +1,59 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- *   manage:    check all nodes → prepare their LVM → check their guests' volumes → set the switch → each node takes
- *              leases and deactivates
- *   unmanage:  clear LVM's activation-skip flags → clear the switch → each node drops its leases
+ *   manage:    check all nodes → check their guests' volumes → prepare their LVM → set the switch →
+ *              each node takes leases and deactivates
+ *   unmanage:  check the volumes → clear LVM's activation-skip flags → clear the switch → each node drops its leases
  *
  * The switch comes first, so that no guest starts in the old way while the nodes work. Each step does only what is
  * missing, so the command finishes what an interrupted one has left.
+ *
+ * The dry run of `manage` takes the same steps. Each of them adds a sentence to the plan instead of making its change.
  */
 #include "modules/proxmox/manage.h"
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/config/pve-ceph.h"
+#include "core/config/traits.h"
 #include "core/module.h"
+#include "core/nodes/releases.h"
 #include "core/storage/sharing.h"
 #include "core/volume/managed.h"
+#include "core/volume/unleased.h"
 #include "modules/proxmox/host.h"
-#include "modules/proxmox/thin-nodes.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
 #define LOCK_NAME "storaged-managed"
+
+/* Adds a sentence to the list "changes" or "warnings" of a dry run's plan. */
+static void add_to_plan(json_object *plan, const char *list, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+static void add_to_plan(json_object *plan, const char *list, const char *fmt, ...)
+{
+        char text[STORAGED_ERROR_TEXT];
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        va_end(ap);
+        (void) json_push_unique(json_get(plan, list), text);
+}
+
+/* Here and below, `plan` is NULL unless this is a dry run. */
+static void warn(const Job *j, json_object *plan, const char *text)
+{
+        if (plan)
+                add_to_plan(plan, "warnings", "%s", text);
+        else
+                job_log(j, "warning: %s", text);
+}
 
 static const StorageConfig *find(const Core *c, const char *storage, struct storaged_error *err)
 {
@@ -36,18 +65,42 @@ static const StorageConfig *find(const Core *c, const char *storage, struct stor
         return s;
 }
 
-int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_error *err)
+/* Whether the node has failed to make its part of a dry run because its release has none. The plan then says so. */
+static bool lacks_dry_run(const Job *j, const NodeAnswer *a, json_object *plan)
+{
+        if (!plan || a->data || release_is_current(job_get_core(j), a->node))
+                return false;
+        add_to_plan(plan, "warnings",
+                    MSG(OLDER_NODE_CANNOT_TELL_CHANGES,
+                        "node '%s' runs an older release, which can't tell what it would change"),
+                    a->node);
+        return true;
+}
+
+static int prepare_hosts(Job *j, const StorageConfig *s, json_object *plan, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = type_find_action(s->type, "host-setup") ? job_act_on_nodes_of(j, s, NULL, "host-setup", &answers, err)
-                                                        : 0;
+        const char *action = plan ? "host-check" : "host-setup";
 
-        for (size_t i = 0; r >= 0 && i < answers.n; i++)
-                if (answers.items[i].err.code < 0)
-                        return error_set(err, answers.items[i].err.code,
-                                         MSG(CANNOT_PREPARE_NODE, "can't prepare node '%s': %.800s"),
-                                         answers.items[i].node, answers.items[i].err.text);
-        return r;
+        if (!type_find_action(s->type, action))
+                return 0;
+        TRY(job_act_on_nodes_of(j, s, NULL, action, &answers, err));
+        VEC_EACH (a, &answers) {
+                if (a->err.code < 0 && !lacks_dry_run(j, a, plan))
+                        return error_set(err, a->err.code, MSG(CANNOT_PREPARE_NODE, "can't prepare node '%s': %.800s"),
+                                         a->node, a->err.text);
+                if (plan && json_get_bool(a->data, "needed", false))
+                        add_to_plan(
+                                plan, "changes",
+                                MSG(NODE_GETS_USE_LVMLOCKD, "node %s gets use_lvmlockd = 1 in /etc/lvm/lvmlocal.conf"),
+                                a->node);
+        }
+        return 0;
+}
+
+int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_error *err)
+{
+        return prepare_hosts(j, s, NULL, err);
 }
 
 /* --- asking each node to do its part, and logging the results */
@@ -132,9 +185,35 @@ int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct st
         return r;
 }
 
+static void add_rows_to_plan(json_object *plan, const char *list, const NodeAnswer *a, const char *key)
+{
+        JSON_EACH (row, json_get(a->data, key))
+                add_to_plan(plan, list, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), a->node,
+                            json_object_get_string(row));
+}
+
+/* The dry run of job_manage_reconcile(). */
+static int plan_leases(Job *j, const char *storage, json_object *plan, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const int r = ask_nodes(j, storage, "managed=1&dry-run=1", &answers, err);
+
+        if (r < 0 && (answers.n == 0 || r == -ECANCELED))
+                return r;
+        VEC_EACH (a, &answers) {
+                if (!a->data && !lacks_dry_run(j, a, plan))
+                        add_to_plan(plan, "warnings", PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), a->node,
+                                    a->err.text);
+                add_rows_to_plan(plan, "changes", a, "done");
+                add_rows_to_plan(plan, "warnings", a, "kept");
+                add_rows_to_plan(plan, "warnings", a, "failed");
+        }
+        return 0;
+}
+
 /* --- the task that runs `manage` or `unmanage` for the cluster */
 
-static int check_nodes(Job *j, const ManageCall *m, struct storaged_error *err)
+static int check_nodes(Job *j, const ManageCall *m, json_object *plan, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const StorageConfig *s = find(job_get_core(j), m->storage, err);
@@ -152,12 +231,18 @@ static int check_nodes(Job *j, const ManageCall *m, struct storaged_error *err)
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_MANAGE_STORAGE, "can't manage storage '%s': %.700s%s"), m->storage,
                                  why.text, r == -EHOSTDOWN ? ", or pass over it with --force" : "");
-        for (size_t i = 0; i < offline.n; i++)
-                job_log(j, "warning: node %s is offline: repeat this command when it is back", offline.items[i]);
+        VEC_EACH (node, &offline) {
+                AUTO(freep)
+                char *text = xasprintf(
+                        MSG(OFFLINE_REPEAT_WHEN_BACK, "node %s is offline: repeat this command when it is back"),
+                        *node);
+
+                warn(j, plan, text);
+        }
         return 0;
 }
 
-static int prepare(Job *j, const ManageCall *m, struct storaged_error *err)
+static int prepare(Job *j, const ManageCall *m, json_object *plan, struct storaged_error *err)
 {
         const StorageConfig *s = find(job_get_core(j), m->storage, err);
         Sharing sharing;
@@ -177,7 +262,7 @@ static int prepare(Job *j, const ManageCall *m, struct storaged_error *err)
                         MSG(STORAGE_HAS_LOCKS,
                             "storage '%s' has %s locks, but is not shared: run `pvesm set %s --shared 1` first"),
                         s->id, sharing.locking, s->id);
-        return job_manage_prepare_hosts(j, s, err);
+        return prepare_hosts(j, s, plan, err);
 }
 
 static int warn_of_locks(Job *j, const ManageCall *m, struct storaged_error *err)
@@ -195,35 +280,52 @@ static int warn_of_locks(Job *j, const ManageCall *m, struct storaged_error *err
         return 0;
 }
 
-static int check_thin(Job *j, const ManageCall *m, struct storaged_error *err)
+/* Finds volumes that Proxmox VE's own code can't use. It accepts no template on LVM, and so none of its clones. */
+static int check_volumes(Job *j, const char *storage, struct storaged_error *err)
 {
-        const StorageConfig *s = find(job_get_core(j), m->storage, err);
-        int r = s ? job_thin_is_used(j, s, NULL, err) : err->code;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const StorageConfig *s = find(job_get_core(j), storage, err);
+        const char *template = NULL;
+        bool is_thin, is_known = false;
 
-        if (r > 0 && !m->is_forced)
+        if (!s)
+                return err->code;
+        is_thin = storage_is_thin(s);
+        if (!is_thin && !sharing_can_be_asked(s))
+                return 0;
+        if (!is_thin)
+                TRY(job_act_on_nodes_of(j, s, NULL, "sharing", &answers, err));
+        VEC_EACH (a, &answers) {
+                is_known |= a->data != NULL;
+                is_thin |= json_get_bool(a->data, "thin", false);
+                template = template ?: json_get_string(a->data, "template");
+        }
+        if (is_thin)
                 return error_set(
                         err, -EBUSY,
                         MSG(THIN_DISKS_PVE_OWN_CODE,
                             "storage '%s' is thin or has thin disks, on which Proxmox VE's own code can't start "
                             "guests: set --thin 0 and convert the disks with `pvesm move`, or use --force"),
-                        m->storage);
-        if (r > 0)
-                job_log(j, "warning: guests with thin disks on storage '%s' can no longer start", m->storage);
-        if (r < 0)
-                return r;
+                        storage);
+        if (template)
+                return error_set(
+                        err, -EBUSY,
+                        MSG(TEMPLATE_PVE_OWN_CODE,
+                            "storage '%s' has the template %s, and Proxmox VE's own code can't use templates or "
+                            "linked clones on LVM: move the clones with `pvesm move`, then move or remove the "
+                            "template, or use --force"),
+                        storage, template);
+        if (!is_known)
+                return error_set(err, -EAGAIN,
+                                 MSG(NO_NODE_CAN_CHECK_VOLUMES,
+                                     "no node can tell whether storage '%s' has thin disks or templates, which Proxmox "
+                                     "VE's own code can't use: make the storage available, or use --force"),
+                                 storage);
         return 0;
 }
 
-static int change(Job *j, const ManageCall *m, struct storaged_error *err)
+static int set_switch(Job *j, const ManageCall *m, struct storaged_error *err)
 {
-        if (m->is_managed) {
-                TRY(check_nodes(j, m, err));
-                TRY(prepare(j, m, err));
-                TRY(check_guests(j, m, err));
-        } else {
-                TRY(check_thin(j, m, err));
-                TRY(MODULES_CHECK(before_unmanage, j, m->storage, m->is_forced, err));
-        }
         TRY(job_check_stop(j, err));
         job_undo(j);
         TRY(job_managed_set(j, m->storage, m->is_managed, err));
@@ -231,12 +333,75 @@ static int change(Job *j, const ManageCall *m, struct storaged_error *err)
         job_log(j, "storage '%s' is %s", m->storage, m->is_managed ? "managed" : "not managed");
         if (m->is_managed)
                 MODULES_NOTIFY(after_manage, j, config_find(job_get_core(j)->config, m->storage));
-        if (!m->is_managed)
-                TRY(warn_of_locks(j, m, err));
-        return job_manage_reconcile(j, m->storage, m->is_managed, err);
+        return 0;
 }
 
-int job_manage_run(Job *j, const ManageCall *call, struct storaged_error *err)
+/* The dry run of set_switch(). It also names the background work that the switch allows (core/volume/consent.h). */
+static int plan_switch(Job *j, const char *storage, json_object *plan, struct storaged_error *err)
+{
+        const StorageConfig *s;
+        PveCephLogin login;
+
+        if (TRY(job_managed_get(j, storage, err)))
+                return 0;
+        s = find(job_get_core(j), storage, err);
+        if (!s)
+                return err->code;
+        add_to_plan(
+                plan, "changes",
+                MSG(PVE_ASKS_BEFORE_USING_VOLUME, "Proxmox VE asks storaged before it uses a volume of storage '%s'"),
+                storage);
+        if (unleased_can_be_active(job_get_core(j), s))
+                add_to_plan(plan, "changes",
+                            MSG(NEW_DISKS_GET_SKIP_FLAG, "new disks get LVM's activation-skip flag, if all storages on "
+                                                         "the volume group are managed"));
+        if (storage_get_volume_group(s) || storage_has_whole_luns(s))
+                add_to_plan(plan, "changes",
+                            MSG(NODES_TURN_ON_RECHECK_WWID,
+                                "nodes that reach the storage through multipath turn on "
+                                "recheck_wwid for all LUNs, unless you have set that option"));
+        if (pve_ceph_get_login(s, &login))
+                add_to_plan(plan, "changes",
+                            MSG(MISSING_KEYRINGS_ARE_WRITTEN,
+                                "the storage's keyrings are written to /etc/pve/priv if they are missing"));
+        return 0;
+}
+
+static int manage(Job *j, const ManageCall *m, json_object *plan, struct storaged_error *err)
+{
+        TRY(check_nodes(j, m, plan, err));
+        TRY(check_guests(j, m, err));
+        TRY(prepare(j, m, plan, err));
+        TRY(plan ? plan_switch(j, m->storage, plan, err) : set_switch(j, m, err));
+        return plan ? plan_leases(j, m->storage, plan, err) : job_manage_reconcile(j, m->storage, true, err);
+}
+
+static int unmanage(Job *j, const ManageCall *m, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const int r = check_volumes(j, m->storage, &why);
+
+        if (r < 0 && !m->is_forced)
+                return error_set(err, r, "%s", why.text);
+        if (r < 0)
+                job_log(j, "warning: guests with thin disks or linked clones on storage '%s' can no longer start",
+                        m->storage);
+        TRY(MODULES_CHECK(before_unmanage, j, m->storage, m->is_forced, err));
+        TRY(set_switch(j, m, err));
+        TRY(warn_of_locks(j, m, err));
+        return job_manage_reconcile(j, m->storage, false, err);
+}
+
+static int make_plan(Job *j, const ManageCall *m, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *plan = JSON_OBJECT(J_VALUE("changes", json_array()), J_VALUE("warnings", json_array()));
+
+        TRY(manage(j, m, plan, err));
+        *ret = TAKE(plan);
+        return 0;
+}
+
+int job_manage_run(Job *j, const ManageCall *call, json_object **ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
 
@@ -248,9 +413,11 @@ int job_manage_run(Job *j, const ManageCall *call, struct storaged_error *err)
         if (!find(c, call->storage, err))
                 return err->code;
         TRY(membership_check_quorum(c->members, err));
+        if (call->is_dry_run)
+                return make_plan(j, call, ret, err);
         TRY(job_become_task(j, &(TaskSpec) { call->user, call->storage }, err));
         TRY(job_hold_lock(j, LOCK_NAME, LOCK_WAIT_LONG_USEC, err));
-        return change(j, call, err);
+        return call->is_managed ? manage(j, call, NULL, err) : unmanage(j, call, err);
 }
 
 int job_manage_query(Job *j, const char *storage, json_object **ret, struct storaged_error *err)

@@ -11,18 +11,23 @@
 typedef struct ManageCall {
         const char *storage, *user;
         bool is_managed;
-        bool is_forced; /* continue despite offline nodes or thin disks */
+        bool is_forced;  /* continue despite offline nodes, thin disks or templates */
+        bool is_dry_run; /* only for `manage` */
 } ManageCall;
 
-/* Checks the call, makes the job a task, and runs `manage` or `unmanage`. */
-int job_manage_run(Job *j, const ManageCall *call, struct storaged_error *err);
+/*
+ * Checks the call, makes the job a task, and runs `manage` or `unmanage`. A dry run has no task, and sets *ret to
+ * {"changes": [text], "warnings": [text]}.
+ */
+int job_manage_run(Job *j, const ManageCall *call, json_object **ret, struct storaged_error *err);
 /* *ret is {"managed"}, which says whether the storage is managed. */
 int job_manage_query(Job *j, const char *storage, json_object **ret, struct storaged_error *err);
 /*
  * Takes or drops this node's leases after the storage has become managed or unmanaged (manage-node.c). *ret is
  * {"done": [text], "kept": [text], "failed": [text]}, with a sentence for each volume. It is also set after an error.
+ * In a dry run, "done" says what would be done.
  */
-int job_manage_reconcile_here(Job *j, const char *storage, bool is_managed, json_object **ret,
+int job_manage_reconcile_here(Job *j, const char *storage, bool is_managed, bool is_dry_run, json_object **ret,
                               struct storaged_error *err);
 /*
  * Checks this node before the storage becomes managed. In *ret, "failed" lists the volumes of this node's guests that

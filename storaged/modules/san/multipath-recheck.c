@@ -5,17 +5,20 @@
  *
  * Each node decides for itself whether it needs the option, so it does not matter who has added the storage, or when
  * the node has joined. The option affects all multipath maps of a node, so it is not set on a node that has no storage
- * on a map.
+ * on a map, or only storages that it must leave alone (core/volume/consent.h).
  */
 #include "modules/san/multipath-recheck.h"
 
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
+#include "base/vec.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/storage/action.h"
+#include "core/volume/consent.h"
 #include "modules/san/lun-storages.h"
 #include "wire/json-rows.h"
 
@@ -58,8 +61,21 @@ static bool is_on_lun(const StorageConfig *s, json_object *lun)
         return false;
 }
 
-/* 1 if a storage of this node is on a LUN that has a map, else 0; or an error. */
-static int has_storage_on_map(Job *j, struct storaged_error *err)
+/* Appends the ids of this node's storages for whose sake the option may be set. */
+static int list_storages(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList changeable = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+
+        TRY(job_consent_list(j, (ConsentFacts) { CONSENT_UPKEEP }, &changeable, err));
+        VEC_EACH (id, &changeable)
+                if (may_use_luns(c, config_find(c->config, *id)))
+                        strlist_append(ret, *id);
+        return 0;
+}
+
+/* 1 if one of the storages is on a LUN that has a map, else 0; or an error. */
+static int has_storage_on_map(Job *j, const StrList *storages, struct storaged_error *err)
 {
         AUTO_JSON *inventory = NULL;
         const Core *c = job_get_core(j);
@@ -68,9 +84,12 @@ static int has_storage_on_map(Job *j, struct storaged_error *err)
         if (luns_mark_storages(c, json_get(inventory, "luns")) < 0)
                 return error_oom(err);
         JSON_EACH (lun, json_get(inventory, "luns"))
-                for (size_t i = 0; json_get(lun, "dm") && i < c->config->n_storages; i++)
-                        if (may_use_luns(c, c->config->storages[i]) && is_on_lun(c->config->storages[i], lun))
+                for (size_t i = 0; json_get(lun, "dm") && i < storages->n; i++) {
+                        const StorageConfig *s = config_find(c->config, storages->items[i]);
+
+                        if (s && is_on_lun(s, lun))
                                 return 1;
+                }
         return 0;
 }
 
@@ -89,18 +108,20 @@ static int update_drop_in(Job *j, struct storaged_error *err)
  */
 static int run(Job *j, void *data, struct storaged_error *err)
 {
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         const Core *c = job_get_core(j);
         int r;
 
         (void) data;
         if (has_file(c, DROP_IN))
                 return update_drop_in(j, err);
-        if (!has_storage_for_luns(c))
+        TRY(list_storages(j, &storages, err));
+        if (storages.n == 0)
                 return 0;
         if (!has_file(c, MULTIPATHD_PID_FILE))
                 return BACKGROUND_E_AGAIN;
 
-        r = has_storage_on_map(j, err);
+        r = has_storage_on_map(j, &storages, err);
         if (r < 0)
                 return r;
         return r > 0 ? update_drop_in(j, err) : BACKGROUND_E_AGAIN;
@@ -116,14 +137,16 @@ void multipath_recheck_soon(Core *c)
 
 static void on_event(Core *c, const BackgroundEvent *e)
 {
-        (void) e;
-        multipath_recheck_soon(c);
+        /* Proxmox VE's cluster file system often reports a change without naming a file. That is not worth a scan. */
+        if (e->trigger != WAKE_ON_FILE || e->path)
+                multipath_recheck_soon(c);
 }
 
 const BackgroundTask recheck_background_task = {
         .name = "recheck",
         .id = "multipath",
         .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG,
+        .files = WATCHED_FILES(CONSENT_FILES),
         .on_event = on_event,
         .run = run,
         .retry_first_usec = 5 * USEC_PER_SEC,

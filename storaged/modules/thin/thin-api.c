@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The routes by which Proxmox VE has a thin disk extended for the duration of one of its jobs. */
+/* The routes that list a node's thin disks, and that extend one for the duration of a job of Proxmox VE. */
 #include "api/routes/volume-api.h"
 #include "base/alloc.h"
+#include "modules/thin/guest-disks.h"
 #include "modules/thin/temp-extension.h"
 
 static int run_room(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -17,9 +18,18 @@ static int run_room(Job *j, Request *r, json_object **ret, struct storaged_error
         return job_temp_extension_end(j, volid, err);
 }
 
+static int run_list(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        (void) r;
+        return job_thin_list_guest_disks(j, ret, err);
+}
+
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
 
 const Route thin_routes[] = {
+        { "GET", "/nodes/{node}/thin-disks", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "The thin disks of the node's running and stopped guests.",
+          .job = { "thin-disks", NULL, run_list } },
         { "POST", "/nodes/{node}/storage/{storage}/room", volume_params,
           .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "Lends room on a thin disk to the process that has activated it, until that ends.",

@@ -18,7 +18,7 @@ MISTAKES = {"0.2.0": [f"{route}: answer.data[].repairable has another type"
 ON_REQUEST = {f"{route}: answer.data has another type" for route in (
     "DELETE /cluster/config/nodes/{member}", "DELETE /cluster/config/qdevice", "POST /cluster/ha/groups", "PUT /cluster/ha/groups/{group}",
     "POST /cluster/ha/resources", "PUT /cluster/ha/resources/{sid}", "POST /cluster/ha/rules", "PUT /cluster/ha/rules/{rule}",
-    "PUT /cluster/ha/nodes/{member}")}
+    "PUT /cluster/ha/nodes/{member}", "PUT /storage/{storage}/managed")}
 
 
 def alternatives(document, schema, outer=()):

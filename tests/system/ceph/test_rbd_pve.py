@@ -9,6 +9,7 @@ import struct
 from pathlib import Path
 
 from tests.lib.base.harness import main, needs_program, wait_until
+from tests.lib.proxmox.pvecheck import put
 from tests.lib.storage.ceph import CephTest, ceph
 
 
@@ -52,6 +53,19 @@ class OwnCluster(CephTest):
         wait_until(lambda: all(path.exists() for path in files), "both keyrings are written")
         self.assert_guests_can_log_in("own", "own")
         self.assert_guests_can_log_in("plain", "admin")
+
+    def test_proxmox_gets_a_keyring_only_for_a_managed_storage(self):
+        for storage in "watched", "ours":
+            self.d.pvesm("add", "rbd", storage, "--pool", "rbd", "--disable", 1)
+        self.d.stop()
+        watched, ours = self.priv / "ceph/watched.keyring", self.priv / "ceph/ours.keyring"
+        watched.unlink()
+        ours.unlink()
+        put(self.root, "/usr/sbin/qm")
+        put(self.root, "/etc/pve/priv/storaged/managed/ours")
+        self.d = self.start_daemon()
+        wait_until(ours.exists, "the keyring of the managed storage, which comes last, is written")
+        self.assertFalse(watched.exists())
 
     def test_a_new_key_reaches_the_guests(self):
         (self.priv / "ceph.client.kube.keyring").write_text(self.admin_keyring().replace("client.admin", "client.kube"))

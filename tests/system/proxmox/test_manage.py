@@ -7,7 +7,6 @@ lab_manage.py has what needs active logical volumes.
 """
 import contextlib
 import http.client
-import json
 import os
 import pathlib
 
@@ -16,19 +15,10 @@ from tests.lib.base.harness import REPO, DaemonTest, main, needs_program, needs_
 from tests.lib.cluster.cluster import ClusterTest
 from tests.lib.guests.qemuguest import QemuGuest, counts, write_conf
 from tests.lib.proxmox import pveplugin
+from tests.lib.proxmox.pvecheck import install_plugin, put
 from tests.lib.storage.lockd import Lockd
 
-LOADED = {"api": 15, "plugin": "0.6.0", "types": dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1), "problems": []}
 RBD = ("--pool", "p", "--monhost", "127.0.0.1:1", "--disable", 1)
-
-
-def put(root, name, text=""):
-    """Replaces the file, as dpkg does."""
-    run("install", "-D", "/dev/stdin", root + name, stdin=text.encode())
-
-
-def install_plugin(root, **changes):
-    put(root, "/usr/share/storaged/pve-check", f"#!/bin/sh\necho >> {root}/checks\necho '{json.dumps(LOADED | changes)}'\n")
 
 
 def is_managed(d, storage):
@@ -201,6 +191,19 @@ class Guests(Pve):
             self.assertEqual((is_managed(self.d, "st"), self.held()), (False, []))
         counts(self.d.path(self.disks[0]))
 
+    def test_a_dry_run_names_the_leases_and_changes_nothing(self):
+        self.fails_with("install the package storaged-pve", "manage", "st", "--dry-run", 1)
+        install_plugin(self.root)
+        plan = self.d.call("PUT", "/storage/st/managed", dry_run=1)
+        openapi.check("PUT", "/storage/{storage}/managed", {"data": plan})
+        self.assertEqual(plan, {"warnings": [], "changes": ["Proxmox VE asks storaged before it uses a volume of storage 'st'",
+                                                            *(f"node n1: guest 100 gets the lease of {v}" for v in self.disks)]})
+        self.assertEqual(self.d.pvesm("manage", "st", "--dry-run").out.splitlines(), ["This would change:", *("  " + c for c in plan["changes"])])
+        self.assertEqual((is_managed(self.d, "st"), self.held()), (False, []))
+        self.assertEqual(self.d.pvesm("manage", "st").out.count("activated st:"), 2)
+        self.assertEqual(self.d.pvesm("manage", "st", "--dry-run").out, "Nothing would change.\n")
+        self.assertEqual(self.held(), self.disks)
+
     def test_a_shared_disk_gets_no_lease(self):
         install_plugin(self.root)
         self.d.pvesm("share", self.disks[1])
@@ -321,7 +324,10 @@ class Groups(Pve):
         put(self.root, "/etc/lvm/lvm.conf", "global {\n}\n")
         put(self.root, "/etc/lvm/lvmlocal.conf", "global {\n\tuse_lvmlockd = 0\n}\n")
         self.fails_with("sets use_lvmlockd = 0", "manage", "ibm")
+        self.fails_with("sets use_lvmlockd = 0", "manage", "ibm", "--dry-run")
         self.local.write_text("global {\n\tunits = \"g\"\n}")
+        self.assertIn("node n1 gets use_lvmlockd = 1", self.d.pvesm("manage", "ibm", "--dry-run").out)
+        self.assertEqual((self.uses_lvmlockd(), is_managed(self.d, "ibm")), (False, False))
         for _ in range(2):
             self.d.pvesm("manage", "ibm")
         self.assertEqual((self.uses_lvmlockd(), self.local.read_text().count("use_lvmlockd")), (True, 1))
@@ -348,6 +354,53 @@ class Groups(Pve):
         self.fails_with("is not managed", "set", "plain", "--thin", 1)
         self.d.settled("plain", "active")
         self.assertIn("THIN_NOT_MANAGED", {row["code"] for row in self.d.get("/nodes/localhost/doctor")})
+
+    def create(self, name, *more):
+        self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "8m", "-n", name, *more, "plain")
+
+    def test_templates_and_unknown_volumes_keep_a_storage_managed(self):
+        self.lockd.group("plain", locks="none")
+        install_plugin(self.root)
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain")
+        self.create("base-900-disk-0.qcow2")
+        self.fails_with("has the template base-900-disk-0.qcow2", "unmanage", "plain")
+        self.assertIn("can no longer start", self.d.pvesm("unmanage", "plain", "--force").out)
+        self.d.pvesm("add", "lvm", "away", "--vgname", "away", "--disable", 1)
+        self.fails_with("no node can tell", "unmanage", "away")
+        self.d.pvesm("unmanage", "away", "--force")
+        self.assertEqual([is_managed(self.d, s) for s in ("plain", "away")], [False, False])
+
+    def prerm(self, package, action, **env):
+        env = dict(self.d.env, PATH=f"{self.tmp}/bin:{os.environ['PATH']}", DPKG_ROOT=self.root, **env)
+        return run("sh", f"{REPO}/debian/{package}.prerm", action, env=env, check=False)
+
+    def test_the_packages_stay_while_a_guest_of_the_node_has_a_thin_disk(self):
+        packages = "storaged-lvm", "storaged-pve"
+        put(self.tmp, "/bin/storagectl", f'#!/bin/sh\nexec {self.d.build}/pvesm "$@"\n')
+        put(self.root, "/usr/lib/storaged/storaged-remove-check", pathlib.Path(REPO, "dist/storaged-remove-check").read_text())
+        self.lockd.group("plain", locks="none")
+        self.create("vm-100-disk-0.qcow2")
+        self.create("vm-101-disk-0.qcow2", "--addtag", "storaged-thin")
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain")
+        write_conf(self.d, 100, "scsi0: plain:vm-100-disk-0.qcow2\n")
+        write_conf(self.d, 102, "scsi0: plain:vm-101-disk-0.qcow2\n", node="n2")
+        self.assertEqual([(r.rc, r.err) for r in (self.prerm(p, "remove") for p in packages)], [(0, "")] * 2)
+
+        write_conf(self.d, 101, "scsi0: plain:vm-101-disk-0.qcow2\n")
+        openapi.check("GET", "/nodes/{node}/thin-disks", {"data": self.d.get("/nodes/n1/thin-disks")})
+        for package in packages:
+            refusal, forced = self.prerm(package, "remove"), self.prerm(package, "remove", STORAGED_FORCE_REMOVE="1")
+            self.assertEqual((refusal.rc, forced.rc, self.prerm(package, "upgrade").rc), (1, 0, 0))
+            self.assertRegex(refusal.err, r"(?s)\n101 +plain:vm-101-disk-0.qcow2.*storagectl move")
+            self.assertNotIn("vm-100", refusal.err)
+            self.assertIn("can no longer start", forced.err)
+
+        self.d.pvesm("set", "plain", "--disable", 1, "--force")
+        self.assertRegex(self.prerm("storaged-lvm", "remove").err, r"\n100 +plain:vm-100-disk-0.qcow2 .*disabled")
+        self.d.stop()
+        for package in packages:
+            r = self.prerm(package, "remove")
+            self.assertEqual((r.rc, "storaged does not answer" in r.err), (0, True))
 
     def test_the_wait_at_boot(self):
         put(self.tmp, "/bin/storagectl", f'#!/bin/sh\nexec {self.d.build}/pvesm "$@"\n')

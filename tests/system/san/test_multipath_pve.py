@@ -11,6 +11,7 @@ from pathlib import Path
 
 from tests.lib.base.harness import DaemonTest, main, wait_until
 from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
+from tests.lib.proxmox.pvecheck import install_plugin
 from tests.lib.proxmox.pvemultipath import MODULE, OLD_FILE, generate, read_entries
 from tests.lib.storage.recorded import DATA, FIRST, plant
 
@@ -197,6 +198,17 @@ class Recheck(WithLuns):
         self.d.stop()
         self.write_config(f"{local}lvm: ibm\n\tvgname ibm\n\tbase san:{FIRST}\n")
         self.start_daemon()
+        self.wait_for_recheck()
+
+    def test_proxmox_gets_it_only_for_a_managed_storage(self):
+        self.d.stop()
+        self.node.put("usr/sbin/qm", "")
+        self.write_config("multipath: san\n\tcontent images\n")
+        self.start_daemon()
+        time.sleep(2)  # nothing shows that the node has decided against it
+        self.assertEqual(self.node.settings(), {})
+        install_plugin(self.root)
+        self.d.pvesm("manage", "san")
         self.wait_for_recheck()
 
 
