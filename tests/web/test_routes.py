@@ -29,7 +29,7 @@ WITHOUT_A_PAGE = {
         "PUT /cluster/config/quorum", "POST /cluster/config-backup", "POST /cluster/config/certificates", "POST /cluster/vgs/{}/accept",
         "DELETE /nodes/{}/moves", "POST /cluster/separate/{}/release", f"POST {STORAGE}/share", f"POST {STORAGE}/unshare"],
     "it belongs to installing packages on the nodes": [
-        "PUT /storage/{}/managed", "DELETE /storage/{}/managed", "DELETE /cluster/config/qdevice", "POST /cluster/vgs/{}/protect"],
+        "DELETE /cluster/config/qdevice", "POST /cluster/vgs/{}/protect"],
     "the copy is there for clients of Proxmox VE; pages move and clone": [f"POST {STORAGE}/content/{{}}"],
     "its answer is for virsh, as storaged does not create guests": ["POST /nodes/{}/guests/disk-xml"],
     "pages set the bandwidth limit when they start a task": ["PUT /nodes/{}/tasks/{}"],

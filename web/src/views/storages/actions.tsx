@@ -1,6 +1,7 @@
 import { lazy, Suspense, useState } from 'react';
 import { navigate } from 'wouter/use-browser-location';
-import { type Need, path, request, useChange, useObstacle } from '../../api';
+import { type Need, path, request, useApi, useChange, useObstacle } from '../../api';
+import type { Answer } from '../../api/types';
 import { clockTime } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
@@ -11,6 +12,7 @@ import { t } from './texts';
 
 const RemoveStorage = lazy(async () => ({ default: (await import('./remove')).RemoveStorage }));
 const WithdrawStorage = lazy(async () => ({ default: (await import('./remove')).WithdrawStorage }));
+const Management = lazy(async () => ({ default: (await import('./management')).Management }));
 
 export const MANAGE_STORAGES: Need = { privilege: 'Datastore.Allocate', path: '/storage' };
 
@@ -29,6 +31,9 @@ export function useStorageActions() {
   const obstacle = obstacleOf(MANAGE_STORAGES);
   const [removing, setRemoving] = useState<string>();
   const [disabling, setDisabling] = useState<string>();
+  const [managing, setManaging] = useState<string>();
+  const version = useApi<Answer<'/version'>>('/version', undefined, { staleTime: Infinity });
+  const isBesidePve = version.data?.command === 'storagectl';
   const change = useChange(enable);
   const check = useChange(checkNow);
 
@@ -45,6 +50,7 @@ export function useStorageActions() {
     ...(storage.type === 'lvm' && storage.isShared
       ? [{ label: t('group'), run: () => navigate('/san/groups') }]
       : []),
+    ...(isBesidePve ? [{ label: t('management'), obstacle, run: () => setManaging(storage.id) }] : []),
     { label: t('drain'), obstacle, run: () => navigate(path`/storage/${storage.id}/drain`) },
     { label: `${word('remove')}…`, obstacle, isDanger: true, run: () => setRemoving(storage.id) },
   ];
@@ -67,6 +73,7 @@ export function useStorageActions() {
           onClose={() => setDisabling(undefined)}
         />
       )}
+      {managing && <Management id={managing} onClose={() => setManaging(undefined)} />}
       {removing && <RemoveStorage id={removing} onClose={() => setRemoving(undefined)} />}
     </Suspense>
   );

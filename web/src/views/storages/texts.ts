@@ -36,6 +36,33 @@ export const t = catalogue({
     'Ви не маєте права бачити сховища цього кластера',
   ],
 
+  management: [
+    'Management by storaged…',
+    'Verwaltung durch storaged…',
+    '由 storaged 接管…',
+    'Керування через storaged…',
+  ],
+  manageNamed: ['Manage {id}', '{id} übernehmen', '接管 {id}', 'Перебрати керування {id}'],
+  manageChanges: [
+    'Guests keep running. This will change:',
+    'Die Gäste laufen weiter. Das ändert sich:',
+    '客户机将继续运行。将发生以下更改：',
+    'Гостьові машини працюватимуть далі. Зміниться таке:',
+  ],
+  unmanageNamed: ['Stop managing {id}', '{id} zurückgeben', '停止接管 {id}', 'Припинити керування {id}'],
+  unmanageEffect: [
+    'Proxmox VE will use the storage without asking storaged. Guests keep running, but lose their leases. On a volume group with a lock manager they can no longer migrate.',
+    'Proxmox VE nutzt den Speicher dann, ohne storaged zu fragen. Die Gäste laufen weiter, verlieren aber ihre Leases. Auf einer Volume-Gruppe mit Lock-Manager können sie nicht mehr migrieren.',
+    'Proxmox VE 将不再询问 storaged 而直接使用该存储。客户机继续运行，但会失去租约。在带有锁管理器的卷组上，它们将无法再迁移。',
+    'Proxmox VE використовуватиме сховище, не питаючи storaged. Гостьові машини працюватимуть далі, але втратять оренди. У групі томів із менеджером блокувань вони більше не зможуть мігрувати.',
+  ],
+  unmanageForce: [
+    'Even if guests can then no longer start',
+    'Auch wenn Gäste dann nicht mehr starten können',
+    '即使客户机随后无法启动',
+    'Навіть якщо гостьові машини більше не зможуть запуститися',
+  ],
+
   isSilent: ['{name} does not answer', '{name} antwortet nicht', '{name} 无响应', '{name} не відповідає'],
   isUnusable: ['{name} is not available', '{name} ist nicht verfügbar', '{name} 不可用', '{name} недоступне'],
   isDegraded: [
