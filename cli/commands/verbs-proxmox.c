@@ -35,7 +35,8 @@ static const Verb manage_verbs[] = {
           .subject = SUBJECT_STORAGES },
         { .name = "unmanage",
           .text = "Leave a storage to Proxmox VE's own code. Guests keep running and lose their leases. On a volume "
-                  "group with locks they can no longer migrate.",
+                  "group with locks they can no longer migrate. The nodes withdraw their reservation keys, unless "
+                  "fencing needs them.",
           .arguments = "storage",
           .flags = VERB_EXACT,
           .method = "DELETE",

@@ -24,6 +24,7 @@ const struct storaged_property fencing_params[] = {
         TEXT("groups", "All volume groups from which the node is fenced."),
         FLAG("keep-ceph", "The node keeps another pool of the Ceph cluster."),
         FLAG("admitted", "The cluster has just confirmed that this node is not fenced."),
+        FLAG("if-unreserved", "Withdraw the key only from LUNs that are not reserved."),
         FLAG("last", "No other node is fenced from the storage."),
         { 0 },
 };

@@ -175,7 +175,7 @@ static int lvm_activate_storage(void *self, struct storaged_error *err)
                 return error_set(err, r, "%s", told);
         }
         if (r == 0 && l->is_shared)
-                lvm_fencing_register(l->host, &l->state);
+                lvm_fencing_register(l);
         return r == 0 && may_clean_up(l) ? lvm_clean_up(l, err) : r;
 }
 

@@ -14,12 +14,14 @@
 #include <inttypes.h>
 
 #include "base/try.h"
+#include "common/text.h"
 #include "lvm/fencing/reservation-protocol.h"
 #include "lvm/locks/cutoff.h"
 #include "lvm/locks/dlm.h"
 
 #define KEY "0x%016" PRIx64
 #define PROGRAM_MS 20000
+#define GROUPS_MAX (1u << 20)
 
 typedef struct Walk {
         /* the fencing request; NULL when the key is registered while the group's lockspace starts */
@@ -132,9 +134,13 @@ static int register_key(Walk *w, Reservation *lun, STORAGED_ERR)
 
 static int withdraw_key(Walk *w, Reservation *lun, STORAGED_ERR)
 {
-        return reservation_has_key(lun, w->key)
-                       ? fail(w, reservation_unregister(lun, w->key), "remove this node's key from", err)
-                       : 0;
+        if (!reservation_has_key(lun, w->key))
+                return 0;
+        if (lun->type != 0 && storaged_config_get_bool(w->call->args, "if-unreserved"))
+                return error_set(err, -EBUSY,
+                                 MSG(RESERVED_NODE_NEEDS_KEY, "%s is reserved, so the node needs its key to write"),
+                                 w->device);
+        return fail(w, reservation_unregister(lun, w->key), "remove this node's key from", err);
 }
 
 /*
@@ -151,12 +157,24 @@ static uint64_t read_own_key(const struct storaged_host *host)
         return f && fscanf(f, "%" SCNx64, &key) == 1 ? key : 0;
 }
 
-void lvm_fencing_register(const struct storaged_host *host, const Vg *v)
+/* On Proxmox VE, the daemon lists the groups that get keys (modules/fencing/keys.c). Elsewhere all groups do. */
+static bool gets_keys(const Lvm *l)
+{
+        AUTO(freep) char *path = NULL, *groups = NULL, *entry = NULL;
+
+        if (str_printf(&path, "%s/run/storaged/keyed-groups", l->host->root) < 0 ||
+            str_printf(&entry, ",%s,", l->vg) < 0 || text_read(path, GROUPS_MAX, &groups) < 0)
+                return false;
+        return !groups || strstr(groups, entry);
+}
+
+void lvm_fencing_register(const Lvm *l)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        Walk w = { .vg = v, .key = read_own_key(host) };
+        const struct storaged_host *host = l->host;
+        Walk w = { .vg = &l->state, .key = read_own_key(host) };
 
-        if (w.key && each_lun(&w, register_key, &err) < 0)
+        if (w.key && gets_keys(l) && each_lun(&w, register_key, &err) < 0)
                 host->log(host->handle, STORAGED_LOG_DEBUG, "no reservation key was registered: %s", err.text);
 }
 

@@ -9,6 +9,7 @@
 #include "core/job/each.h"
 #include "core/storage/storage.h"
 #include "modules/fencing/ability.h"
+#include "modules/fencing/keys.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
 #include "modules/ha-state/store.h"
@@ -17,12 +18,14 @@ typedef struct Examination {
         Doctor *doctor;
         FencingState fencing_state;
         StrList storages;
+        StrList consenting; /* only these get the dry run, because it registers reservation keys */
 } Examination;
 
 static void examination_deinit(Examination *e)
 {
         fencing_state_deinit(&e->fencing_state);
         strlist_deinit(&e->storages);
+        strlist_deinit(&e->consenting);
 }
 
 /* LUNs are always checked. Other storages are checked only with HA, because many sites have no use for a hook. */
@@ -66,7 +69,7 @@ static int check_storage(Job *j, size_t i, void *data, struct storaged_error *er
         Examination *e = data;
         const char *id = e->storages.items[i];
 
-        if (needs_dry_run(c, config_find(c->config, id)))
+        if (strlist_has(&e->consenting, id) && needs_dry_run(c, config_find(c->config, id)))
                 check_fence(j, e, id);
         if (ability_can_probe_undo(config_find(c->config, id)))
                 check_undo(j, e, id);
@@ -96,6 +99,8 @@ void check_fencing(Doctor *d)
                         strlist_append(&e.storages, s->id);
         }
         /* Another check reports a record that can't be read. */
-        if (e.storages.n > 0 && job_fencing_state_load(d->job, &e.fencing_state, &ignored) >= 0)
+        if (e.storages.n == 0 || job_fencing_state_load(d->job, &e.fencing_state, &ignored) < 0)
+                return;
+        if (job_keys_list_consenting(d->job, &e.fencing_state, &e.consenting, &ignored) >= 0)
                 (void) job_each(d->job, e.storages.n, FENCING_STEPS_AT_ONCE, check_storage, &e, &ignored);
 }

@@ -70,6 +70,15 @@ const RecordKind reservation_key_record_kind = {
         .flags = RECORD_OPAQUE,
 };
 
+const RecordKind keyed_groups_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "keyed-groups",
+        ABOUT("0.6.0", "On Proxmox VE, the volume groups on which an activation registers that key, between commas."),
+        .decision = "0145",
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
 const RecordKind idle_watchdog_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "idle-watchdog",
@@ -99,11 +108,6 @@ const RecordKind device_failures_record_kind = {
 };
 
 const RecordKind *const fencing_record_kinds[] = {
-        &fenced_record_kind,
-        &host_ids_record_kind,
-        &reservation_key_record_kind,
-        &idle_watchdog_record_kind,
-        &fence_devices_record_kind,
-        &device_failures_record_kind,
-        NULL,
+        &fenced_record_kind,        &host_ids_record_kind,      &reservation_key_record_kind, &keyed_groups_record_kind,
+        &idle_watchdog_record_kind, &fence_devices_record_kind, &device_failures_record_kind, NULL,
 };

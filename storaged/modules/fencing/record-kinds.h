@@ -6,6 +6,7 @@
 extern const RecordKind fenced_record_kind;
 extern const RecordKind host_ids_record_kind;
 extern const RecordKind reservation_key_record_kind;
+extern const RecordKind keyed_groups_record_kind;
 extern const RecordKind idle_watchdog_record_kind;
 extern const RecordKind fence_devices_record_kind;
 extern const RecordKind device_failures_record_kind;

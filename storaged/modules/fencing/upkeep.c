@@ -23,12 +23,14 @@
 #include "core/nodes/releases.h"
 #include "core/record-kinds.h"
 #include "core/storage/action.h"
+#include "core/volume/consent.h"
 #include "host/uevents.h"
 #include "modules/fencing/ability.h"
 #include "modules/fencing/auto-fence.h"
 #include "modules/fencing/fence-node.h"
 #include "modules/fencing/follow-up.h"
 #include "modules/fencing/idle-watchdog.h"
+#include "modules/fencing/keys.h"
 #include "modules/fencing/module-state.h"
 #include "modules/fencing/recheck.h"
 #include "modules/fencing/record-kinds.h"
@@ -178,16 +180,15 @@ static void enable_keys(Job *j, Fencing *f)
 static int keep_keys(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList consenting = STRLIST_INIT, storages = STRLIST_INIT;
         Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
-        int r = load_fencing_state(j, &fencing_state, err);
-        const Config *config = f->core->config;
+        int r = 0;
 
         (void) data;
-        if (r < 0)
-                return r;
-        for (size_t i = 0; f->key[0] && i < config->n_storages; i++) {
-                const StorageConfig *s = config->storages[i];
+        TRY(load_fencing_state(j, &fencing_state, err));
+        TRY(job_keys_list_consenting(j, &fencing_state, &consenting, err));
+        for (size_t i = 0; f->key[0] && i < consenting.n; i++) {
+                const StorageConfig *s = config_find(f->core->config, consenting.items[i]);
 
                 bool is_relevant = has_fences(f) || storage_config_is_enabled_on(s, f->core->node);
 
@@ -586,8 +587,9 @@ static int update_record(Job *j, Fencing *f, const FencingState *fencing_state, 
 static int keep_record(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        struct storaged_error why = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        int r = load_fencing_state(j, &fencing_state, err);
+        int published, r = load_fencing_state(j, &fencing_state, err);
 
         (void) data;
         json_object_put(c->node_records);
@@ -596,7 +598,13 @@ static int keep_record(Job *j, void *data, struct storaged_error *err)
                 background_task_schedule(c, &releases_background_task, releases_background_task.delay_usec);
         if (r < 0)
                 return r;
-        return update_record(j, fencing_module_state(c)->upkeep, &fencing_state, err);
+        /* The groups come before the key, because without their list the plugin would register the key everywhere. */
+        published = job_keys_publish_groups(j, &fencing_state, &why);
+        if (published > 0)
+                background_task_schedule(c, &keys_background_task, 0);
+        /* The watchdog must not depend on that list. */
+        r = TRY(update_record(j, fencing_module_state(c)->upkeep, &fencing_state, err));
+        return published < 0 ? error_set(err, published, "%s", why.text) : r;
 }
 
 /* --- fencing lost nodes automatically */
@@ -678,7 +686,8 @@ static void on_event(Core *c, const BackgroundEvent *e)
 const BackgroundTask fencing_background_task = {
         FENCING_BACKGROUND_TASK("record", keep_record),
         .wake_on = WAKE_ON_START | WAKE_ON_CONFIG | WAKE_ON_MEMBERS,
-        .files = WATCHED_FILES("cluster.cfg", "priv/storaged/fencing*", "priv/storaged/host-ids", "ha/resources.cfg"),
+        .files = WATCHED_FILES("cluster.cfg", "priv/storaged/fencing*", "priv/storaged/host-ids", "ha/resources.cfg",
+                               CONSENT_FILES),
         .on_event = on_event,
 };
 static const BackgroundTask keys_background_task = { FENCING_BACKGROUND_TASK("keys", keep_keys) };

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- *   manage:    check all nodes → check their guests' volumes → prepare their LVM → set the switch →
- *              each node takes leases and deactivates
- *   unmanage:  check the volumes → clear LVM's activation-skip flags → clear the switch → each node drops its leases
+ *   manage:    check all nodes → check their guests' volumes → prepare their LVM → set the switch → register
+ *              the reservation keys → each node takes leases and deactivates
+ *   unmanage:  check the volumes → clear LVM's activation-skip flags → clear the switch → each node drops its leases →
+ *              withdraw the reservation keys
  *
  * The switch comes first, so that no guest starts in the old way while the nodes work. Each step does only what is
  * missing, so the command finishes what an interrupted one has left.
@@ -25,6 +26,7 @@
 #include "core/storage/sharing.h"
 #include "core/volume/managed.h"
 #include "core/volume/unleased.h"
+#include "modules/fencing/keys.h"
 #include "modules/proxmox/host.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -367,13 +369,47 @@ static int plan_switch(Job *j, const char *storage, json_object *plan, struct st
         return 0;
 }
 
+/* A failure is only a warning, because the leases matter more. The nodes also register in the background. */
+static void register_keys(Job *j, const char *storage, json_object *plan)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(key_change_deinit) KeyChange keys = { 0 };
+
+        if (job_keys_register(j, storage, plan != NULL, &keys, &why) < 0)
+                warn(j, plan, why.text);
+        VEC_EACH (node, &keys.nodes) {
+                if (plan)
+                        add_to_plan(plan, "changes",
+                                    MSG(NODE_REGISTERS_RESERVATION_KEY,
+                                        "node %s registers its reservation key on each LUN that lacks it"),
+                                    *node);
+                else
+                        job_log(j, "node %s: registered its reservation key", *node);
+        }
+        VEC_EACH (text, &keys.warnings)
+                warn(j, plan, *text);
+}
+
 static int manage(Job *j, const ManageCall *m, json_object *plan, struct storaged_error *err)
 {
         TRY(check_nodes(j, m, plan, err));
         TRY(check_guests(j, m, err));
         TRY(prepare(j, m, plan, err));
         TRY(plan ? plan_switch(j, m->storage, plan, err) : set_switch(j, m, err));
+        register_keys(j, m->storage, plan);
         return plan ? plan_leases(j, m->storage, plan, err) : job_manage_reconcile(j, m->storage, true, err);
+}
+
+static int withdraw_keys(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO(key_change_deinit) KeyChange keys = { 0 };
+
+        TRY(job_keys_withdraw(j, storage, &keys, err));
+        VEC_EACH (node, &keys.nodes)
+                job_log(j, "node %s: has no reservation key on the storage now", *node);
+        VEC_EACH (text, &keys.warnings)
+                warn(j, NULL, *text);
+        return 0;
 }
 
 static int unmanage(Job *j, const ManageCall *m, struct storaged_error *err)
@@ -389,7 +425,8 @@ static int unmanage(Job *j, const ManageCall *m, struct storaged_error *err)
         TRY(MODULES_CHECK(before_unmanage, j, m->storage, m->is_forced, err));
         TRY(set_switch(j, m, err));
         TRY(warn_of_locks(j, m, err));
-        return job_manage_reconcile(j, m->storage, false, err);
+        TRY(job_manage_reconcile(j, m->storage, false, err));
+        return withdraw_keys(j, m->storage, err);
 }
 
 static int make_plan(Job *j, const ManageCall *m, json_object **ret, struct storaged_error *err)

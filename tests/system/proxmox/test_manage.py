@@ -452,6 +452,36 @@ class Nodes(ClusterTest):
         self.assertEqual(leases(d, disk), [])
 
     @needs_program("losetup")
+    def test_only_management_or_fencing_has_the_nodes_try_their_keys(self):
+        """A loop device has no reservations, which doctor finds out only by trying. lab_manage.py has the keys themselves."""
+        os.mkdir(self.tmp + "/lvm")
+        lockd = Lockd(self.tmp + "/lvm")
+        self.addCleanup(lockd.stop)
+        lockd.group("ibm", locks="none")
+        for n in self.nodes:
+            put(n.root, "/usr/sbin/qm")
+            install_plugin(n.root)
+        put(self.shared, "/storage.cfg", "lvm: ibm\n\tvgname ibm\n\tshared 1\n\nlvm: twin\n\tvgname ibm\n\tshared 1\n\tdisable\n")
+        d = self.start_all(env=lockd.env)[0].d
+        wait_until(lambda: all(d.request("GET", f"/nodes/{n.name}/pve").status == 200 for n in self.nodes), "all answer")
+        wait_until(lambda: all(n.d.status("ibm")["active"] for n in self.nodes), "the storage is active")
+
+        def expect(has_keys):
+            lists = [pathlib.Path(n.root, "run/storaged/keyed-groups") for n in self.nodes]
+            wait_until(lambda: all(path.exists() and (",ibm," in path.read_text()) == has_keys for path in lists), "the plugins are told")
+            self.assertEqual("STORAGE_CANNOT_FENCE" in {row["code"] for row in d.get("/nodes/localhost/doctor")}, has_keys)
+        expect(False)
+        self.assertEqual(d.pvesm("manage", "ibm").out.count("can't register its reservation key"), 3)
+        d.pvesm("manage", "twin")
+        expect(True)
+        self.assertIn("keys stay", d.pvesm("unmanage", "ibm").out)
+        expect(True)
+        self.assertEqual(d.pvesm("unmanage", "twin").out.count("has no reservation key"), 3)
+        expect(False)
+        put(self.shared, "/cluster.cfg", "fence-with-pve-ha: 1\n")
+        expect(True)
+
+    @needs_program("losetup")
     def test_guests_on_a_group_with_locks_migrate_only_if_it_is_managed(self):
         os.mkdir(self.tmp + "/lvm")
         lockd = Lockd(self.tmp + "/lvm")
