@@ -138,13 +138,20 @@ static bool refuse_same_storage(Plan *p)
                       MSG(STORAGE_ALREADY, "it is on storage '%s' already"), p->from->id);
 }
 
+/* Returns true for a linked clone on a storage where no move keeps it linked, so that moving it in place has a use. */
+static bool becomes_independent(const Plan *p)
+{
+        return p->source->name.basename && storage_has_trait(p->from, STORAGED_TRAIT_CHAIN_ONLY);
+}
+
 static bool check_storage(Plan *p)
 {
         const char *id = p->target->id;
         uint32_t content = p->source->name.content;
         const char *volume_type;
+        const bool may_convert = p->stat->is_thin || storage_is_thin(p->from) || becomes_independent(p);
 
-        if (str_eq(id, p->from->id) && !p->stat->is_thin && !storage_is_thin(p->from))
+        if (str_eq(id, p->from->id) && !may_convert)
                 return refuse_same_storage(p);
         if (p->target->unusable)
                 return refuse(p, OBSTACLE_UNUSABLE, "see `pvesm status`", "%s", p->target->unusable);
@@ -292,7 +299,10 @@ static void choose_link(Plan *p)
                 p->format = format;
 }
 
-/* Decides whether the target is a thin disk. Within one storage, a move must convert from or to a thin disk. */
+/*
+ * Decides whether the target is a thin disk. Within one storage, a move must convert from or to a thin disk, or make a
+ * linked clone independent.
+ */
 static bool choose_thin(Plan *p)
 {
         if (storage_is_thin(p->to) && str_eq(p->format, "qcow2"))
@@ -306,7 +316,7 @@ static bool choose_thin(Plan *p)
                         p->use->guest.id);
         if (!str_eq(p->to->id, p->from->id))
                 return true;
-        if (p->stat->is_thin == (p->thin_step > 0))
+        if (p->stat->is_thin == (p->thin_step > 0) && !becomes_independent(p))
                 return refuse_same_storage(p);
         if (p->is_running && p->use->guest.owner == GUEST_PVE && str_eq(p->format, p->old_format))
                 return refuse(p, OBSTACLE_IN_USE, MSG(STOP_GUEST, "stop the guest"),
