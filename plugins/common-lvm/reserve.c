@@ -38,14 +38,19 @@ uint64_t thin_reserve_max(const Lvm *l)
         return l->state.bytes / 100 * RESERVE_PERCENT_MAX;
 }
 
-uint64_t thin_reserve(const Lvm *l)
+uint64_t thin_reserve_without(const Lvm *l, const char *name)
 {
         uint64_t sum = 0;
 
         for (const VgLv *lv = l->state.lvs; lv && lv < l->state.lvs + l->state.n_lvs; lv++)
-                if (str_skip(lv->name, "vm-"))
+                if (str_skip(lv->name, "vm-") && !str_eq(lv->name, name))
                         sum += MIN(l->thin_step, thin_limit(l, lv) - lv->bytes);
         return MIN(sum, thin_reserve_max(l));
+}
+
+uint64_t thin_reserve(const Lvm *l)
+{
+        return thin_reserve_without(l, "");
 }
 
 uint64_t thin_free_for_guests(const Lvm *l)

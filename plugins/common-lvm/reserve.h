@@ -13,6 +13,8 @@ static inline bool thin_is(const VgLv *lv)
 uint64_t thin_limit(const Lvm *l, const VgLv *lv);
 /* Returns the size of the reserve: the free bytes that only running guests and snapshot merges may use. */
 uint64_t thin_reserve(const Lvm *l);
+/* Returns the size that the reserve would have if the LV `name` were not thin. */
+uint64_t thin_reserve_without(const Lvm *l, const char *name);
 /*
  * Returns the upper limit of the space that is reserved for the growth of thin disks, whichever volumes the group has.
  */

@@ -346,8 +346,7 @@ uint64_t lvm_qcow2_bytes(uint64_t bytes)
         return lvm_qcow2_image_bytes(bytes) + (bytes < 1024 * MIB ? 0 : BITMAPS_ROOM * clusters * QCOW2_CLUSTER);
 }
 
-/* Whether the daemon has asked for the activation-skip flag on this storage's new disks (modules/san/vg-protect.c). */
-static bool wants_skip_flag(const Lvm *l, const char *name)
+bool lvm_wants_skip_flag(const Lvm *l, const char *name)
 {
         AUTO(strlist_deinit) StrList sources = STRLIST_INIT;
         AUTO(freep) char *record = NULL;
@@ -382,7 +381,7 @@ static int create_at(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, co
                      struct storaged_error *err)
 {
         const bool is_marked = vg_writer_is_needed(&l->cmd);
-        const bool is_skipped = strstr(options, THIN_TAG) || wants_skip_flag(l, name);
+        const bool is_skipped = strstr(options, THIN_TAG) || lvm_wants_skip_flag(l, name);
         const char *at_once = vg_is_shared(&l->state) ? "-aey -Wy -Zy" : "-ay -Wy -Zy";
         int r = lvm_cmd(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err,
                         "lvcreate -y %s %s -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s %s",

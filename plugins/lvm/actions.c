@@ -32,6 +32,7 @@
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
 #include "lvm/layers/chain.h"
+#include "lvm/layers/inflate.h"
 #include "lvm/layers/layer-links.h"
 #include "lvm/leftovers.h"
 #include "lvm/locks/cutoff.h"
@@ -668,6 +669,21 @@ static int grow_thin(Act *a)
         return grow_extend(a->l, a->args, &a->answer, a->err);
 }
 
+static int plan_inflation(Act *a)
+{
+        return inflate_plan(a->l, a->args, &a->answer, a->err);
+}
+
+static int step_inflation(Act *a)
+{
+        return inflate_step(a->l, a->args, &a->answer, a->err);
+}
+
+static int abort_inflation(Act *a)
+{
+        return inflate_abort(a->l, a->args, a->err);
+}
+
 static int bypass_top(Act *a)
 {
         return chain_bypass_top(a->l, arg(a, "volume"), arg(a, "paused-at"), a->err);
@@ -919,6 +935,9 @@ static const struct {
         { "thin-lend", lend_thin },
         { "thin-trim", trim_thin },
         { "thin-grow", grow_thin },
+        { "inflate-plan", plan_inflation },
+        { "inflate-step", step_inflation },
+        { "inflate-abort", abort_inflation },
 };
 
 const struct storaged_action lvm_actions[] = {
@@ -967,6 +986,10 @@ const struct storaged_action lvm_actions[] = {
         { "thin-lend", "Extend a thin disk for a program that can't wait for room.", STORAGE, p_volume },
         { "thin-trim", "Reduce it again afterwards.", STORAGE, free_space_trim_params },
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
+        { "inflate-plan", "Show what it takes to give thin disks their full size.", STORAGE | READ | SLOW,
+          inflate_plan_params },
+        { "inflate-step", "Take the next step that gives a thin disk its full size.", STORAGE, inflate_step_params },
+        { "inflate-abort", "Give that up, and leave the disk thin.", STORAGE, p_volume },
         { "link-layers", "Give the images of an active volume paths that survive a rename.", STORAGE, p_volume },
         { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE,
           free_space_trim_params },

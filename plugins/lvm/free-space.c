@@ -185,7 +185,7 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
                 return thin_shorten(l, vol.name, vol.name, strtoull(paused_at, NULL, 10), err);
         }
         r = find_volume(l, args, &vol, &lv, err);
-        if (r < 0 || !thin_is(lv))
+        if (r < 0 || !thin_may_shrink(l, lv))
                 return r;
         if (storaged_config_get(args, "snapshot"))
                 return trim_snapshot(l, &vol, storaged_config_get(args, "snapshot"), err);

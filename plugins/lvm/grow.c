@@ -97,7 +97,8 @@ static int add_disk(void *userdata, const char *name, const DmDevice *d)
                                   JSON_OBJECT(J_STRING("volume", name), J_STRING("uuid", d->uuid),
                                               J_UINT("device", makedev(d->major, d->minor)),
                                               J_BOOL01("behind", is_behind(lv, d)), J_UINT("size", d->bytes),
-                                              J_UINT("limit", thin_limit(list->l, lv))));
+                                              J_UINT("limit", thin_limit(list->l, lv)),
+                                              J_BOOL01("inflating", vg_has_tag(lv->tags, INFLATING_TAG))));
         return 0;
 }
 

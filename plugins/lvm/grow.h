@@ -7,8 +7,8 @@ extern const struct storaged_property grow_params[], grow_measure_params[];
 
 /*
  * Lists the thin disks that are active on this node. The answer is {"step", "extent", "wipes", "locks", "images",
- * "disks": [{"volume", "uuid", "device", "size", "limit", "behind"}]}. "images" says whether any qcow2 volume is active
- * here, thin or not.
+ * "disks": [{"volume", "uuid", "device", "size", "limit", "behind", "inflating"}]}. "images" says whether any qcow2
+ * volume is active here, thin or not.
  */
 int grow_list(Lvm *l, json_object **ret, STORAGED_ERR);
 /*

@@ -36,6 +36,34 @@ int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const cha
                           tag, bytes, image_of);
 }
 
+bool thin_may_shrink(const Lvm *l, const VgLv *lv)
+{
+        if (!thin_is(lv))
+                return false;
+        for (const VgLv *top = l->state.lvs; top < l->state.lvs + l->state.n_lvs; top++) {
+                char tag[sizeof(LVM_CHAIN_TAG) + LVM_NAME_MAX];
+
+                if (!vg_has_tag(top->tags, INFLATING_TAG))
+                        continue;
+                (void) snprintf(tag, sizeof(tag), LVM_CHAIN_TAG "%.127s", top->name);
+                if (top == lv || vg_has_tag(lv->tags, tag))
+                        return false;
+        }
+        return true;
+}
+
+int thin_refuse_inflating(const Lvm *l, const char *volume, struct storaged_error *err)
+{
+        const VgLv *lv = vg_find(&l->state, volume);
+
+        if (!lv || !vg_has_tag(lv->tags, INFLATING_TAG))
+                return 0;
+        return error_set(err, -EBUSY,
+                         MSG(VOLUME_IS_BEING_INFLATED, "volume %s:%s is being inflated: wait for that, or end it with "
+                                                       "`pvesm inflate`, with or without --abort"),
+                         l->storage, volume);
+}
+
 int thin_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
 {
         char path[PATH_MAX];
@@ -126,7 +154,7 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
         uint64_t end = 0, counted = 0;
 
         TRY(find_current(l, name, &lv, err));
-        if (!thin_is(lv))
+        if (!thin_may_shrink(l, lv))
                 return 0;
         TRY(thin_end(l, name, &counted, err));
         if (lvm_round_up(l, counted + spare) >= lv->bytes)
@@ -186,7 +214,7 @@ int thin_fit(Lvm *l, const char *volume, const char *name, struct storaged_error
                 return lock;
         TRY(find_current(l, name, &lv, err));
         TRY(dm_lookup(l->vg, name, &d, err));
-        if (!thin_is(lv) || d.n_open == 0 || lvm_round_up(l, d.bytes) >= lv->bytes)
+        if (!thin_may_shrink(l, lv) || d.n_open == 0 || lvm_round_up(l, d.bytes) >= lv->bytes)
                 return 0;
         TRY(thin_end(l, name, &end, err));
         TRY(lvm_before(l, "thin.fit", err));

@@ -5,6 +5,7 @@
 #include "lvm/lvm.h"
 
 #define THIN_STEP_DEFAULT_MIB 1024
+#define INFLATING_TAG "storaged-inflating" /* on the top layer of a disk whose inflation is unfinished */
 /* A file name for qemu-img that opens an image without its backing file. The format takes the VG and the LV. */
 #define THIN_IMAGE_ALONE                                                                                           \
         "json:{\"driver\":\"qcow2\",\"backing\":null,\"file\":{\"driver\":\"host_device\",\"filename\":\"/dev/%s/" \
@@ -17,6 +18,11 @@
  */
 int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, uint64_t room,
               STORAGED_ERR);
+
+/* Tells whether the LV is thin, and no layer of a disk that is being inflated. */
+bool thin_may_shrink(const Lvm *l, const VgLv *lv);
+/* Fails with -EBUSY if the volume is being inflated. l->state must be current. */
+int thin_refuse_inflating(const Lvm *l, const char *volume, STORAGED_ERR);
 
 /*
  * The following functions need the LV active on this node. Those that change the LV need it exclusively, and refresh

@@ -241,6 +241,8 @@ int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *
         const VgLv *lv = NULL;
         int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
+        if (r == 0)
+                r = thin_refuse_inflating(l, vol->name, err);
         if (r == 0) /* finish an interrupted rollback now: later it would undo the resize */
                 r = chain_reconcile(l, vol, true, err);
         if (r == 0)
@@ -281,6 +283,8 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
         const VgLv *lv = NULL;
         int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
+        if (r == 0)
+                r = thin_refuse_inflating(l, vol->name, err);
         if (r == 0)
                 r = chain_reconcile(l, vol, true, err);
         if (r == 0)

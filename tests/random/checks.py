@@ -96,7 +96,7 @@ def no_write_is_lost(w, may_skip_qemu=False):
         path = w.site.host_path(guest.home, guest.path(letter))
         if not (may_skip_qemu and passes_without_qemu(w, path, states, is_stopped)):
             image_holds(w, "no-write-lost", f"disk {letter}", path, states, is_stopped)
-        if w.site.is_lab:
+        if w.site.is_lab and guest.volumes[letter] not in w.inflated:
             layers_are_thin(w, path)
 
 
@@ -157,6 +157,13 @@ def space_is_back(w, letter):
     w.tell(f"# disk {letter} takes {size >> 20} MiB for {data >> 20} MiB of data")
     if len(layers) != 1 + len(w.disks[letter].snapshots) or size > 1.05 * data + w.site.step + 2 * len(layers) * w.site.extent:
         raise Violation("stays-thin", f"{', '.join(layers)} take {size >> 20} MiB for {data >> 20} MiB of data")
+
+
+def layers_have_full_size(w, letter):
+    path = w.site.host_path(w.guest.home, w.guest.path(letter))
+    for layer in Path(path).parent.glob("*.qcow2"):
+        if layer.stat().st_size <= int.from_bytes(layer.read_bytes()[24:32], "big"):  # the virtual size in the header
+            raise Violation("full-size", f"{layer.name} takes only {layer.stat().st_size >> 20} MiB after its inflation")
 
 
 def snapshots_are_unchanged(w):

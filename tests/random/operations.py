@@ -452,6 +452,13 @@ def reclaim(w, step, hold):
     checks.space_is_back(w, step.disk)
 
 
+@verb(has_disk, quiet, lambda w, step: w.site.is_lab, words="disk there", weight=0, routes=("POST /inflate",))
+def inflate(w, step, hold):
+    w.inflated.add(w.guest.volumes[step.disk])
+    w.sh(w.node_of(step), f"pvesm inflate {w.volume_of(step)}")
+    checks.layers_have_full_size(w, step.disk)
+
+
 # --- storages
 
 @verb(has_disk, quiet, words="disk", routes=("POST /storage", "DELETE /storage/{storage}"))

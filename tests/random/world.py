@@ -69,6 +69,7 @@ class World(Cluster):
         self.ailments = {}  # sick node -> name of a fault -> the function that ends it
         self.had_two_sick = False  # from then on, only safety is promised
         self.n_faults, self.were_sick = 0, set()
+        self.inflated = set()  # volumes that need not stay thin
         self.has_unfinished_drain = False  # the storage may be disabled
         self.has_unfinished_work = False  # a move was interrupted, and may change the guest's configuration later
         self.postponed = []

@@ -91,6 +91,20 @@ test('a thin disk returns its space', async ({ page }) => {
   expect(await allocated()).toBeLessThan(before);
 });
 
+test('a thin disk gets its full size', async ({ page }) => {
+  const dialog = page.getByRole('dialog');
+  const disk = 'vm-299-disk-0.qcow2';
+  await on(1, `pvesm alloc ibm 299 ${disk} 128M`);
+  await page.goto('/storage/ibm');
+
+  await choose(button(page, `Actions for ${disk}`), 'Inflate');
+  await see(dialog, /That takes 100(\.0)? MiB more/);
+  await press(button(dialog, 'Inflate'));
+  await gone(dialog);
+  expect(await on(1, `lvs -o lv_tags ibm/${disk}`)).not.toContain('storaged-thin');
+  await on(1, `pvesm free ibm:${disk}`);
+});
+
 test('a guest has snapshots of all its disks', async ({ page }) => {
   const disks = ['vm-300-disk-0.qcow2', 'vm-300-disk-1.qcow2'];
   for (const [slot, disk] of disks.entries())

@@ -467,6 +467,7 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
         TRY(chain_reconcile(l, vol, true, err));
         if (keeps_chain(spec->step))
                 return run_maintenance_step(l, vol, spec, err);
+        TRY(thin_refuse_inflating(l, vol->name, err));
         if (spec->step == STORAGED_CHAIN_DROP && layer_is_thin(l, vol->name))
                 TRY(follow_commit(l, vol, spec->image, err));
         TRY(scan_chain(l, vol, c, &all, err));

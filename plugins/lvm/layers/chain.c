@@ -123,6 +123,8 @@ int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, struct storaged
         int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0)
+                r = thin_refuse_inflating(l, vol->name, err);
+        if (r == 0)
                 r = chain_reconcile(l, vol, true, err);
         if (r == 0)
                 r = lvm_find(l, vol->name, &lv, err);

@@ -16,8 +16,8 @@ int chain_hold(Lvm *l, const char *volume, const Links *all, ChainHold *ret, STO
 void chain_let_go(ChainHold *h);
 
 /*
- * The beginning of a change: finishes interrupted ones, and refuses a template, an unknown chain and, unless `is_live`,
- * a volume that is open. Free *ret.
+ * The beginning of a change: finishes interrupted ones, and refuses a template, an unknown chain, a disk that is being
+ * inflated and, unless `is_live`, a volume that is open. Free *ret.
  */
 int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, STORAGED_ERR);
 

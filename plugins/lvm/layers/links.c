@@ -198,27 +198,30 @@ bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX])
         return !none->why[0];
 }
 
-static int read_headers(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error *err)
+static int read_headers(Lvm *l, STORAGED_VOL, const Places *places, Links *all, struct storaged_error *err)
 {
         const VgLv *lv = vg_find(&l->state, vol->name);
-        AUTO(places_deinit) Places places = { 0 };
+        AUTO(places_deinit) Places own = { 0 };
         char top[LVM_NAME_MAX];
 
-        TRY(places_read(l, true, &places, err));
+        if (!places) {
+                TRY(places_read(l, true, &own, err));
+                places = &own;
+        }
         (void) snprintf(top, sizeof(top), "%s", lvm_get_present_name(l, vol->name));
         for (size_t i = 0; i < all->n; i++)
-                all->links[i].is_sound = read_on(l, &places, all->links[i].lv, all, all->links[i].on,
+                all->links[i].is_sound = read_on(l, places, all->links[i].lv, all, all->links[i].on,
                                                  &all->links[i].bytes, &all->links[i].has_inner);
         (void) template_of(l, top, all->base);
         if (!lv || !vg_has_tag(lv->tags, ROLLBACK_TAG))
-                read_on(l, &places, top, all, all->on, &all->bytes, &all->has_inner);
+                read_on(l, places, top, all, all->on, &all->bytes, &all->has_inner);
         else if (!layer_get_tag(lv, ROLLBACK_TO_TAG, all->on))
                 stand_on_newest(all);
         links_sort(all);
         return 0;
 }
 
-int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
+int links_read_at(Lvm *l, STORAGED_VOL, const Places *places, Links **ret, struct storaged_error *err)
 {
         AUTO(freep) Links *all = xcalloc(1, sizeof(*all));
         int r = lvm_each_snapshot(l, vol, add_link, all);
@@ -228,9 +231,14 @@ int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
                                  l->storage, vol->name, strerror(-r));
         /* The header is read even without snapshots, because it may name other files, which QEMU would open. */
         if (strcmp(vol->format, "qcow2") == 0)
-                TRY(read_headers(l, vol, all, err));
+                TRY(read_headers(l, vol, places, all, err));
         *ret = TAKE(all);
         return 0;
+}
+
+int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
+{
+        return links_read_at(l, vol, NULL, ret, err);
 }
 
 int links_refuse_inner(const Lvm *l, const char *lv, struct storaged_error *err)

@@ -2,6 +2,7 @@
 #pragma once
 /* The snapshots of a qcow2 volume in order, from the oldest to the volume, according to the headers of the images. */
 #include "lvm/lvm.h"
+#include "lvm/places.h"
 
 #define LINKS_MAX 256
 /* the prefix of a snapshot's tag; its creation time follows, in ms since the epoch */
@@ -34,6 +35,8 @@ typedef struct Links {
 
 /* Reads all snapshots of a volume; the caller frees *ret. A damaged chain is no error, but is described in `why`. */
 int links_read(Lvm *l, STORAGED_VOL, Links **ret, STORAGED_ERR);
+/* The same for a caller that reads many volumes, and has read the first segments of all LVs. `places` may be NULL. */
+int links_read_at(Lvm *l, STORAGED_VOL, const Places *places, Links **ret, STORAGED_ERR);
 /* Reads which LV is the backing file of one image, or "". Returns false if that is unknown. */
 bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX]);
 /* Reports -EBUSY for an LV with internal snapshots, which an overlay would hide and a merge would spoil. */

@@ -327,6 +327,7 @@ int chain_check_merge(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_er
         Merge m = { .l = l, .vol = vol };
 
         TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        TRY(thin_refuse_inflating(l, vol->name, err));
         TRY(links_read(l, vol, &all, err));
         m.all = all;
         TRY(links_find(l, vol, all, snap, &m.snapshot, err));

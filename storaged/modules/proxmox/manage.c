@@ -307,7 +307,7 @@ static int check_volumes(Job *j, const char *storage, struct storaged_error *err
                         err, -EBUSY,
                         MSG(THIN_DISKS_PVE_OWN_CODE,
                             "storage '%s' is thin or has thin disks, on which Proxmox VE's own code can't start "
-                            "guests: set --thin 0 and convert the disks with `pvesm move`, or use --force"),
+                            "guests: set --thin 0 and convert the disks with `pvesm inflate`, or use --force"),
                         storage);
         if (template)
                 return error_set(

@@ -4,6 +4,7 @@
 #include "core/module.h"
 #include "core/problem/problem.h"
 #include "modules/thin/doctor-thin.h"
+#include "modules/thin/inflate.h"
 #include "modules/thin/temp-extension.h"
 #include "modules/thin/module-state.h"
 #include "modules/thin/record-kinds.h"
@@ -37,7 +38,8 @@ const Module thin_module = {
         .name = "thin",
         .needs = MODULE_NEEDS("fencing", "guest", "proxmox"),
         .routes = MODULE_ROUTES(thin_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&temp_extension_background_task, &thin_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&temp_extension_background_task, &thin_background_task,
+                                                    &inflate_background_task),
         .records = thin_record_kinds,
         .problem_checks = problem_checks,
         .doctor_checks = doctor_checks,

@@ -13,7 +13,33 @@ const RecordKind temp_extension_record_kind = {
         .required = KEYS("volume"),
 };
 
+static int work_of_inflation(json_object *record, Work w, WorkList *list)
+{
+        w.object = WORK_TEXT(record, "volume");
+        w.node = WORK_TEXT(record, "node");
+        w.error = WORK_TEXT(record, "error");
+        w.state = w.error ? WORK_STOPPED : WORK_PENDING;
+        w.resume = "pvesm inflate {name}";
+        w.undo = "pvesm inflate {name} --abort";
+        return work_list_add(list, &w);
+}
+
+const RecordKind inflation_record_kind = {
+        .path = OURS "inflations/*.json",
+        ABOUT("0.6.0", "A thin disk that is being inflated. Written before the first step, and when a step fails."),
+        .decision = "0150",
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_BY_VOLUME,
+        .version = 1,
+        .required = KEYS("volume", "node"),
+        .remedy = MSG(REMOVE_RECORD_AND_INFLATE_AGAIN, "remove it, and repeat `pvesm inflate`"),
+        WORK("inflate", work_of_inflation, 35),
+        SETTLED(BY_ANY_NODE, "The node that has the volume active finishes it, or any node if the volume is free. The "
+                             "guest can run meanwhile."),
+};
+
 const RecordKind *const thin_record_kinds[] = {
         &temp_extension_record_kind,
+        &inflation_record_kind,
         NULL,
 };

@@ -460,6 +460,17 @@ static int find_cut(TempExtension *l, const DiskRef *drive, const ThinPace *pace
         return 0;
 }
 
+/* Returns whether the disk is still thin, and not being inflated. Nothing would undo the cut of any other disk. */
+static int may_shrink(TempExtension *l)
+{
+        AUTO_JSON *list = NULL;
+        json_object *disk;
+
+        TRY(job_thin_ask(l->job, &(ThinCall) { &l->worker, l->storage }, THIN_ACTION_LIST, &list, l->err));
+        disk = json_find_row(json_get(list, "disks"), "volume", volid_get_file_name(l->volname));
+        return disk && !json_get_bool(disk, "inflating", false);
+}
+
 static int trim_surplus(TempExtension *l, const ThinPace *pace)
 {
         Core *c = job_get_core(l->job);
@@ -479,7 +490,7 @@ static int trim_surplus(TempExtension *l, const ThinPace *pace)
         TRY(lock_with_guest(l, l->guest, &config_lock));
         TRY(check_no_record(l));
         TRY(find_cut(l, drive, pace));
-        if (l->cut == 0)
+        if (l->cut == 0 || !TRY(may_shrink(l)))
                 return 0;
         r = trim_running(l, drive);
         /*

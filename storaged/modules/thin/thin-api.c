@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The routes that list a node's thin disks, and that extend one for the duration of a job of Proxmox VE. */
+/* The routes that list a node's thin disks, inflate them, and extend one for the duration of a job of Proxmox VE. */
 #include "api/routes/volume-api.h"
 #include "base/alloc.h"
 #include "modules/thin/guest-disks.h"
+#include "modules/thin/inflate.h"
 #include "modules/thin/temp-extension.h"
 
 static int run_room(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -24,12 +25,41 @@ static int run_list(Job *j, Request *r, json_object **ret, struct storaged_error
         return job_thin_list_guest_disks(j, ret, err);
 }
 
+static int run_inflate(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        InflateCall call = { .storage = request_get(r, "storage"),
+                             .user = r->user,
+                             .is_dry_run = params_get_bool(&r->params, "dry-run", false),
+                             .is_abort = params_get_bool(&r->params, "abort", false) };
+
+        if (request_get(r, "volume")) {
+                call.volname = request_get_volname(r, err);
+                if (!call.volname)
+                        return -EINVAL;
+        }
+        return job_inflate_run(j, &call, ret, err);
+}
+
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
+static const ParamSpec inflate_params[] = {
+        { .name = "volume", .complete = "volume", .description = "Only this volume. Default: all of the storage." },
+        { .name = "dry-run",
+          .type = PARAM_BOOLEAN,
+          .description = "Only show the space that is needed, and the disks that can't be inflated." },
+        { .name = "abort",
+          .type = PARAM_BOOLEAN,
+          .description = "Give up an unfinished inflation. The disk stays thin." },
+        { 0 },
+};
 
 const Route thin_routes[] = {
         { "GET", "/nodes/{node}/thin-disks", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "The thin disks of the node's running and stopped guests.",
           .job = { "thin-disks", NULL, run_list } },
+        { "POST", "/nodes/{node}/storage/{storage}/inflate", inflate_params,
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "Turns thin disks into full-size ones in place. Their guests keep running.",
+          .job = { "inflate", "{storage}", run_inflate } },
         { "POST", "/nodes/{node}/storage/{storage}/room", volume_params,
           .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "Lends room on a thin disk to the process that has activated it, until that ends.",

@@ -38,6 +38,13 @@ class Manual:
                 return command
         raise AssertionError(f"docs/{page} has no command with '{words}'")
 
+    def block(self, page, words):
+        """The first code block on the page that contains these words, as a script."""
+        for fenced, indented in CODE.findall(self.read(page)):
+            if words in (fenced or indented):
+                return fenced or indented
+        raise AssertionError(f"docs/{page} has no code block with '{words}'")
+
     def passage(self, page, first, last):
         """All commands from the one that contains `first` to the next one that contains `last`."""
         commands = self.commands(page)

@@ -391,7 +391,7 @@ class Groups(Pve):
         for package in packages:
             refusal, forced = self.prerm(package, "remove"), self.prerm(package, "remove", STORAGED_FORCE_REMOVE="1")
             self.assertEqual((refusal.rc, forced.rc, self.prerm(package, "upgrade").rc), (1, 0, 0))
-            self.assertRegex(refusal.err, r"(?s)\n101 +plain:vm-101-disk-0.qcow2.*storagectl move")
+            self.assertRegex(refusal.err, r"(?s)\n101 +plain:vm-101-disk-0.qcow2.*storagectl inflate")
             self.assertNotIn("vm-100", refusal.err)
             self.assertIn("can no longer start", forced.err)
 

@@ -153,6 +153,32 @@ class Lvm(Same, DaemonTest):
             found[name] = (*row.values(), *map(info.get, ("format", "virtual-size", "backing-filename")))
         return found
 
+    def test_the_builtin_type_can_use_an_inflated_disk(self):
+        self.add("left", content="images", thin=1, **{"thin-step": 4})
+        disk, device = "left:vm-100-disk-0.qcow2", f"/dev/{self.group('left')}/vm-100-disk-0.qcow2"
+        self.d.pvesm("alloc", "left", "100", "", "32M")
+        for i, snapshot in enumerate(("s1", "s2")):
+            self.d.pvesm("activate", disk)
+            run("qemu-io", "-c", f"write -P {i + 1} {i}M 1M", device)
+            self.d.pvesm("deactivate", disk)
+            self.d.pvesm("snapshot", "add", disk, snapshot)
+        self.d.pvesm("set", "left", "--snapshot-as-volume-chain", "1", "--delete", "thin,thin-step")
+        self.d.pvesm("inflate", "left")
+        self.d.stop()
+
+        def must(*calls):
+            outcomes = pveplugin.calls(self.root, *calls, is_real=True)
+            self.assertEqual([o.error for o in outcomes if o.error], [])
+            return outcomes[-1].result
+
+        self.assertEqual([row["volid"] for row in must(("vdisk_list", "left"))[0]["left"]], [disk])
+        must(("activate_volumes", [disk]))
+        run("qemu-io", "-c", "write -P 3 2M 30M", device)  # the merges have to carry more than a thin layer would hold
+        must(("volume_snapshot", disk, "s3"), ("volume_snapshot_rollback", disk, "s3"),
+             *(("volume_snapshot_delete", disk, snapshot) for snapshot in ("s2", "s1", "s3")),
+             ("activate_volumes", [disk]), ("volume_resize", disk, 64 * MiB, 0))
+        run("qemu-io", "-c", "read -P 1 0 1M", "-c", "read -P 2 1M 1M", "-c", "read -P 3 2M 30M", "-c", "write 32M 32M", device)
+
 
 if __name__ == "__main__":
     main()  # with the machine's /run, or LVM would not wait for udev

@@ -481,6 +481,13 @@ export const t = catalogue({
     '该磁盘及其快照占用 {allocated}，其中数据为 {used}。多余的空间将归还存储。期间客户机无法启动。',
     'Диск і його знімки займають {allocated} для {used} даних. Зайве повернеться до сховища. Тим часом машина не зможе запуститися.',
   ],
+  inflate: ['Inflate', 'Auf volle Größe bringen', '扩充至完整大小', 'Розширити до повного розміру'],
+  inflateHelp: [
+    'The disk and its snapshots get their full size, and are then no longer thin. That takes {needs} more of the storage, where {available} are available. The guest keeps running.',
+    'Die Disk und ihre Snapshots erhalten ihre volle Größe und sind dann nicht mehr thin. Das belegt weitere {needs} des Speichers, in dem {available} verfügbar sind. Der Gast läuft weiter.',
+    '该磁盘及其快照将扩充至完整大小，不再是精简磁盘。这将额外占用 {needs}，存储当前可用 {available}。客户机继续运行。',
+    'Диск і його знімки отримають повний розмір і більше не будуть тонкими. Це займе ще {needs} у сховищі, де доступно {available}. Машина продовжить працювати.',
+  ],
   halfRemoved: [
     'Half removed: remove it again',
     'Halb entfernt: erneut entfernen',

@@ -13,7 +13,7 @@ import { RemoveVolume } from './remove-volume';
 import { isDiskContent, type Site, supports } from './site';
 import { TakeSnapshot } from './snapshot-dialogs';
 import { t } from './texts';
-import { Reclaim } from './thin';
+import { Inflate, Reclaim } from './thin';
 import { type Uses, whyBusy, whyKept, whyOpen, whyUnsure } from './uses';
 import { Clone, type DialogProps, MakeTemplate, Rename, Resize } from './volume-dialogs';
 
@@ -85,6 +85,7 @@ export function useVolumeActions(site: Site, uses: Uses, volumes?: Volume[]) {
             obstacle: denied ?? whyBusy(volume, uses),
             run: () => setOpen({ Form: Reclaim, volume }),
           },
+          { label: `${t('inflate')}…`, obstacle: denied, run: () => setOpen({ Form: Inflate, volume }) },
         ]
       : []),
     {

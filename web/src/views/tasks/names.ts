@@ -95,6 +95,7 @@ export const taskName = catalogue({
   'ceph-repair': ['Repair Ceph', 'Ceph reparieren', '修复 Ceph', 'Виправлення Ceph'],
   cephcreatepool: ['Create pool', 'Pool erstellen', '创建存储池', 'Створення пулу'],
   'ceph-pool-destroy': ['Remove pool', 'Pool entfernen', '移除存储池', 'Вилучення пулу'],
+  inflate: ['Inflate', 'Auf volle Größe bringen', '扩充至完整大小', 'Розширення до повного розміру'],
   reclaim: ['Reclaim space', 'Platz zurückgeben', '回收空间', 'Повернення місця'],
   'auth-realm-sync': ['Sync realm', 'Realm abgleichen', '同步认证域', 'Синхронізація області'],
   'auth-realm-sync-test': [
