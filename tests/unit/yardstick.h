@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Measures how late this machine schedules threads, to widen the tests' time limits (see tests/lib/base/yardstick.py). A
- * thread measures from the start of the program.
+ * Measures how late this machine schedules threads, to widen the tests' time limits (see tests/lib/base/yardstick.py).
+ * A thread measures from the start of the program.
  */
 #include <pthread.h>
 #include <signal.h>
