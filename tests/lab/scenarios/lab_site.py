@@ -1,13 +1,14 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Stories on Debian as it is shipped: a new site, and upgrades from the previous release and from Debian 12 (docs/internals/lab.md)."""
+"""Stories on Debian as it is shipped: a new site, upgrades from the previous release and from Debian 12, and leaving (docs/internals/lab.md)."""
 import json
 import os
 import subprocess
 import sys
 
-from tests.lab.labkit import cluster, systemd  # sitecase has added its folder to the path
+from tests.lab.labkit import cluster, san, systemd  # sitecase has added its folder to the path
 from tests.lib.base.harness import REPO, main
+from tests.lib.lab.labdomain import format_of
 from tests.lib.lab.sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
 from tests.lib.project.manual import Manual
 from tests.lib.releases import debs
@@ -155,7 +156,7 @@ class Upgrade(Steps):
     STARTS_GUEST = "virt-install"
 
     def test_from_the_previous_release(self):
-        self.manual, self.packages = Manual(PREVIOUS_COMMIT), "/share/previous"
+        self.manual, self.packages = Manual(PREVIOUS_COMMIT), systemd.share(self.lab, debs.last(), "previous")
         self.play(self.install_packages, self.create_cluster, self.join_two_nodes, self.add_san_storage, self.create_guest)
         self.manual, self.packages = Manual(), "/share/current"
         self.play(self.upgrade_one_by_one, self.other_nodes_share_the_storage, self.doctor_finds_nothing, self.take_snapshot,
@@ -245,9 +246,126 @@ class FromDebian12(Steps):
             self.await_guest("1")
 
 
+class Leave(Steps):
+    """Follows docs/leave.md. The guest `web` has a thin disk with snapshots, `plain` a raw disk, and `copy` a linked clone."""
+    UP = ("--systemd", "site", "--nodes", "2", *SiteCase.UP[4:])
+    NODES = (1, 2)
+    DOMAINS = ("web", "plain", "copy")
+    HOMES = {"web": 1, "plain": 2, "copy": 2}
+    SNAPSHOTS = "/dev/ibm/snap_vm-100-disk-0_*.qcow2"
+
+    def test_guests_outlive_storaged(self):
+        self.play(self.install_packages, self.create_cluster, self.join_second_node, self.add_san_storage, self.create_disks,
+                  self.start_guests, self.take_two_snapshots, self.removal_is_refused, self.reinstallation_is_not_refused,
+                  self.make_disks_independent, self.end_what_needs_storaged, self.purge_all_nodes, self.prepare_next_boot,
+                  self.remove_reservation_keys, self.guests_never_stopped, self.reboot_all_nodes, self.start_guests,
+                  self.snapshots_are_unchanged)
+
+    def run_block(self, n, words):
+        return self.sh(n, self.manual.block("leave.md", words))
+
+    def guests_write(self):
+        for name, n in self.HOMES.items():
+            self.domain_writes(n, name)
+
+    def join_second_node(self):
+        self.follow(2, "install.md", "--link0 10.0.0.2", f"{ROOT_PASSWORD}\nyes\n")
+
+    def create_disks(self):
+        self.sh(1, "pvesm set ibm --thin 1 --thin-step 32")
+        for vmid, name, size in (100, "vm-100-disk-0.qcow2", "1G"), (101, "vm-101-disk-0", "64M"), (900, "vm-900-disk-0.qcow2", "128M"):
+            self.sh(1, f"pvesm alloc ibm {vmid} {name} {size} --format {format_of(name)}; pvesm activate ibm:{name}")
+            self.install_witness(1, f"/dev/ibm/{name}")
+            self.sh(1, f"pvesm deactivate ibm:{name}")
+        self.sh(1, "pvesm template ibm:vm-900-disk-0.qcow2; pvesm clone ibm:base-900-disk-0.qcow2 102")
+        for name, path in ("web", DEVICE), ("plain", "/dev/ibm/vm-101-disk-0"), ("copy", "/dev/ibm/vm-102-disk-0.qcow2"):
+            self.define_domain(self.HOMES[name], path, name)
+
+    def start_guests(self):
+        cluster.on_all(self.NODES, lambda n: [self.sh(n, f"virsh start {name}") for name, home in self.HOMES.items() if home == n])
+        self.guests_write()
+
+    def sum_snapshots(self):
+        one = "qemu-img dd -U -f qcow2 bs=64k count=16 if=$snapshot of=/run/sum; sha1sum < /run/sum"
+        return self.sh(1, f"for snapshot in {self.SNAPSHOTS}; do {one}; done").splitlines()
+
+    def take_two_snapshots(self):
+        for name in "monday", "tuesday":
+            self.sh(1, f"pvesm guest snapshot add web {name}")
+            self.domain_writes(1)
+        self.checksums = self.sum_snapshots()
+        self.assertEqual(len(set(self.checksums)), 2)
+
+    def removal_is_refused(self):
+        status, output = self.attempt(1, self.manual.command("leave.md", "purge -y storaged-lvm"))
+        self.assertNotEqual(status, 0, output)
+        self.assertRegex(output, f"(?s)guests of this node have thin disks.*web +{VOLUME}")
+        self.assertRegex(self.sh(1, "dpkg-query -W -f '${Status}' storaged-lvm"), "ok installed$")
+        self.eventually(1, f"pvesm list ibm | grep {VOLUME}")
+
+    def reinstallation_is_not_refused(self):
+        """dpkg calls the package's scripts as it does for an upgrade."""
+        self.assertIn("Setting up storaged-lvm", self.sh(1, "apt-get install -y --reinstall ./storaged-lvm_*.deb"))
+        self.eventually(1, f"pvesm thin-disk list | grep {VOLUME}")
+
+    def make_disks_independent(self):
+        check = self.manual.command("leave.md", "--dry-run")
+        status, plan = self.attempt(1, check)
+        self.assertEqual(status, 1, plan)
+        self.follow(1, "leave.md", "--thin 0")
+        for words in "pvesm move", "pvesm copy":
+            self.assertIn(self.manual.command("leave.md", words), plan)
+            self.follow(1, "leave.md", words)
+        self.sh(2, check)
+        self.sh(2, self.manual.block("leave.md", "pvesm inflate ibm\n"))
+        self.guests_write()
+
+    def end_what_needs_storaged(self):
+        self.sh(1, self.manual.quoted("leave.md", "pvesm fencing set"))
+        self.assertEqual(self.sh(1, self.manual.quoted("leave.md", "pvesm work list") + " --output-format json"), "[]")
+        self.follow(1, "leave.md", "vg protect")
+
+    def purge_all_nodes(self):
+        self.follow(1, "leave.md", "cp -r /etc/pve")
+        for words in "purge -y storaged-lvm", "systemctl disable", "?source-package":
+            self.everywhere(self.manual.command("leave.md", words))
+        self.everywhere("test ! -e /usr/sbin/storaged; test ! -e /etc/libvirt/hooks/qemu.d/storaged; ! pgrep -x storaged")
+        self.sh(1, "grep 'lvm: ibm' /root/storaged-configuration/storage.cfg")
+        self.guests_write()
+
+    def prepare_next_boot(self):
+        self.VALUES = {r"iqn\.\S+": san.TARGET}
+        self.everywhere(self.manual.block("leave.md", "iscsiadm"))
+        self.run_block(1, "--setautoactivation")
+        self.run_block(1, "virsh dumpxml")
+
+    def remove_reservation_keys(self):
+        path = "/dev/" + self.sh(1, f"ls /sys/block/$(basename $(realpath /dev/mapper/{san.wwid(1)}))/slaves").split()[0]
+        self.assertIn("registered reservation keys follow", self.sh(1, f"sg_persist --read-keys {path}"))
+        self.sh(1, self.manual.block("leave.md", "sg_persist").replace("/dev/sdb", path))
+        self.assertIn("NO registered reservation keys", self.sh(1, f"sg_persist --read-keys {path}"))
+
+    def guests_never_stopped(self):
+        self.guests_write()
+        self.assertEqual([len(self.witness.of(name)) for name in self.DOMAINS], [1, 1, 1])
+
+    def reboot_all_nodes(self):
+        def reboot(n):
+            for name in self.sh(n, "virsh list --name").split():
+                self.sh(n, f"virsh destroy {name}")  # it has no operating system that could shut down
+            systemd.power_off(self.lab, n, "reboot")
+            self.fault("boot", n)
+            self.eventually(n, f"test -b {DEVICE}")
+        cluster.on_all(self.NODES, reboot)
+
+    def snapshots_are_unchanged(self):
+        self.assertEqual(self.sum_snapshots(), self.checksums)
+        self.assertEqual([len(self.witness.of(name)) for name in self.DOMAINS], [2, 2, 2])
+
+
 def run_in_debian_13():
     """Runs this file again in the root of Debian 13, which has that release's kernel and our packages for it."""
-    needs_debian_12 = "-FromDebian12" not in sys.argv and not {"NewSite", "Upgrade"} & set(sys.argv)
+    needs_debian_12 = "-FromDebian12" not in sys.argv and not {"NewSite", "Upgrade", "Leave"} & set(sys.argv)
     status = subprocess.run([f"{REPO}/tests/lab/site-prepare", *["12"] * needs_debian_12], check=False).returncode
     if status == 77:
         print("skip  lab_site: no root of Debian 13\n0 passed, 0 failed, 1 skipped")

@@ -49,13 +49,14 @@ class Witness:
         c.longest_silence = max(c.longest_silence, now - c.last)
         c.last, c.foreign = now, foreign
 
-    def hear_domain(self, byte, sender, now):
+    def hear_domain(self, byte, sender, now, name=DOMAIN):
         """witness.S sends only the lowest byte, and is known by its socket."""
-        last = max((c.acknowledged for c in self.of(DOMAIN)), default=0)
+        last = max((c.acknowledged for c in self.of(name)), default=0)
         number = last + (byte - last + 128) % 256 - 128
-        self.hear(f"{DOMAIN} n{sender[0].split('.')[3]} {sender[0]}:{sender[1]} {number} {number} 0", now)
+        self.hear(f"{name} n{sender[0].split('.')[3]} {sender[0]}:{sender[1]} {number} {number} 0", now)
 
-    def listen(self, lab):
+    def listen(self, lab, domains=(DOMAIN,)):
+        """The units report to PORT, and the domains to the ports after it."""
         def bind(port):
             with open(f"/run/netns/{lab.netns}", "rb") as f:
                 if ctypes.CDLL(None, use_errno=True).setns(f.fileno(), CLONE_NEWNET) != 0:
@@ -64,16 +65,16 @@ class Witness:
             s.bind((HOST, port))
             return s
 
-        def receive(units, domain):
+        def receive(units, *others):
             while True:
-                for s in select.select([units, domain], [], [])[0]:
+                for s in select.select([units, *others], [], [])[0]:
                     data, sender = s.recvfrom(256)
                     if s is units:
                         self.hear(data.decode(), time.monotonic())
                     else:
-                        self.hear_domain(data[-1], sender, time.monotonic())
+                        self.hear_domain(data[-1], sender, time.monotonic(), domains[others.index(s)])
         with concurrent.futures.ThreadPoolExecutor(1) as thread:  # only this thread enters the lab's network
-            threading.Thread(target=receive, args=list(thread.map(bind, (PORT, PORT + 1))), daemon=True).start()
+            threading.Thread(target=receive, args=list(thread.map(bind, range(PORT, PORT + 1 + len(domains)))), daemon=True).start()
 
     def of(self, name):
         return list(self.copies.get(name, {}).values())

@@ -42,6 +42,7 @@ def read_known_failures():
 class SiteCase(DomainWords, LabCase):
     KIND = "si"
     VALUES = SITE_VALUES
+    NODES = ALL
     UP = ("--systemd", "site", "--nodes", "3", "--luns", "1", "--size", "20480", "--memory", "1536M")
 
     @classmethod
@@ -49,9 +50,8 @@ class SiteCase(DomainWords, LabCase):
         report = super().bring_up()
         san.add_account(cls.lab, "cluster", CHAP_SECRET)
         systemd.share(cls.lab, debs.current(), "current")
-        systemd.share(cls.lab, debs.last(), "previous")
         cls.witness = Witness()
-        cls.witness.listen(cls.lab)
+        cls.witness.listen(cls.lab, cls.DOMAINS)
         return report
 
     def setUp(self):
@@ -96,4 +96,4 @@ class SiteCase(DomainWords, LabCase):
             self.sh(n, command)
 
     def everywhere(self, command):
-        cluster.on_all(ALL, lambda n: self.sh(n, command))
+        cluster.on_all(self.NODES, lambda n: self.sh(n, command))
