@@ -235,6 +235,19 @@ class OneNode(InflateCase):
         self.refused(1, f"pvesm inflate {volume} --abort --dry-run", "no dry run")
 
 
+class Dlm(InflateCase):
+    LOCKING = "dlm"
+    UP = ("--nodes", "2", "--luns", "1", "--size", "2048", "--lock", LOCKING, "--storaged")
+
+    def test_active_and_inactive_disks_in_a_group_with_locks(self):
+        active, inactive = self.disk(100, ["first"]), self.disk(101, ["first"])
+        self.run_on(1, f"pvesm activate {active}")
+        self.run_on(2, "pvesm inflate ibm")
+        self.assertGreater(self.device_size(1, active), SIZE * MIB)
+        for volume in active, inactive:
+            self.assert_full_size(volume)
+
+
 class Cluster(InflateCase):
     UP = ("--nodes", "3", "--luns", "1", "--size", "2048", "--lock", "none", "--cluster", "--storaged")
 
