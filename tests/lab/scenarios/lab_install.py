@@ -11,19 +11,13 @@ from tests.lab.labkit import cluster, net, node, san, systemd
 from tests.lib.base.harness import REPO, main, run, wait_until
 from tests.lib.lab.labcase import LabCase, Writer, wrong_blocks
 from tests.lib.lab.labguest import GUEST, Counter
+from tests.lib.project.manual import blocks
 from tests.lib.releases import debs
 
 DEBS = "/share/build/deb"
 VOLUME = "fast:100/vm-100-disk-0.raw"
 IMAGE = "/srv/fast/images/100/vm-100-disk-0.raw"
 SLOW = 1800
-
-
-def blocks(section, page="docs/install.md"):
-    """The code blocks of a section, up to the next heading of any level."""
-    with open(os.path.join(REPO, page), encoding="utf-8") as f:
-        text = f.read().split(f"## {section}\n")[1].split("\n##")[0]
-    return re.findall(r"^```\w*\n(.*?)^```", text, re.M | re.S)
 
 
 class InstallCase(LabCase):

@@ -8,6 +8,12 @@ from tests.lib.base.harness import REPO, run
 CODE = re.compile(r"^ *```\w*\n(.*?)^ *```|^ {4}((?:[^\n]*\\\n)*[^\n]*)", re.M | re.S)
 
 
+def blocks(section, page="docs/install.md"):
+    """The code blocks of a section, up to the next heading of any level."""
+    text = Path(REPO, page).read_text("utf-8").split(f"## {section}\n")[1].split("\n##")[0]
+    return re.findall(r"^```\w*\n(.*?)^```", text, re.M | re.S)
+
+
 class Manual:
     """The pages in docs/ of this checkout, or of a commit."""
 
