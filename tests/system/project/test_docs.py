@@ -105,7 +105,7 @@ class Docs(unittest.TestCase):
             self.assertTrue(f"| [{number}]({os.path.basename(page)}) | {title} |" in read("docs/decisions/README.md"), page)
 
     def test_old_releases_are_named_only_in_the_upgrade_page(self):
-        allowed = ("docs/upgrade.md", "docs/decisions/", "docs/api.md",
+        allowed = ("docs/upgrade-older.md", "docs/decisions/", "docs/api.md",
                    "docs/internals/records.md", "docs/internals/develop.md", "docs/internals/promises.md")
         pages = [*PAGES, *glob.glob("docs/man/*", root_dir=REPO), *glob.glob("plugins/*/*.7", root_dir=REPO)]
         old = re.compile(r"(?<![\d.])0\.[12]\.0(?![\d.]\d)|(?:release|[Vv]ersion) 0\.[12]\b|first release")
