@@ -61,4 +61,5 @@ endif
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged NEWS docs/*.md docs/*.svg
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/web docs/web/*.png
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/decisions docs/decisions/*.md
+	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/reference docs/reference/*.md
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/internals docs/internals/*.md

@@ -4,7 +4,7 @@ WEB := build/web
 WEB_MODULES := web/node_modules/.installed
 WEB_TYPES := web/src/api/openapi.ts
 WEB_SOURCES := $(filter-out $(WEB_TYPES) %.test.ts,$(shell find web/src web/tools -type f)) \
-               web/index.html web/vite.config.ts web/NOTICES.txt $(MESSAGE_BOOK) $(wildcard docs/*.md docs/internals/*.md)
+               web/index.html web/vite.config.ts web/NOTICES.txt $(MESSAGE_BOOK) $(wildcard docs/*.md docs/reference/*.md docs/internals/*.md)
 HAVE_NPM := $(shell command -v npm)
 
 .PHONY: web web-types web-prebuilt web-current install-web check-web

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""ha-manager in a cluster with running guests: each command of docs/ha.md as it is printed there, with units for its libvirt guests."""
+"""ha-manager in a cluster with running guests: each command of the manual's HA pages as it is printed, with units for its libvirt guests."""
 import os
 import re
 import shlex
@@ -11,8 +11,8 @@ from tests.lib.api import openapi
 from tests.lib.base.harness import BUILD, REPO, main, run, wait_until
 from tests.lib.ha.hacase import PATIENCE, HaCase
 
-PAGE = Path(REPO, "docs/ha.md").read_text(encoding="utf-8")
-LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|pvesm) .*", PAGE, re.M)}
+PAGES = "".join(Path(REPO, "docs", page).read_text(encoding="utf-8") for page in ("ha.md", "ha-outage.md", "reference/ha.md"))
+LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|pvesm) .*", PAGES, re.M)}
 
 
 class Commands(HaCase):

@@ -94,7 +94,8 @@ class Docs(unittest.TestCase):
             self.assertEqual(absent_sources(os.path.dirname(page), files), [], page)
 
     def test_every_page_is_in_the_readme(self):
-        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/(internals/)?[^/]+", page) and f"({page}" not in read("README.md")], [])
+        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/(internals/|reference/)?[^/]+", page)
+                          and f"({page}" not in read("README.md")], [])
 
     def test_every_decision_has_its_own_number_and_is_in_the_index(self):
         pages = [page for page in PAGES if page.startswith("docs/decisions/0")]
