@@ -36,7 +36,8 @@ const converter = (files: string[], folder: string) =>
 const page = (title: string, body: string) => `<!doctype html>
 <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${escaped(title)} – storaged</title><link rel="stylesheet" href="/manual/manual.css">
-<nav><a href="/manual/index.html">storaged manual</a></nav><main>${body}</main></html>
+<nav><a href="/manual/index.html">storaged manual</a>
+· On Proxmox VE, type <code>storagectl</code> for storaged's command <code>pvesm</code>.</nav><main>${body}</main></html>
 `;
 
 /** Writes docs/NAME.md as manual/NAME.html: a management network often has no way to the internet. */
