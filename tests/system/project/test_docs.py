@@ -64,6 +64,12 @@ class Docs(unittest.TestCase):
                     broken.append(f"{page}: {link}")
         self.assertEqual(broken, [])
 
+    def test_help_links_of_the_web_interface_lead_somewhere(self):
+        sources = glob.glob("web/src/views/*/page.ts", root_dir=REPO)
+        links = [link for source in sources for link in re.findall(r"'([\w/-]+)\.html#?([\w-]*)'", read(source))]
+        self.assertGreater(len(links), 10)
+        self.assertEqual([(page, section) for page, section in links if section not in ("", *sections(f"docs/{page}.md"))], [])
+
     def test_files_that_are_named_exist(self):
         absent = []
         for page in PAGES:
