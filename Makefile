@@ -44,7 +44,7 @@ LIBS_COMMON := -ljson-c -lnettle -lxxhash
 HAVE_COROSYNC := $(shell $(PKG) --exists libquorum libcmap libcpg libvotequorum 2>/dev/null && echo yes)
 LIBS_COROSYNC := $(if $(HAVE_COROSYNC),$(shell $(PKG) --libs libquorum libcmap libcpg libvotequorum))
 LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(LIBS_COMMON)
-LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
+LIBS_WORKER := -lsystemd -ldl -lz $(LIBS_COMMON)
 LIBS_PVESM := -lz $(LIBS_COMMON)
 
 LIB_DIRS := $(filter-out %/verifier,$(sort $(shell find $(addprefix storaged/,base wire host cluster core access api modules) -type d)))

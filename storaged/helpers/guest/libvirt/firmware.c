@@ -15,7 +15,6 @@
 #include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
-#include <zlib.h>
 
 #include "base/alloc.h"
 #include "base/fs.h"
@@ -26,12 +25,11 @@
 #include "wire/guest.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
-#include "wire/protocol/join.h"
+#include "wire/packed.h"
 
 #define TPM_DIRECTORY "/var/lib/libvirt/swtpm/"
 #define LUSTRE_MAGIC 0x0bd00bd0
 #define GPFS_MAGIC 0x47504653
-#define FILE_MAX (65u << 20) /* the flash of an ARM guest has 64 MiB, nearly all empty */
 
 enum kind { KIND_NVRAM, KIND_TPM, KIND_MAX };
 
@@ -128,41 +126,14 @@ static int locate(const char *root, json_object *args, Files *ret, struct storag
         return 0;
 }
 
-int packed_encode(const char *data, size_t len, char **ret)
-{
-        uLongf size = compressBound(len);
-        AUTO(freep) char *packed = malloc(size);
-
-        if (!packed || compress((Bytef *) packed, &size, (const Bytef *) data, len) != Z_OK)
-                return -ENOMEM;
-        *ret = join_encode_base64(packed, size);
-        return *ret ? 0 : -ENOMEM;
-}
-
-int packed_decode(const char *text, char **ret, size_t *ret_len)
-{
-        AUTO(strbuf_deinit) StrBuf packed = STRBUF_INIT;
-        AUTO(freep) char *data = malloc(FILE_MAX);
-        uLongf len = FILE_MAX;
-
-        if (!data)
-                return -ENOMEM;
-        if (join_decode_base64(text, &packed) < 0 ||
-            uncompress((Bytef *) data, &len, (const Bytef *) packed.data, packed.len) != Z_OK)
-                return -EBADMSG;
-        *ret = TAKE(data);
-        *ret_len = len;
-        return 0;
-}
-
 /* Reads and encodes a file. QEMU writes in place, so the content is consistent only if two reads agree. */
 static int pack(const char *path, char **ret)
 {
         AUTO(freep) char *data = NULL, *again = NULL;
         size_t len = 0, len_again = 0;
 
-        TRY(fs_read_file(path, FILE_MAX, &data, &len));
-        TRY(fs_read_file(path, FILE_MAX, &again, &len_again));
+        TRY(fs_read_file(path, PACKED_MAX, &data, &len));
+        TRY(fs_read_file(path, PACKED_MAX, &again, &len_again));
         return len != len_again || memcmp(data, again, len) != 0 ? -EAGAIN : packed_encode(data, len, ret);
 }
 
@@ -214,7 +185,7 @@ static int unpack(const char *path, const char *text, bool replaces)
         size_t len = 0, old_len = 0;
         int r;
 
-        r = fs_read_file(path, FILE_MAX, &old, &old_len);
+        r = fs_read_file(path, PACKED_MAX, &old, &old_len);
         if (r < 0 ? r != -ENOENT : !replaces)
                 return r;
         aside = xasprintf("%s.replaced", path);
@@ -254,7 +225,7 @@ int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, 
         const char *from = json_get_string(args, "path") ?: "";
         AUTO(freep) char *data = NULL, *to = NULL;
         size_t len = 0;
-        int r = fs_read_file(from, FILE_MAX, &data, &len);
+        int r = fs_read_file(from, PACKED_MAX, &data, &len);
 
         if (r < 0)
                 return r == -ENOENT ? 0 : error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), from, strerror(-r));

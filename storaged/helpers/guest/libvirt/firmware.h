@@ -10,10 +10,6 @@
 
 #include "wire/json.h"
 
-/* Compresses the data, and encodes it in Base64. The caller frees *ret. */
-int packed_encode(const char *data, size_t len, char **ret);
-int packed_decode(const char *text, char **ret, size_t *ret_len);
-
 /*
  * Reads the guest's firmware files. Returns {"firmware": args["firmware"], updated from the files that exist; "paths":
  * where the files belong}. With args["may-reset"], a missing file counts as deleted.

@@ -6,9 +6,9 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "helpers/guest/libvirt/definition.h"
-#include "helpers/guest/libvirt/firmware.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/packed.h"
 
 #define PLAIN_MAX (128u << 10)
 
