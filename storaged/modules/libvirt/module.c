@@ -6,9 +6,9 @@
 #include "modules/libvirt/bind-rights.h"
 #include "modules/libvirt/checkpoints.h"
 #include "modules/libvirt/doctor-pools.h"
-#include "modules/libvirt/export.h"
 #include "modules/libvirt/hook/event.h"
 #include "modules/libvirt/module-state.h"
+#include "modules/libvirt/pull-backup.h"
 #include "modules/libvirt/record-kinds.h"
 
 extern const Route guest_routes[]; /* guest-api.c */
@@ -35,7 +35,7 @@ const Module libvirt_module = {
         .needs = MODULE_NEEDS("guest", "ha", "ha-state", "migration", "move"),
         .routes = MODULE_ROUTES(guest_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&checkpoints_background_task, &hook_events_background_task,
-                                                    &bind_rights_background_task, &export_background_task),
+                                                    &bind_rights_background_task, &pull_backup_background_task),
         .records = libvirt_record_kinds,
         .doctor_checks = doctor_checks,
         .state = &state,

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * During a pull backup, QEMU saves the old data of the blocks that the guest overwrites in scratch files. If those
+ * files ran out of space, the guest would be paused. So the backup is ended before that happens, which also makes the
+ * copy fail.
+ */
+#include "modules/libvirt/pull-backup.h"
+
+#include "base/fault.h"
+#include "base/try.h"
+#include "core/job/record.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/record-kinds.h"
+#include "wire/json-build.h"
+#include "wire/json-literal.h"
+
+#define CHECK_USEC (50 * USEC_PER_MSEC)
+#define QUIET_USEC (10 * USEC_PER_SEC)
+
+typedef struct Session {
+        PullBackup *backup;
+        const Guest *guest;
+        json_object *answer; /* the helper's answer to the call "begin" */
+        bool is_over;        /* the copying has ended */
+        bool is_ended;       /* libvirt's backup has ended, or is left to the background task */
+        /* Why the backup was aborted. It is kept here, because the resulting error of the copy may be reported first.
+         */
+        struct storaged_error reason;
+} Session;
+
+static void session_deinit(Session *s)
+{
+        json_object_put(s->answer);
+}
+
+static int end_backup(Job *j, const char *uuid, bool may_be_frozen, struct storaged_error *err)
+{
+        const Guest g = { .id = (char *) uuid, .uuid = (char *) uuid, .owner = GUEST_LIBVIRT };
+        int r = job_guest_agent(j, &g, NULL, "export-end", TEXTS("thaw", may_be_frozen ? "1" : NULL), NULL, err);
+
+        return r < 0 && r != -ESRCH ? r : job_record_remove(j, &export_record_kind, uuid, NULL, err);
+}
+
+static int end_or_defer(Job *j, void *session, struct storaged_error *err)
+{
+        Session *s = session;
+
+        job_undo(j);
+        if (end_backup(j, s->guest->uuid, !s->answer, err) < 0)
+                (void) background_task_add(job_get_core(j), &pull_backup_background_task, s->guest->uuid,
+                                           strdup(s->guest->uuid));
+        s->is_ended = true;
+        return 0;
+}
+
+/*
+ * Keeps emptying the scratch files while the backup ends. QEMU first completes the requests in flight, and one that
+ * zeroes or discards can copy gigabytes there. QEMU only appends to a scratch file, so emptying it fails no request.
+ */
+static int drop_scratch(Job *j, void *session, struct storaged_error *err)
+{
+        const Session *s = session;
+        uint64_t grown_usec = now_usec();
+
+        job_undo(j);
+        while (!s->is_ended || now_usec() < grown_usec + QUIET_USEC) {
+                AUTO_JSON *files = NULL;
+
+                if (job_guest_agent(j, s->guest, NULL, "export-scratch", TEXTS("drop", "1"), &files, err) < 0 ||
+                    !json_get(files, "exists") || job_sleep(j, CHECK_USEC, err) < 0)
+                        break;
+                if (json_get(files, "grown"))
+                        grown_usec = now_usec();
+        }
+        return 0;
+}
+
+static int watch_scratch(Job *j, void *session, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Session *s = session;
+        int r = 0;
+
+        while (r >= 0 && s->answer && !s->is_over) {
+                r = job_guest_agent(j, s->guest, NULL, "export-scratch", json_empty_object(), NULL, err);
+                if (r == 0)
+                        r = job_sleep(j, CHECK_USEC, err);
+        }
+        if (r < 0 && r != -ECANCELED) {
+                job_log(j, "giving up: %s", err->text);
+                s->reason = *err;
+        }
+        job_undo(j);
+        /* Errors are ignored here: either the copy is complete, or it is discarded because of an earlier error. */
+        (void) job_both(j, drop_scratch, end_or_defer, s, &ignored);
+        return r;
+}
+
+static int run_copy(Job *j, void *session, struct storaged_error *err)
+{
+        Session *s = session;
+        int r = s->backup->copy(j, s->backup->data, err);
+
+        s->is_over = true;
+        return r;
+}
+
+int job_pull_backup_lock(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err)
+{
+        char name[64];
+
+        if (str_eq(g->pinned, GUEST_IN_BACKUP) ||
+            background_task_has(job_get_core(j), &pull_backup_background_task, g->uuid))
+                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), g->id, GUEST_IN_BACKUP);
+        (void) snprintf(name, sizeof(name), "export-%s", g->uuid);
+        return job_lock(j, name, true, LOCK_WAIT_BRIEF_USEC, ret, err);
+}
+
+int job_pull_backup(Job *j, PullBackup *backup, struct storaged_error *err)
+{
+        AUTO(session_deinit) Session s = { backup, backup->guest };
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        int r = job_record_write_text(j, &export_record_kind, s.guest->uuid, "", NULL, err);
+
+        if (r == 0)
+                r = job_guest_agent(j, s.guest, NULL, "export-begin",
+                                    JSON_OBJECT(J_VALUE("disks", json_object_get(backup->slots))), &s.answer, err);
+        if (r < 0) {
+                (void) watch_scratch(j, &s, &ignored);
+                return r;
+        }
+        (void) fault_point("export.guest.begun");
+        backup->socket = json_get_string(s.answer, "socket");
+        backup->was_frozen = json_get(s.answer, "frozen") != NULL;
+        if (!backup->was_frozen)
+                job_log(j, "no agent has frozen the guest, so the disks are as after a power cut");
+        r = job_both(j, watch_scratch, run_copy, &s, err);
+        backup->socket = NULL;
+        return s.reason.code < 0 ? error_set(err, s.reason.code, "%s", s.reason.text) : r;
+}
+
+static int end_left(Job *j, void *uuid, struct storaged_error *err)
+{
+        return uuid ? end_backup(j, uuid, true, err) : 0;
+}
+
+static void on_start(Core *c, const BackgroundEvent *e)
+{
+        AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
+
+        (void) e;
+        (void) record_list_names(&c->paths, &export_record_kind, &uuids, NULL);
+        VEC_EACH (uuid, &uuids)
+                (void) background_task_add(c, &pull_backup_background_task, *uuid, strdup(*uuid));
+}
+
+const BackgroundTask pull_backup_background_task = {
+        .name = "end-export",
+        .wake_on = WAKE_ON_START,
+        .on_event = on_start,
+        .run = end_left,
+        .free_data = free,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 10 * USEC_PER_SEC,
+        .failure = "can't end the export of guest %s",
+};
