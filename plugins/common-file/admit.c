@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "base/str.h"
+#include "base/try.h"
+#include "common-file/guest-backup.h"
 #include "common-file/import.h"
 #include "common-file/layout.h"
 #include "common-file/notes.h"
@@ -96,6 +98,7 @@ int admit_file(FileStore *fs, STORAGED_VOL, const char *rel, const char *tmp, st
         TreeAttr side;
         int r;
 
+        TRY(guest_backup_refuse_transfer(vol, err));
         if (vol->content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0)
                 return error_set(
                         err, -EPERM,

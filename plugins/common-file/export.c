@@ -9,8 +9,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/try.h"
 #include "common-file/chain.h"
 #include "common-file/graph.h"
+#include "common-file/guest-backup.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
 #include "common-file/store.h"
@@ -153,6 +155,7 @@ int filestore_export_stream(void *self, STORAGED_VOL, const char *stream_format,
         TreeAttr attr;
         int r;
 
+        TRY(guest_backup_refuse_transfer(vol, err));
         if (!is_exportable(vol, stream_format, with_snapshots))
                 return error_set_param(err, -EOPNOTSUPP, "format",
                                        MSG(VOLUME_CANNOT_EXPORTED, "volume \"%s\" cannot be exported as %.32s%s"),

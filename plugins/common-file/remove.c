@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common-file/chain.h"
+#include "common-file/guest-backup.h"
 #include "common-file/holders.h"
 #include "common-file/layout.h"
 #include "common-file/listing.h"
@@ -152,9 +153,12 @@ int filestore_free(void *self, STORAGED_VOL, struct storaged_error *err)
                         err, -EPERM,
                         PUBLIC_MSG(BACKUP_PROTECTED, "backup \"%s\" is protected; remove the protection first", volume),
                         vol->volname);
-        r = unlink_file(fs, rel);
+        if (guest_backup_is_volume(vol))
+                r = guest_backup_remove(fs, vol, rel, err);
+        else if ((r = unlink_file(fs, rel)) < 0)
+                r = store_fail(fs, err, r, "remove", rel);
         if (r < 0)
-                return store_fail(fs, err, r, "remove", rel);
+                return r;
         r = store_fault(fs, "free.unlinked", err);
         if (vol->content == STORAGED_CONTENT_BACKUP)
                 notes_remove_sidecars(fs, rel);

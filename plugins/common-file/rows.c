@@ -13,6 +13,7 @@
 #include "common-file/listing.h"
 #include "common-file/notes.h"
 #include "common-file/store.h"
+#include "wire/backup-name.h"
 #include "wire/json.h"
 
 #define NS 1000000000
@@ -26,6 +27,8 @@ typedef struct Rows {
         uint32_t content;                      /* of the directory listed */
         const struct storaged_volume *details; /* of the one image that is described, or NULL */
         bool is_whole;                         /* complete notes */
+        const char *only;                      /* the one backup to list, or NULL */
+        bool is_damaged;                       /* the guest backup that is being described has that mark */
         unsigned n;
 } Rows;
 
@@ -120,10 +123,13 @@ static int64_t backup_time(const char *file)
 {
         struct tm tm = { .tm_isdst = -1 };
         char type[8];
+        GuestBackupName guest;
         unsigned vmid;
         int end = 0;
         time_t t;
 
+        if (guest_backup_name_parse(file, &guest))
+                return guest.time;
         if (sscanf(file, "vzdump-%7[a-z]-%9u-%4d_%2d_%2d-%2d_%2d_%2d.%n", type, &vmid, &tm.tm_year, &tm.tm_mon,
                    &tm.tm_mday, &tm.tm_hour, &tm.tm_min, &tm.tm_sec, &end) != 8 ||
             end == 0)
@@ -172,7 +178,7 @@ static int give_file(Rows *rows, const char *name, const TreeAttr *attr, bool ha
                                                 .size = sizeof(struct storaged_volume),
                                                 .content = rows->content,
                                                 .volname = volname,
-                                                .format = vol.format,
+                                                .format = rows->is_damaged ? GUEST_BACKUP_DAMAGED_FORMAT : vol.format,
                                                 .notes = notes && *notes ? notes : NULL,
                                                 .bytes = attr->bytes,
                                                 .used_bytes = attr->used_bytes,
@@ -231,6 +237,32 @@ static bool has_sidecar(const Entries *all, const char *name, const char *suffix
                bsearch(&key, all->items, all->n, sizeof(key), compare_entries);
 }
 
+/* Adds up the sizes of all files of a guest backup. They are next to its manifest in the sorted list. */
+static TreeAttr measure_guest_backup(const Entries *all, const Entry *manifest)
+{
+        const Entry *e = manifest;
+        TreeAttr sum = manifest->attr;
+
+        sum.bytes = sum.used_bytes = 0;
+        while (e > all->items && guest_backup_has_file(manifest->name, e[-1].name))
+                e--;
+        for (; e < all->items + all->n && guest_backup_has_file(manifest->name, e->name); e++) {
+                sum.bytes += e->attr.bytes;
+                sum.used_bytes += e->attr.used_bytes;
+        }
+        return sum;
+}
+
+static int give_backup(Rows *rows, const Entries *all, const Entry *e)
+{
+        const bool is_of_guest = guest_backup_name_parse(e->name, NULL);
+        const TreeAttr attr = is_of_guest ? measure_guest_backup(all, e) : e->attr;
+
+        rows->is_damaged = is_of_guest && has_sidecar(all, e->name, GUEST_BACKUP_DAMAGED);
+        return give_file(rows, e->name, &attr, has_sidecar(all, e->name, NOTES_SUFFIX),
+                         has_sidecar(all, e->name, PROTECTED_SUFFIX));
+}
+
 static int list_backups(Rows *rows, const char *dir)
 {
         Entries all = { 0 };
@@ -239,9 +271,9 @@ static int list_backups(Rows *rows, const char *dir)
         if (r == 0 && all.n > 0)
                 qsort(all.items, all.n, sizeof(*all.items), compare_entries);
         for (size_t i = 0; r == 0 && i < all.n; i++)
-                r = give_file(rows, all.items[i].name, &all.items[i].attr,
-                              has_sidecar(&all, all.items[i].name, NOTES_SUFFIX),
-                              has_sidecar(&all, all.items[i].name, PROTECTED_SUFFIX));
+                if (!rows->only || strcmp(rows->only, all.items[i].name) == 0)
+                        r = give_backup(rows, &all, &all.items[i]);
+        rows->is_damaged = false;
         free(all.items);
         return r;
 }
@@ -320,7 +352,12 @@ int filestore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userda
                 return store_fail_volume(fs, err, r, "find", vol, rel);
         has_notes = notes_stat(fs, rel, NOTES_SUFFIX, &side) == 0;
         is_protected = vol->content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0;
-        r = give_file(&rows, vol->name, &attr, vol->content == STORAGED_CONTENT_BACKUP && has_notes, is_protected);
+        rows.only = vol->name;
+        if (strcmp(vol->format, GUEST_BACKUP_FORMAT) == 0)
+                r = list_content(&rows, STORAGED_CONTENT_BACKUP, err);
+        else
+                r = give_file(&rows, vol->name, &attr, vol->content == STORAGED_CONTENT_BACKUP && has_notes,
+                              is_protected);
         if (r == 0 && rows.n == 0)
                 return error_set(err, -ENOENT, "%s storage \"%s\": " MSG(NOT_REGULAR_FILE, "%s is not a regular file"),
                                  fs->kind->type, fs->storage, vol->volname);

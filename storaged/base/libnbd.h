@@ -22,6 +22,7 @@
         X(get_size)                          \
         X(pread)                             \
         X(pwrite)                            \
+        X(set_export_name)                   \
         X(set_pread_initialize)              \
         X(shutdown)                          \
         X(zero)

@@ -19,6 +19,14 @@ struct VolumeCall;
 struct VolumeRecords;
 enum ticket_guest;
 
+/* What is about to happen to a guest that may be in a backup. */
+enum guest_change {
+        GUEST_WILL_START,
+        GUEST_WILL_MIGRATE,
+        GUEST_WILL_SHUT_DOWN,
+        GUEST_WILL_END, /* it is switched off or undefined, which must not wait for anything */
+};
+
 typedef struct ModuleHooks {
         /* --- events of the core; they also come while the daemon starts */
 
@@ -170,6 +178,11 @@ typedef struct ModuleHooks {
          * time `since` to `left`.
          */
         int (*find_separations)(Job *j, uint64_t since, StrList *unfinished, StrList *left, struct storaged_error *err);
+        /*
+         * Cancels the backup of a libvirt guest if it must give way to the change, and waits some seconds for it to let
+         * go of the guest. `guest` is a name or a UUID.
+         */
+        void (*yield_backup)(Job *j, const char *guest, enum guest_change change);
         /* Tells whether this node watches thin disks, and so will extend one that is full. */
         bool (*grows_thin_disks)(const Core *c);
         /* Tells whether this node's HA agent has started. */

@@ -5,6 +5,14 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
+
+#define GUEST_PREFIX "backup-"
+#define GUEST_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
+/* What follows the guest's name. 'd' stands for a decimal digit, and 'x' for a hexadecimal one. */
+#define GUEST_TAIL "-ddddddddTddddddZ-xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx" GUEST_BACKUP_EXTENSION
+#define TIME_FORMAT "%Y%m%dT%H%M%SZ"
+#define TIME_LENGTH 16
 
 static bool ends_extension(char c)
 {
@@ -24,4 +32,83 @@ int backup_name_log(const char *archive, char *ret, size_t size)
                 return -EINVAL;
         (void) snprintf(ret, size, "%.*s.log", (int) (cut - archive), archive);
         return 0;
+}
+
+/* --- backups of libvirt guests */
+
+static bool is_tail(const char *text)
+{
+        for (const char *form = GUEST_TAIL; *form; form++, text++) {
+                const char literal[] = { *form, '\0' }, *allowed = literal;
+
+                if (*form == 'd')
+                        allowed = "0123456789";
+                else if (*form == 'x')
+                        allowed = "0123456789abcdef";
+                if (!strchr(allowed, *text))
+                        return false;
+        }
+        return true;
+}
+
+static void format_time(int64_t seconds, char ret[static TIME_LENGTH + 1])
+{
+        const time_t t = (time_t) seconds;
+        struct tm tm;
+
+        if (!gmtime_r(&t, &tm) || strftime(ret, TIME_LENGTH + 1, TIME_FORMAT, &tm) == 0)
+                ret[0] = '\0';
+}
+
+/* The time is formatted again, because timegm() accepts a day such as 31 February. */
+static bool parse_time(const char *text, int64_t *ret)
+{
+        char again[TIME_LENGTH + 1];
+        struct tm tm = { 0 };
+
+        if (!strptime(text, TIME_FORMAT, &tm))
+                return false;
+        *ret = timegm(&tm);
+        format_time(*ret, again);
+        return strncmp(again, text, TIME_LENGTH) == 0;
+}
+
+bool guest_backup_name_parse(const char *path, GuestBackupName *ret)
+{
+        const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path, *guest, *tail;
+        GuestBackupName name = { 0 };
+        size_t len;
+
+        if (strlen(file) <= strlen(GUEST_PREFIX GUEST_TAIL) || strncmp(file, GUEST_PREFIX, strlen(GUEST_PREFIX)) != 0)
+                return false;
+        guest = file + strlen(GUEST_PREFIX);
+        len = strlen(guest) - strlen(GUEST_TAIL);
+        tail = guest + len;
+        if (len >= sizeof(name.guest) || strspn(guest, GUEST_CHARACTERS) < len)
+                return false;
+        if (!is_tail(tail) || !parse_time(tail + 1, &name.time))
+                return false;
+        memcpy(name.guest, guest, len);
+        memcpy(name.uuid, tail + TIME_LENGTH + 2, sizeof(name.uuid) - 1);
+        if (ret)
+                *ret = name;
+        return true;
+}
+
+void guest_backup_name_format(const char *guest, const char *uuid, int64_t time,
+                              char ret[static GUEST_BACKUP_NAME_SIZE])
+{
+        GuestBackupName name = { 0 };
+        char stamp[TIME_LENGTH + 1];
+
+        for (size_t i = 0; i < sizeof(name.guest) - 1 && guest[i]; i++)
+                name.guest[i] = (char) (strchr(GUEST_CHARACTERS, guest[i]) ? guest[i] : '_');
+        format_time(time, stamp);
+        (void) snprintf(ret, GUEST_BACKUP_NAME_SIZE, GUEST_PREFIX "%s-%s-%.36s" GUEST_BACKUP_EXTENSION, name.guest,
+                        stamp, uuid);
+}
+
+bool guest_backup_has_file(const char *manifest, const char *file)
+{
+        return strncmp(manifest, file, strcspn(manifest, ".") + 1) == 0;
 }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The files that belong to a backup. Pure. */
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /*
  * Builds the path of a backup's log: the archive's path without its extensions, plus .log. Returns -EINVAL if the
@@ -13,3 +15,33 @@ int backup_name_log(const char *archive, char *ret, size_t size);
  * The prefix under which a move imports a file that is not a disk, such as a backup. The plugin then renames the file.
  */
 #define MOVED_FILE_PREFIX "storaged-move-"
+
+/*
+ * --- backups of libvirt guests
+ *
+ * Such a backup is a set of files whose names have the same stem, which has no dot. Its volume is the manifest,
+ * backup-NAME-TIME-UUID.json. The time is in UTC, because a local time repeats when summer time ends.
+ */
+
+#define GUEST_BACKUP_FORMAT "libvirt"
+#define GUEST_BACKUP_EXTENSION ".json"
+/* Follows the manifest's name in that of an empty file, which says that the backup is damaged or half removed. */
+#define GUEST_BACKUP_DAMAGED ".damaged"
+#define GUEST_BACKUP_DAMAGED_FORMAT "invalid" /* the format that a listing then shows */
+#define GUEST_BACKUP_NAME_SIZE 136
+/* A backup that is dated further into the future than this was made with a wrong clock. */
+#define GUEST_BACKUP_CLOCK_SLACK_S 300
+
+typedef struct GuestBackupName {
+        char guest[65]; /* the guest's name, as far as a file name can have it */
+        char uuid[37];
+        int64_t time;
+} GuestBackupName;
+
+/* Returns whether `path`, which may also be a volume id, ends in the name of a manifest. `ret` may be NULL. */
+bool guest_backup_name_parse(const char *path, GuestBackupName *ret);
+/* Builds a manifest's file name. Characters of `guest` that are not safe in a file name are replaced. */
+void guest_backup_name_format(const char *guest, const char *uuid, int64_t time,
+                              char ret[static GUEST_BACKUP_NAME_SIZE]);
+/* Returns whether `file` belongs to the backup of that manifest. Both are names without a directory. */
+bool guest_backup_has_file(const char *manifest, const char *file);

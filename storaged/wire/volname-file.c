@@ -9,6 +9,7 @@
 
 #include "base/parse.h"
 #include "base/str.h"
+#include "wire/backup-name.h"
 
 #define N_ELEMENTS(a) (sizeof(a) / sizeof((a)[0]))
 
@@ -174,6 +175,8 @@ const char *volname_parse_file(struct storaged_volname *v)
                 if (file_contents[i].extensions)
                         format = find_extension(file_contents[i].extensions, c[1].s, c[1].len,
                                                 file_contents[i].ignore_case);
+                if (file_contents[i].content == STORAGED_CONTENT_BACKUP && guest_backup_name_parse(c[1].s, NULL))
+                        format = GUEST_BACKUP_FORMAT;
                 if (!format)
                         return file_contents[i].wrong;
                 v->content = file_contents[i].content;

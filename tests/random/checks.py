@@ -19,7 +19,8 @@ HA_MARGIN = 8  # seconds in which Corosync drops a node, and HA starts a guest a
 ALARM_SECONDS = 150  # until an alarm names an HA guest that is down; --scale does not shorten that
 ALIVE = ("others-start", "start-waits", "site-changes", "fails-over", "keeps-running", "starts-again",
          "quorum", "no-hang", "no-reset", "nothing-left")
-UNFINISHED = "/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots"
+UNFINISHED = ("/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots "
+              "/var/lib/storaged/guest-backups /var/lib/storaged/guest-restores")
 
 
 def insist(seconds, check, *args, longest_pause=None):

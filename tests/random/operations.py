@@ -252,6 +252,45 @@ def guest_export(w, step, hold):
     check(str(next(Path(w.site.host_scratch, name).glob(f"vd{step.disk}-*.qcow2"))))
 
 
+def add_backup_storage(w):
+    """Defines the storage `vault` when the first step needs it."""
+    n = w.guest.home
+    if w.peek(n, "grep -qx 'dir: vault' /etc/pve/storage.cfg") is None:
+        Path(w.site.host_scratch, "vault").mkdir(exist_ok=True)
+        w.sh(n, f"pvesm add dir vault --path {w.site.scratch}/vault --content backup --shared 1")
+
+
+def make_backup(w, options=""):
+    """Returns the volume of a new backup of the guest."""
+    add_backup_storage(w)
+    log = w.sh(w.guest.home, f"pvesm guest backup {w.guest.name} --storage vault --node n{w.guest.home}{options}")
+    return re.search(r"backed up .* to '(.*)'", log)[1]
+
+
+def file_of_backup(w, volume, disk):
+    return f"{w.site.host_scratch}/vault/dump/{Path(volume).stem}.vd{disk}.qcow2"
+
+
+@verb(has_disk, on_files, words="disk", owners=LIBVIRT, hold=ByLimit, points=("backup.", "export.guest."), is_atomic=True, weight=0,
+      routes=("POST /{guest}/backup", "POST /content/{volume}/verify"))
+def guest_backup(w, step, hold):
+    check = checks.watch_source(w, step)
+    volume = make_backup(w, hold.options)
+    check(file_of_backup(w, volume, step.disk))
+    w.sh(w.guest.home, f"pvesm guest verify {volume}")
+
+
+@verb(has_disk, on_files, words="disk to", owners=LIBVIRT, points=("restore.", "import."), weight=0, routes=("POST /guests/restore",))
+def guest_restore(w, step, hold):
+    """Restores the disks of a new backup beside the guest."""
+    n, check = w.guest.home, checks.watch_source(w, step)
+    log = w.sh(n, f"pvesm guest restore {make_backup(w)} --storage {w.id_of(target_of(w, step))} --disks-only --vmid 800")
+    volumes = dict(re.findall(r"copying vd(\w) to '(.*)'", log))
+    check(w.site.host_path(n, w.path_of(volumes[step.disk])))
+    for volume in volumes.values():
+        w.eventually(w.sh, n, f"pvesm free {volume}")
+
+
 @verb(has_disk, stopped, is_alone, words="disk to", hold=ByLimit, points=("move.",), is_atomic=True, weight=0)
 def move_file(w, step, hold):
     """Makes a volume of a foreign image with the disk's data."""

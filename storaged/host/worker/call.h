@@ -134,6 +134,18 @@ int call_copy(Call *c);
 int call_compare_tree(Call *c);
 int call_clear(Call *c);
 
+/* call-backup.c */
+int call_backup_begin(Call *c);
+int call_backup_publish(Call *c);
+int call_backup_discard(Call *c);
+int call_backup_read(Call *c);
+int call_backup_mark(Call *c);
+
+/* call-backup-disk.c */
+int call_backup_write(Call *c);
+int call_backup_check(Call *c);
+int call_backup_send(Call *c);
+
 /* call-attributes.c */
 int call_copy_attributes(Call *c);
 

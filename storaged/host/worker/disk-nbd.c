@@ -118,8 +118,10 @@ static int add_connection(Disk *d, const char **argv, const char *socket, struct
                                      image_find_run, image_evict, image_close };
         struct nbd_handle *h = nbd.create();
         int64_t size = -1;
+        const bool is_prepared = h && nbd.add_meta_context(h, LIBNBD_CONTEXT_BASE_ALLOCATION) >= 0 &&
+                                 nbd.set_export_name(h, d->export_name ?: "") >= 0;
 
-        if (h && nbd.add_meta_context(h, LIBNBD_CONTEXT_BASE_ALLOCATION) >= 0 &&
+        if (is_prepared &&
             (argv ? nbd.connect_systemd_socket_activation(h, (char **) argv) : nbd.connect_unix(h, socket)) >= 0)
                 size = nbd.get_size(h);
         if (size < 0) {
@@ -245,8 +247,9 @@ int disk_open_socket(Disk *d, const char *name, const char *socket, struct stora
         d->name = name;
         if (r >= 0)
                 r = add_connection(d, NULL, socket, err);
-        if (r >= 0)
-                add_connections(d);
+        /* The peer's own name for the socket is not used, because a guest's QEMU may see other mounts than we do. */
+        while (r >= 0 && d->n_handles < DISK_CONNECTIONS && add_connection(d, NULL, socket, NULL) >= 0)
+                ;
         return r;
 }
 

@@ -62,6 +62,7 @@ struct Disk {
         /* The state of disk-nbd.c. */
         struct nbd_handle *handles[DISK_CONNECTIONS];
         size_t n_handles;
+        const char *export_name; /* chooses among the disks of a socket; NULL: the default one. Set before opening */
 
         /* The state of disk-stream.c. */
         int stream_fd;

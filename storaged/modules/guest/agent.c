@@ -68,8 +68,12 @@ static int add_guest(json_object *call, const Guest *guest)
 /* Tells whether an operation only reads. A stopped job does not wait for such a call, as libvirtd may hang. */
 static bool only_reads(enum guest_agent agent, const char *op)
 {
-        return agent == AGENT_LIBVIRT && (str_eq(op, "domain-get") || str_skip(op, "domain-read") ||
-                                          str_eq(op, "describe") || str_eq(op, "read-firmware") || str_eq(op, "fit"));
+        static const char *const ops[] = { "domain-get", "describe", "backup-describe", "read-firmware", "fit" };
+
+        for (size_t i = 0; i < ELEMENTSOF(ops); i++)
+                if (str_eq(op, ops[i]))
+                        return agent == AGENT_LIBVIRT;
+        return agent == AGENT_LIBVIRT && str_skip(op, "domain-read");
 }
 
 /*

@@ -25,6 +25,7 @@
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
 #include "modules/move/reach.h"
+#include "wire/backup-name.h"
 #include "wire/image/image.h"
 #include "wire/json-literal.h"
 #include "wire/volname-types.h"
@@ -242,6 +243,11 @@ static bool choose_format(Plan *p)
         const char *requested = p->spec->format;
         bool is_disk = source_is_image(p->source) && !str_eq(p->old_format, "subvol");
 
+        if (p->source->name.content == STORAGED_CONTENT_BACKUP && guest_backup_name_parse(p->source->volid, NULL))
+                return refuse(
+                        p, OBSTACLE_FORMAT,
+                        MSG(COPY_BACKUP_FILES_BY_HAND, "copy them with cp, the .json file last, and then free it"),
+                        MSG(BACKUP_OF_SEVERAL_FILES, "it is a backup that consists of several files"));
         if (!p->old_format || str_eq(p->old_format, "invalid"))
                 return refuse(p, OBSTACLE_FORMAT, MSG(RUN_QEMU_IMG_CHECK, "run `qemu-img check` on it"),
                               MSG(HEADER_CANNOT_READ, "its header can't be read"));

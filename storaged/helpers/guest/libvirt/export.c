@@ -39,6 +39,33 @@ typedef struct Export {
         struct storaged_error *err;
 } Export;
 
+/* --- choosing the disks, also for backups (backup.h) */
+
+bool export_takes_disk(const xmlNode *disk)
+{
+        return xml_child(disk, "source") && (!xml_child(disk, "readonly") || (str_eq(xml_get(disk, "device"), "disk") &&
+                                                                              !xml_child(disk, "shareable")));
+}
+
+static bool is_encrypted(const xmlNode *disk)
+{
+        LAYER_EACH (layer, (xmlNode *) disk)
+                if (xml_child(layer, "encryption") || xml_child(xml_child(layer, "source"), "encryption"))
+                        return true;
+        return false;
+}
+
+int export_check_disk(virDomain *domain, const xmlNode *disk, struct storaged_error *err)
+{
+        if (str_eq(xml_get(disk, "device"), "lun") || xml_child(disk, "shareable") || is_encrypted(disk))
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(DISK_ENCRYPTED_SHARED_PASSED,
+                            "its disk %s is encrypted, shared or passed through: back it up from inside the guest"),
+                        xml_get(xml_child(disk, "target"), "dev") ?: "");
+        return virDomainIsActive(domain) != 0 ? domain_check_nbd(virDomainGetConnect(domain), disk, err) : 0;
+}
+
 /* --- creating and removing the files in the export directory */
 
 static int add_file(const Export *x, const char *name, const char *data, size_t len)
@@ -90,27 +117,13 @@ static int add_firmware(const Export *x, xmlDoc *doc)
 static int add_disk(const Export *x, xmlNode *disk)
 {
         const char *target = xml_get(xml_child(disk, "target"), "dev") ?: "";
-        const bool is_encrypted = xml_child(disk, "encryption") || xml_child(xml_child(disk, "source"), "encryption");
         AUTO(freep) char *path = xasprintf("%s/%s-%s.qcow2", x->directory, target, x->stamp);
         AUTO_JSON *copy = JSON_OBJECT(J_STRING("path", path), J_STRING("format", "qcow2"));
 
         TRY(json_push_unique(json_ensure(*x->ret, "disks", json_object_new_array), target));
-        if (str_eq(xml_get(disk, "device"), "lun") || xml_child(disk, "shareable") || is_encrypted)
-                return error_set(
-                        x->err, -EOPNOTSUPP,
-                        MSG(DISK_ENCRYPTED_SHARED_PASSED,
-                            "its disk %s is encrypted, shared or passed through: back it up from inside the guest"),
-                        target);
-        if (domain_check_nbd(virDomainGetConnect(x->domain), disk, x->err) < 0)
-                return x->err->code;
+        TRY(export_check_disk(x->domain, disk, x->err));
         TRY(disk_xml_set_source(NULL, disk, copy, x->err));
         return add_file(x, strrchr(path, '/') + 1, "", 0);
-}
-
-static bool is_exported(const xmlNode *disk)
-{
-        return xml_child(disk, "source") && (!xml_child(disk, "readonly") || (str_eq(xml_get(disk, "device"), "disk") &&
-                                                                              !xml_child(disk, "shareable")));
 }
 
 static int op_discard(const Export *x)
@@ -132,7 +145,7 @@ static int create_files(const Export *x)
 
         TRY(domain_read_xml(x->domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, x->err));
         DISK_EACH (disk, doc)
-                if (is_exported(disk))
+                if (export_takes_disk(disk))
                         TRY(add_disk(x, disk));
                 else if (str_eq(xml_get(disk, "device"), "cdrom") && xml_get(xml_child(disk, "source"), "file"))
                         alloc_check(xml_set(xml_child(disk, "source"), "startupPolicy", "optional"));

@@ -11,6 +11,10 @@
  */
 #include "helpers/guest/libvirt/domain.h"
 
+/* Returns whether the disk has data of the guest, unlike a CD, for example. */
+bool export_takes_disk(const xmlNode *disk);
+/* Fails with -EOPNOTSUPP if the disk can't be copied, or not while the guest runs. */
+int export_check_disk(virDomain *domain, const xmlNode *disk, struct storaged_error *err);
 int export_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
                          struct storaged_error *err);
 /*

@@ -26,10 +26,12 @@
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/packed.h"
+#include "wire/traits.h"
 
 #define TPM_DIRECTORY "/var/lib/libvirt/swtpm/"
 #define LUSTRE_MAGIC 0x0bd00bd0
 #define GPFS_MAGIC 0x47504653
+#define READ_ATTEMPTS 5
 
 enum kind { KIND_NVRAM, KIND_TPM, KIND_MAX };
 
@@ -236,4 +238,101 @@ int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, 
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), to, strerror(-r));
         return (*ret = TEXTS("path", to + strlen(root))) ? 0 : -ENOMEM;
+}
+
+/* --- backups, which take the files wherever they are */
+
+/* Finds the files. Fails if the guest has such state, but not in a file that a restore could replace. */
+static int locate_for_backup(const char *root, const xmlNode *domain, Files *ret, struct storaged_error *err)
+{
+        const xmlNode *nvram = xml_child(xml_child(domain, "os"), "nvram"), *source = xml_child(nvram, "source");
+        const xmlNode *backend = xml_child(xml_child(xml_child(domain, "devices"), "tpm"), "backend");
+        AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram);
+
+        TRY(locate_nvram(root, domain, &ret->paths[KIND_NVRAM]));
+        TRY(locate_tpm(root, domain, &ret->paths[KIND_TPM]));
+        if (nvram && !ret->paths[KIND_NVRAM])
+                ret->paths[KIND_NVRAM] = xstrdup(source ? xml_get(source, "file") : text);
+        if (nvram && (!ret->paths[KIND_NVRAM] || path_is_device(ret->paths[KIND_NVRAM])))
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(NVRAM_NOT_IN_FILE, "its UEFI variables are not in a file: move them into one"));
+        if (str_eq(xml_get(backend, "type"), "emulator") && !ret->paths[KIND_TPM])
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(TPM_STATE_ELSEWHERE,
+                                     "the state of its TPM is not in libvirt's own directory: move it there"));
+        return 0;
+}
+
+int firmware_save(const char *root, const xmlNode *domain, json_object *files, struct storaged_error *err)
+{
+        AUTO(files_deinit) Files found = { 0 };
+
+        TRY(locate_for_backup(root, domain, &found, err));
+        for (size_t i = 0; i < KIND_MAX; i++) {
+                AUTO(freep) char *text = NULL;
+                /* A guest that has never run has no files yet. An active one must have its UEFI variables. */
+                const bool may_be_missing = i == KIND_TPM || !xml_get(domain, "id");
+                int r = -EAGAIN;
+
+                for (unsigned attempt = 0; found.paths[i] && r == -EAGAIN && attempt < READ_ATTEMPTS; attempt++)
+                        r = pack(found.paths[i], &text);
+                if (!found.paths[i] || (r == -ENOENT && may_be_missing))
+                        continue;
+                if (r < 0)
+                        return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), found.paths[i], strerror(-r));
+                TRY(json_add_string(files, kinds[i], text));
+        }
+        return 0;
+}
+
+/* Points <nvram> to a new file in libvirt's directory. The usual name may belong to another guest. */
+static void choose_new_nvram(const char *root, xmlNode *domain)
+{
+        AUTO(freep) char *name = (char *) xmlNodeGetContent(xml_child(domain, "name"));
+        AUTO(freep) char *path = xasprintf("%s" NVRAM_DIRECTORY "%s_VARS.fd", root, name);
+        xmlNode *os = xml_child(domain, "os"), *nvram = xml_child(os, "nvram");
+
+        for (unsigned n = 1; fs_exists(path) > 0; n++) {
+                free(path);
+                path = xasprintf("%s" NVRAM_DIRECTORY "%s_VARS-%u.fd", root, name, n);
+        }
+        if (!nvram)
+                nvram = xml_add(os, "nvram");
+        (void) xmlUnsetProp(nvram, BAD_CAST "type");
+        xmlNodeSetContent(nvram, NULL);
+        alloc_check(xmlAddChild(nvram, xmlNewText(BAD_CAST path + strlen(root))));
+}
+
+/* Fails if the TPM has a state on this node that is not `wanted`, which is packed, or NULL for none. */
+static int check_tpm_is_free(const char *path, const char *wanted, struct storaged_error *err)
+{
+        AUTO(freep) char *found = NULL;
+        int r = path ? pack(path, &found) : -ENOENT;
+
+        if (r == -ENOENT || (r >= 0 && str_eq(found, wanted)))
+                return 0;
+        return error_set(err, -EEXIST,
+                         MSG(TPM_STATE_IN_THE_WAY,
+                             "%s has another state of the guest's TPM: move that file away, or give --name"),
+                         path);
+}
+
+int firmware_restore(const char *root, xmlNode *domain, json_object *files, bool is_dry_run, struct storaged_error *err)
+{
+        const xmlNode *os = xml_child(domain, "os");
+        AUTO(files_deinit) Files places = { 0 };
+
+        if (xml_child(os, "nvram") || json_get(files, kinds[KIND_NVRAM]))
+                choose_new_nvram(root, domain);
+        TRY(locate_for_backup(root, domain, &places, err));
+        TRY(check_tpm_is_free(places.paths[KIND_TPM], json_get_string(files, kinds[KIND_TPM]), err));
+        for (size_t i = 0; !is_dry_run && i < KIND_MAX; i++) {
+                const char *text = json_get_string(files, kinds[i]);
+                int r = text && places.paths[i] ? unpack(places.paths[i], text, false) : 0;
+
+                if (r < 0)
+                        return error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), places.paths[i],
+                                         strerror(-r));
+        }
+        return 0;
 }

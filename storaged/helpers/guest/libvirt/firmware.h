@@ -6,6 +6,7 @@
 #pragma once
 
 #include <libvirt/libvirt.h>
+#include <libxml/tree.h>
 #include <storaged/error.h>
 
 #include "wire/json.h"
@@ -23,3 +24,12 @@ int firmware_write(const char *root, json_object *args, struct storaged_error *e
  */
 int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, json_object **ret,
                         struct storaged_error *err);
+
+/* Adds the guest's firmware files to `files`, packed and by their kinds, for a backup. */
+int firmware_save(const char *root, const xmlNode *domain, json_object *files, struct storaged_error *err);
+/*
+ * Creates the firmware files of a guest that is about to be restored, and points its definition to them. It replaces no
+ * file, and fails with -EEXIST if it would have to.
+ */
+int firmware_restore(const char *root, xmlNode *domain, json_object *files, bool is_dry_run,
+                     struct storaged_error *err);

@@ -9,6 +9,7 @@
 #include "base/fault.h"
 #include "base/macro.h"
 #include "base/try.h"
+#include "helpers/guest/libvirt/backup.h"
 #include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/libvirt/ceph.h"
 #include "helpers/guest/libvirt/control.h"
@@ -167,6 +168,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 return secret_remove_ours(connection, json_get_string(args, "storage") ?: "", ret, err);
         if (str_eq(op, "fit"))
                 return fit_check_definition(connection, json_get_string(call, "root") ?: "", args, ret, err);
+        if (str_eq(op, "backup-define"))
+                return backup_define(connection, json_get_string(call, "root") ?: "", args, err);
         if (str_eq(op, "pool-disks"))
                 return pools_list_disks(connection, args, ret, err);
         if (str_skip(op, "migrate-"))
@@ -182,6 +185,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         if (str_skip(op, "export-"))
                 return export_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "export-"), args,
                                             ret, err);
+        if (str_eq(op, "backup-describe"))
+                return backup_describe(domain, json_get_string(call, "root") ?: "", args, ret, err);
         if (str_eq(op, "copy-nvram"))
                 return firmware_copy_nvram(domain, json_get_string(call, "root") ?: "", args, ret, err);
         if (str_eq(op, "grant"))

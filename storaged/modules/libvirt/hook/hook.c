@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/module.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
@@ -486,6 +487,7 @@ static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
 static int admit_start(Job *j, Hook *h, struct storaged_error *err)
 {
         TRY(check_start(j, h, err));
+        MODULES_NOTIFY(yield_backup, j, h->event.uuid, GUEST_WILL_START);
         TRY(ask_for_tickets(j, h, err));
         TRY(activate_or_undo(j, h, err));
         return job_definition_check_headers(j, &h->definition, err);

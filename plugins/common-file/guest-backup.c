@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common-file/guest-backup.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "base/try.h"
+#include "common-file/layout.h"
+#include "common-file/store.h"
+#include "wire/backup-name.h"
+
+typedef struct Search {
+        const char *manifest;
+        StrList files; /* the backup's files, except for the manifest and those named after it, such as its notes */
+} Search;
+
+static void search_deinit(Search *s)
+{
+        strlist_deinit(&s->files);
+}
+
+bool guest_backup_is_volume(STORAGED_VOL)
+{
+        return str_eq(vol->format, GUEST_BACKUP_FORMAT);
+}
+
+static int collect_file(void *search, const char *name, const TreeAttr *attr)
+{
+        Search *s = search;
+
+        (void) attr;
+        if (guest_backup_has_file(s->manifest, name) && !str_skip(name, s->manifest))
+                strlist_append(&s->files, name);
+        return 0;
+}
+
+static int remove_file(FileStore *fs, const char *rel, STORAGED_ERR)
+{
+        int r = fs->control->ops->unlink(fs->control, rel);
+
+        return r < 0 && r != -ENOENT ? store_fail(fs, err, r, "remove", rel) : 0;
+}
+
+/*
+ * The manifest goes last, so that no file is left without a volume. It is marked as damaged first, so that the backup
+ * does not look complete meanwhile.
+ */
+int guest_backup_remove(FileStore *fs, STORAGED_VOL, const char *rel, STORAGED_ERR)
+{
+        const char *dir = layout_dir(fs, STORAGED_CONTENT_BACKUP);
+        AUTO(freep) char *mark = xasprintf("%s" GUEST_BACKUP_DAMAGED, rel);
+        AUTO(search_deinit) Search search = { vol->name };
+        int r = fs->control->ops->list(fs->control, dir, TREE_NAMES_ONLY, collect_file, &search);
+
+        if (r < 0)
+                return store_fail(fs, err, r, "list", dir);
+        /* A storage that is too full even for an empty file must still let its backups go. */
+        (void) fs->control->ops->create(fs->control, mark, 0, STORE_FILE_MODE);
+        VEC_EACH (name, &search.files) {
+                AUTO(freep) char *file = xasprintf("%s/%s", dir, *name);
+
+                TRY(remove_file(fs, file, err));
+                TRY(store_fault(fs, "free.backup-file", err));
+        }
+        TRY(remove_file(fs, rel, err));
+        return remove_file(fs, mark, err);
+}
+
+int guest_backup_refuse_transfer(STORAGED_VOL, STORAGED_ERR)
+{
+        if (!guest_backup_is_volume(vol))
+                return 0;
+        return error_set(err, -EOPNOTSUPP,
+                         MSG(GUEST_BACKUP_IS_SEVERAL_FILES,
+                             "backup \"%s\" consists of several files: copy them with cp, the .json file last"),
+                         vol->volname);
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The steps of modules/guest-backup that concern a guest's definition. "files" has the definition and the firmware
+ * files, packed (wire/packed.h) and by their kinds (wire/backup-manifest.h).
+ */
+#include "helpers/guest/libvirt/domain.h"
+
+/*
+ * Runs "backup-describe". Returns {"files", "active", "disks": [{"slot", "format", "volume"?, "path"?}], "excluded":
+ * slots}. Fails if a disk can't be saved, unless args["exclude"] has its slot.
+ */
+int backup_describe(virDomain *domain, const char *root, json_object *args, json_object **ret,
+                    struct storaged_error *err);
+/*
+ * Runs "backup-define", which defines a guest from args["files"], but never replaces one. The other arguments are:
+ *
+ *   name, uuid   the guest's identity. If the UUID is new, the guest also gets new MAC addresses
+ *   disks        {SLOT: a target for disk_xml_set_source()}
+ *   excluded     the slots of the disks that the backup lacks, which are removed from the definition
+ *   dry-run      only checks that nothing is in the way
+ */
+int backup_define(virConnect *connection, const char *root, json_object *args, struct storaged_error *err);

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The files of the guest backup that a call's argument "volume" names (wire/backup-name.h). The storage's plugin says
+ * where the manifest belongs, and the other files are beside it.
+ */
+#include "host/worker/call.h"
+
+#define BACKUP_PARTIAL ".partial" /* ends the name of each file until the backup is published */
+#define BACKUP_FILE_MODE 0600     /* a definition can contain passwords */
+
+typedef struct BackupFiles {
+        char *directory;
+        char *manifest; /* the manifest's path */
+        char *stem;     /* that path without its extension */
+} BackupFiles;
+
+void backup_files_deinit(BackupFiles *f);
+/* Fills a zeroed struct. The storage is not touched. */
+int backup_files_find(Call *c, BackupFiles *ret);
+/* Returns the path of a disk's file, which the caller frees. */
+char *backup_files_name_disk(const BackupFiles *f, const char *slot, bool is_partial);
+/* Reports that a file can't be read, with -EBADMSG if the backup lacks it. */
+int backup_files_fail_read(const char *path, int code, struct storaged_error *err);

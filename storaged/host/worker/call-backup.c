@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Implements the calls that begin, publish, discard and read a guest backup. call-backup-disk.c handles its disks.
+ *
+ * A backup begins with a claim, a file that names the node that is writing. Two nodes may choose the same name at the
+ * same time, and the claim keeps each from touching the other's files. The manifest gets its name last, so a backup
+ * with a manifest has all its files.
+ *
+ * -EBADMSG always means that the backup is damaged.
+ */
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/alloc.h"
+#include "base/fault.h"
+#include "base/fs.h"
+#include "base/message.h"
+#include "base/try.h"
+#include "host/worker/backup-files.h"
+#include "wire/backup-manifest.h"
+#include "wire/backup-name.h"
+#include "wire/json-literal.h"
+#include "wire/packed.h"
+#include "wire/protocol/frame.h"
+
+#define CLAIM ".claim"
+#define CLAIM_SIZE_MAX 256
+
+static int fail_write(Call *c, const char *path, int code)
+{
+        return error_set(c->err, code, MSG(CANNOT_WRITE, "can't write %s: %s"), path, strerror(-code));
+}
+
+/* Creates a file. Its pages are dropped from the cache, so that the next read shows what the storage has. */
+static int create_file(Call *c, const char *path, const char *data, size_t len)
+{
+        AUTO(closep) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, BACKUP_FILE_MODE);
+        int r = fd < 0 ? -errno : fs_write_all(fd, data, len);
+
+        if (r >= 0 && fsync(fd) < 0)
+                r = -errno;
+        if (r < 0)
+                return fail_write(c, path, r);
+        (void) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+        return 0;
+}
+
+static int remove_file(Call *c, const char *path)
+{
+        if (unlink(path) == 0 || errno == ENOENT)
+                return 0;
+        return error_set(c->err, -errno, MSG(CANNOT_REMOVE_BACKUP_FILE, "can't remove %s: %m"), path);
+}
+
+/* Returns 1 if the backup has its manifest, 0 if not, or an error. */
+static int is_published(Call *c, const BackupFiles *f)
+{
+        int r = fs_exists(f->manifest);
+
+        return r < 0 ? backup_files_fail_read(f->manifest, r, c->err) : r;
+}
+
+/* Reads one of the small files, and compares it with its digest. The caller frees *ret. */
+static int read_checked(Call *c, const char *path, const ManifestFile *file, char **ret, size_t *ret_len)
+{
+        char sha1[DIGEST_SHA1_HEX];
+        int r = fs_read_file(path, PACKED_MAX, ret, ret_len);
+
+        if (r < 0)
+                return backup_files_fail_read(path, r, c->err);
+        digest_sha1_hex(*ret, *ret_len, sha1);
+        if (!str_eq(sha1, file->sha1))
+                return error_set(c->err, -EBADMSG,
+                                 MSG(BACKUP_FILE_HAS_CHECKSUM, "%s has the checksum %s instead of %s"), path, sha1,
+                                 file->sha1);
+        return 0;
+}
+
+/* --- beginning and discarding */
+
+int call_backup_begin(Call *c)
+{
+        AUTO(backup_files_deinit) BackupFiles f = { 0 };
+        const char *node = c->target->host->node;
+        AUTO(freep) char *claim = NULL;
+
+        TRY(backup_files_find(c, &f));
+        claim = xasprintf("%s" CLAIM, f.stem);
+        if (mkdir(f.directory, 0755) < 0 && errno != EEXIST)
+                return fail_write(c, f.directory, -errno);
+        TRY(create_file(c, claim, node, strlen(node)));
+        return TRY(is_published(c, &f)) ? fail_write(c, f.manifest, -EEXIST) : 0;
+}
+
+static int remove_unpublished(Call *c, const BackupFiles *f)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = fs_list_dir(f->directory, &names);
+
+        if (r < 0)
+                return backup_files_fail_read(f->directory, r, c->err);
+        VEC_EACH (name, &names) {
+                AUTO(freep) char *path = xasprintf("%s/%s", f->directory, *name);
+
+                if (guest_backup_has_file(strrchr(f->manifest, '/') + 1, *name) && !str_ends_with(*name, CLAIM))
+                        TRY(remove_file(c, path));
+        }
+        return 0;
+}
+
+/* Removes this node's claim, and also its files unless the backup was published. */
+int call_backup_discard(Call *c)
+{
+        AUTO(backup_files_deinit) BackupFiles f = { 0 };
+        AUTO(freep) char *claim = NULL, *owner = NULL, *draft = NULL;
+        int r;
+
+        TRY(backup_files_find(c, &f));
+        claim = xasprintf("%s" CLAIM, f.stem);
+        draft = xasprintf("%s" BACKUP_PARTIAL, f.manifest);
+        r = fs_read_file(claim, CLAIM_SIZE_MAX, &owner, NULL);
+        if (r == -ENOENT || r == -ENOTDIR)
+                return 0;
+        if (r < 0)
+                return backup_files_fail_read(claim, r, c->err);
+        if (!*owner) /* the storage was full, or the worker died before it could write the node's name */
+                return remove_file(c, claim);
+        if (!str_eq(owner, c->target->host->node))
+                return 0;
+        /* The draft goes first, because an earlier worker that hangs might still publish it. */
+        TRY(remove_file(c, draft));
+        if (!TRY(is_published(c, &f)))
+                TRY(remove_unpublished(c, &f));
+        return remove_file(c, claim);
+}
+
+/* --- publishing */
+
+static int give_name(Call *c, const char *path)
+{
+        AUTO(freep) char *partial = xasprintf("%s" BACKUP_PARTIAL, path);
+        int r = rename(partial, path) < 0 ? -errno : fs_fsync_dir_of(path);
+
+        if (r >= 0 || r == -EINVAL) /* some network file systems can't sync a directory */
+                r = fault_point("backup.renamed");
+        return r < 0 ? fail_write(c, path, r) : 0;
+}
+
+/* Writes a file, reads it back, and gives it its name. *ret gets its digest. */
+static int publish_file(Call *c, const char *path, const char *data, size_t len, ManifestFile *ret)
+{
+        AUTO(freep) char *partial = xasprintf("%s" BACKUP_PARTIAL, path), *found = NULL;
+
+        digest_sha1_hex(data, len, ret->sha1);
+        TRY(create_file(c, partial, data, len));
+        TRY(read_checked(c, partial, ret, &found, &len));
+        return give_name(c, path);
+}
+
+static int read_attachment(Call *c, json_object **ret)
+{
+        AUTO(freep) char *path = xasprintf("/proc/self/fd/%d", c->fd), *text = NULL;
+        size_t len = 0;
+
+        TRY(fs_read_file(path, FRAME_BODY_MAX, &text, &len));
+        return json_parse(text, len, ret);
+}
+
+static int publish_small_files(Call *c, const BackupFiles *f, Manifest *m)
+{
+        AUTO_JSON *files = NULL;
+
+        TRY(read_attachment(c, &files));
+        for (enum manifest_file_kind kind = 0; kind < MANIFEST_FILE_KINDS; kind++) {
+                const char *packed = json_get_string(files, manifest_file_kinds[kind]);
+                AUTO(freep) char *path = xasprintf("%s.%s", f->stem, manifest_file_kinds[kind]), *data = NULL;
+                ManifestFile file = { kind };
+                size_t len = 0;
+
+                if (!packed)
+                        continue;
+                TRY(packed_decode(packed, &data, &len));
+                TRY(publish_file(c, path, data, len, &file));
+                VEC_APPEND(&m->files, file);
+        }
+        return 0;
+}
+
+/*
+ * Takes "manifest", which lacks only its small files. Those come in the call's descriptor, as a JSON object with the
+ * packed content of each kind.
+ */
+int call_backup_publish(Call *c)
+{
+        AUTO(backup_files_deinit) BackupFiles f = { 0 };
+        AUTO(manifest_deinit) Manifest m = { 0 };
+        AUTO_JSON *complete = NULL;
+        AUTO(freep) char *text = NULL;
+
+        TRY(backup_files_find(c, &f));
+        TRY(json_struct_read(manifest_fields, json_get(c->args, "manifest"), &m, c->err));
+        TRY(publish_small_files(c, &f, &m));
+        VEC_EACH (disk, &m.disks) {
+                AUTO(freep) char *path = backup_files_name_disk(&f, disk->slot, false);
+
+                TRY(give_name(c, path));
+        }
+        complete = json_checked(json_struct_new(manifest_fields, &m));
+        text = xasprintf("%s\n", json_object_to_json_string_ext(complete, JSON_C_TO_STRING_PRETTY));
+        return publish_file(c, f.manifest, text, strlen(text), &(ManifestFile) { 0 });
+}
+
+/* --- reading */
+
+static int read_manifest(Call *c, const BackupFiles *f, Manifest *ret)
+{
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *parsed = NULL;
+        GuestBackupName name = { 0 };
+        size_t len = 0;
+        int r = fs_read_file(f->manifest, MANIFEST_SIZE_MAX, &text, &len);
+
+        if (r < 0 && r != -EFBIG)
+                return error_set(c->err, r, MSG(CANNOT_READ, "can't read %s: %s"), f->manifest, strerror(-r));
+        if (r >= 0)
+                r = json_parse(text, len, &parsed);
+        if (r >= 0)
+                r = manifest_from_json(parsed, ret);
+        if (r == -EOPNOTSUPP)
+                return error_set(c->err, r,
+                                 MSG(BACKUP_OF_LATER_RELEASE, "%s is from a later release: upgrade this node"),
+                                 f->manifest);
+        if (r == -ENOMEM)
+                return error_oom(c->err);
+        if (r < 0 || !guest_backup_name_parse(f->manifest, &name) || !str_eq(name.uuid, ret->uuid))
+                return error_set(c->err, -EBADMSG, MSG(INVALID_MANIFEST, "%s is not a valid manifest of that guest"),
+                                 f->manifest);
+        return 0;
+}
+
+static int check_file_size(Call *c, const BackupFiles *f, const ManifestDisk *disk)
+{
+        AUTO(freep) char *path = backup_files_name_disk(f, disk->slot, false);
+        struct stat st;
+
+        if (lstat(path, &st) < 0)
+                return backup_files_fail_read(path, -errno, c->err);
+        if ((uint64_t) st.st_size != disk->file_size)
+                return error_set(c->err, -EBADMSG, MSG(BACKUP_FILE_HAS_SIZE, "%s has %ju bytes instead of %ju"), path,
+                                 (uintmax_t) st.st_size, (uintmax_t) disk->file_size);
+        return 0;
+}
+
+static int add_small_file(Call *c, const BackupFiles *f, const ManifestFile *file, json_object *files)
+{
+        AUTO(freep) char *path = xasprintf("%s.%s", f->stem, manifest_file_kinds[file->kind]);
+        AUTO(freep) char *data = NULL, *packed = NULL;
+        size_t len = 0;
+
+        TRY(read_checked(c, path, file, &data, &len));
+        TRY(packed_encode(data, len, &packed));
+        JSON_SET(files, J_STRING(manifest_file_kinds[file->kind], packed));
+        return 0;
+}
+
+/* Replies with "manifest" and "files", as they were published. Checks everything except the content of the disks. */
+int call_backup_read(Call *c)
+{
+        AUTO(backup_files_deinit) BackupFiles f = { 0 };
+        AUTO(manifest_deinit) Manifest m = { 0 };
+        AUTO_JSON *reply = JSON_OBJECT(J_VALUE("files", json_empty_object()));
+
+        TRY(backup_files_find(c, &f));
+        TRY(read_manifest(c, &f, &m));
+        VEC_EACH (disk, &m.disks)
+                TRY(check_file_size(c, &f, disk));
+        VEC_EACH (file, &m.files)
+                TRY(add_small_file(c, &f, file, json_get(reply, "files")));
+        JSON_SET(reply, J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &m))));
+        strbuf_adds(c->reply, json_text(reply));
+        return 0;
+}
+
+/* Records the result of a verification, which the argument "damaged" has. */
+int call_backup_mark(Call *c)
+{
+        AUTO(backup_files_deinit) BackupFiles f = { 0 };
+        AUTO(freep) char *mark = NULL;
+        const bool is_damaged = json_get_bool(c->args, "damaged", true);
+
+        TRY(backup_files_find(c, &f));
+        mark = xasprintf("%s" GUEST_BACKUP_DAMAGED, f.manifest);
+        if ((fs_exists(mark) > 0) == is_damaged || !TRY(is_published(c, &f)))
+                return 0;
+        return is_damaged ? create_file(c, mark, "", 0) : remove_file(c, mark);
+}

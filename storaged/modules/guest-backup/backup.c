@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A backup has these steps: describe the guest, record the work, claim the name, copy the disks, let go of the guest,
+ * read the files back, and publish the manifest. Whatever the result, leftovers.c then removes the claim and any
+ * unpublished files.
+ */
+#include "modules/guest-backup/backup.h"
+
+#include "base/alloc.h"
+#include "base/fault.h"
+#include "base/try.h"
+#include "core/module.h"
+#include "core/nodes/nodes.h"
+#include "modules/guest-backup/active.h"
+#include "modules/guest-backup/leftovers.h"
+#include "modules/guest-backup/module-state.h"
+#include "modules/guest-backup/stopped.h"
+#include "modules/guest-backup/verify.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/places.h"
+#include "modules/libvirt/pull-backup.h"
+#include "wire/backup-name.h"
+#include "wire/json-literal.h"
+
+typedef struct Backup {
+        const BackupSpec *spec;
+        Inventory guests;
+        const Guest *guest; /* in `guests` */
+        ActiveBackup active;
+        ClusterLock *turn;        /* allows one backup of the guest at a time */
+        json_object *description; /* the helper's answer to "backup-describe" */
+        PullBackup pull;
+        Limit *limit;
+        Manifest manifest;
+        char *volid;
+} Backup;
+
+static void let_go_of_guest(Backup *b)
+{
+        active_backup_leave(&b->active);
+        b->turn = cluster_lock_release(b->turn);
+}
+
+static void backup_deinit(Backup *b)
+{
+        let_go_of_guest(b);
+        inventory_deinit(&b->guests);
+        json_object_put(b->description);
+        (void) limit_free(b->limit);
+        manifest_deinit(&b->manifest);
+        free(b->volid);
+}
+
+int guest_backup_check(Core *c, const BackupSpec *spec, struct storaged_error *err)
+{
+        const StorageConfig *s;
+
+        TRY(backup_check_storage(c, spec->storage, err));
+        s = core_find_usable(c, spec->storage, err);
+        if (!s)
+                return err->code;
+        TRY(node_check_quorum(c, s, err));
+        return MODULES_CHECK(check_new_volume, c, spec->storage, err);
+}
+
+/* --- finding out what to save */
+
+static int find_guest(Job *j, Backup *b, struct storaged_error *err)
+{
+        const char *name = b->spec->guest;
+
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name }, &b->guests, err));
+        b->guest = inventory_find_named(&b->guests, name);
+        if (!b->guest)
+                return error_set(err, -ENOENT,
+                                 MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
+                                 job_get_core(j)->node, name);
+        if (b->guest->owner != GUEST_LIBVIRT)
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(GUEST_NOT_BELONG_LIBVIRT,
+                                     "guest %s does not belong to libvirt: use the tools of its own manager"),
+                                 b->guest->id);
+        return 0;
+}
+
+static int describe(Job *j, const Backup *b, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_checked(places_make_args(job_get_core(j)));
+        AUTO(strlist_deinit) StrList excluded = STRLIST_INIT;
+
+        alloc_check(strlist_split(&excluded, b->spec->excluded ?: "", ", ") >= 0);
+        JSON_SET(args, J_VALUE("exclude", json_array()));
+        VEC_EACH (slot, &excluded)
+                json_array_append(json_get(args, "exclude"), json_string(*slot));
+        return job_guest_agent(j, b->guest, NULL, "backup-describe", TAKE(args), ret, err);
+}
+
+static int fail_changed(const Backup *b, struct storaged_error *err)
+{
+        return error_set(
+                err, -EAGAIN,
+                MSG(GUEST_CHANGED_AT_BACKUP, "guest %s was started, stopped or given other disks just now: try again"),
+                b->guest->id);
+}
+
+static int describe_first(Job *j, Backup *b, struct storaged_error *err)
+{
+        TRY(describe(j, b, &b->description, err));
+        if (json_get_bool(b->description, "active", false) != b->guest->is_running)
+                return fail_changed(b, err);
+        if (json_count_rows(json_get(b->description, "disks")) == 0)
+                return error_set(err, -EINVAL, MSG(GUEST_HAS_NO_DISK_TO_SAVE, "guest %s has no disk to back up"),
+                                 b->guest->id);
+        JSON_EACH (slot, json_get(b->description, "excluded")) {
+                strlist_append(&b->manifest.excluded, json_object_get_string(slot));
+                job_log(j, "%s is excluded from the backup", json_object_get_string(slot));
+        }
+        return 0;
+}
+
+/* Reads the definition and the firmware files again, once the instant of the disks is fixed. */
+static int describe_again(Job *j, Backup *b, struct storaged_error *err)
+{
+        AUTO_JSON *now = NULL;
+
+        TRY(describe(j, b, &now, err));
+        if (!json_object_equal(json_get(now, "disks"), json_get(b->description, "disks")) ||
+            !json_object_equal(json_get(now, "excluded"), json_get(b->description, "excluded")) ||
+            !json_object_equal(json_get(now, "active"), json_get(b->description, "active")))
+                return fail_changed(b, err);
+        JSON_SET(b->description, J_COPY("files", now));
+        return 0;
+}
+
+/* Chooses the backup's name. No two backups of this node get the same second, so no name is used twice. */
+static int choose_name(Job *j, Backup *b, struct storaged_error *err)
+{
+        GuestBackupModuleState *state = guest_backup_module_state(job_get_core(j));
+        Manifest *m = &b->manifest;
+        char file[GUEST_BACKUP_NAME_SIZE];
+
+        while ((m->time = (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC)) == state->last_time)
+                TRY(job_sleep(j, 100 * USEC_PER_MSEC, err));
+        state->last_time = m->time;
+        m->version = MANIFEST_VERSION;
+        m->name = xstrdup(b->guest->name);
+        m->node = xstrdup(job_get_core(j)->node);
+        m->was_running = b->guest->is_running;
+        (void) snprintf(m->uuid, sizeof(m->uuid), "%s", b->guest->uuid);
+        guest_backup_name_format(m->name, m->uuid, m->time, file);
+        b->volid = xasprintf("%s:backup/%s", b->spec->storage, file);
+        return 0;
+}
+
+/* --- copying the disks */
+
+static int copy_disk(Job *j, Backup *b, json_object *disk, struct storaged_error *err)
+{
+        AUTO(backup_call_deinit)
+        BackupCall write = { "backup_write", b->volid, JSON_OBJECT(J_COPY("slot", disk)), .limit = b->limit };
+        ManifestDisk written = { 0 };
+
+        job_log(j, "copying %s", json_get_string(disk, "slot"));
+        if (b->guest->is_running) {
+                JSON_SET(write.args, J_VALUE("source", JSON_OBJECT(J_STRING("socket", b->pull.socket))));
+                TRY(job_backup_copy(j, &write, err));
+        } else {
+                TRY(job_stopped_copy_disk(j, disk, &write, err));
+        }
+        TRY(json_struct_read(manifest_disk_fields, write.answer, &written, err));
+        VEC_APPEND(&b->manifest.disks, written);
+        return 0;
+}
+
+static int copy_disks(Job *j, void *backup, struct storaged_error *err)
+{
+        Backup *b = backup;
+
+        TRY(describe_again(j, b, err));
+        JSON_EACH (disk, json_get(b->description, "disks"))
+                TRY(copy_disk(j, b, disk, err));
+        return 0;
+}
+
+static int copy_running(Job *j, Backup *b, struct storaged_error *err)
+{
+        AUTO_JSON *slots = json_array();
+
+        JSON_EACH (disk, json_get(b->description, "disks"))
+                json_array_append(slots, json_string(json_get_string(disk, "slot")));
+        b->pull = (PullBackup) { b->guest, slots, copy_disks, b };
+        TRY(job_pull_backup(j, &b->pull, err));
+        b->manifest.was_frozen = b->pull.was_frozen;
+        return 0;
+}
+
+static int copy_stopped(Job *j, Backup *b, struct storaged_error *err)
+{
+        AUTO(disk_locks_deinit) DiskLocks locks = { 0 };
+
+        TRY(job_stopped_lock_disks(j, b->guest, json_get(b->description, "disks"), &locks, err));
+        TRY(copy_disks(j, b, err));
+        return job_stopped_unlock_disks(j, b->guest, &locks, err);
+}
+
+/* --- the whole backup */
+
+static int publish(Job *j, const Backup *b, struct storaged_error *err)
+{
+        AUTO(backup_call_deinit) BackupCall call = { "backup_publish", b->volid };
+
+        call.args = JSON_OBJECT(J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &b->manifest))));
+        call.attachment = json_get(b->description, "files");
+        TRY(job_check_stop(j, err));
+        job_undo(j);
+        TRY(job_backup_call(j, &call, err));
+        (void) fault_point("backup.published");
+        backup_announce_volume(job_get_core(j), b->volid);
+        return 0;
+}
+
+static int write_backup(Job *j, Backup *b, struct storaged_error *err)
+{
+        AUTO(backup_call_deinit) BackupCall begin = { "backup_begin", b->volid };
+
+        TRY(job_backup_call(j, &begin, err));
+        (void) fault_point("backup.claimed");
+        task_set_phase(job_get_task(j), "copying");
+        TRY(b->guest->is_running ? copy_running(j, b, err) : copy_stopped(j, b, err));
+        let_go_of_guest(b);
+        (void) fault_point("backup.copied");
+        VEC_EACH (disk, &b->manifest.disks)
+                TRY(job_stored_backup_verify_disk(j, b->volid, disk, true, b->limit, err));
+        (void) fault_point("backup.verified");
+        return publish(j, b, err);
+}
+
+int job_guest_backup(Job *j, const BackupSpec *spec, json_object **ret, struct storaged_error *err)
+{
+        const LimitSpec limit = { "backup", { spec->storage }, spec->user, spec->bwlimit };
+        AUTO(backup_deinit) Backup b = { spec };
+        AUTO(leftovers_deinit) Leftovers leftovers = { 0 };
+        int r;
+
+        TRY(guest_backup_check(job_get_core(j), spec, err));
+        TRY(find_guest(j, &b, err));
+        active_backup_enter(&b.active, j, b.guest);
+        TRY(job_pull_backup_lock(j, b.guest, &b.turn, err));
+        TRY(describe_first(j, &b, err));
+        TRY(job_limit(j, &limit, &b.limit, err));
+        TRY(choose_name(j, &b, err));
+        TRY(job_leftovers_of_backup(j, b.guest->name, b.volid, &leftovers, err));
+        r = write_backup(j, &b, err);
+        let_go_of_guest(&b);
+        job_leftovers_settle(j, &leftovers, r);
+        TRY(r);
+        job_log(j, "backed up guest %s to '%s'", b.guest->id, b.volid);
+        *ret = json_string(b.volid);
+        return 0;
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The routes that back up a libvirt guest, verify a backup, and restore one. */
+#include "access/access.h"
+#include "access/users.h"
+#include "api/params-decode.h"
+#include "api/routes/volume-api.h"
+#include "base/alloc.h"
+#include "base/try.h"
+#include "modules/guest-backup/backup.h"
+#include "modules/guest-backup/restore.h"
+#include "modules/guest-backup/verify.h"
+#include "modules/guest/guest-permission.h"
+#include "wire/backup-name.h"
+
+static int require_on_storage(const Request *r, Privileges any, const char *storage, struct storaged_error *err)
+{
+        return access_require(r->core, r->user, any, "/storage", storage, err);
+}
+
+/* --- backing up */
+
+static int permit_backup(const Request *r, struct storaged_error *err)
+{
+        TRY(require_on_storage(r, PRIV_DATASTORE_ALLOCATE_SPACE, request_get(r, "storage"), err));
+        return guest_permit(r, PRIV_VM_BACKUP, err);
+}
+
+static int run_backup(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        BackupSpec spec = { .user = r->user, .bwlimit = LIMIT_UNSET };
+        AUTO(freep) char *guest = NULL;
+
+        PARAMS_DECODE(&r->params, r->route->params, BackupSpec, &spec);
+        TRY(job_guest_permit(j, r, PRIV_VM_BACKUP, &guest, err));
+        spec.guest = guest;
+        TRY(guest_backup_check(r->core, &spec, err));
+        TRY(job_become_task(j, &(TaskSpec) { r->user, spec.storage }, err));
+        return job_guest_backup(j, &spec, ret, err);
+}
+
+static const ParamSpec backup_params[] = {
+        OPTION(BackupSpec, storage, "storage", PARAM_STRING, "The storage that gets the backup.",
+               .flags = PARAM_REQUIRED, .complete = "storage"),
+        OPTION(BackupSpec, excluded, "exclude-disks", PARAM_STRING, "Disks to leave out, such as vdb.",
+               .flags = PARAM_LIST),
+        OPTION_INTEGER(BackupSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT),
+        { 0 },
+};
+
+/* --- verifying */
+
+static int run_verify(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        const char *storage = request_get(r, "storage"), *volname = request_get_volname(r, err);
+        const LimitSpec spec = { "backup", { storage }, r->user, params_get_int(&r->params, "bwlimit", LIMIT_UNSET) };
+        AUTO(limit_freep) Limit *limit = NULL;
+        AUTO(freep) char *volid = NULL;
+        GuestBackupName name = { 0 };
+
+        (void) ret;
+        if (!volname)
+                return err->code;
+        volid = xasprintf("%s:%s", storage, volname);
+        TRY(backup_check_volid(volid, err));
+        (void) guest_backup_name_parse(volid, &name);
+        job_rename(j, NULL, name.guest);
+        TRY(job_become_task(j, &(TaskSpec) { r->user, storage, volname }, err));
+        TRY(job_limit(j, &spec, &limit, err));
+        return job_stored_backup_verify(j, volid, limit, err);
+}
+
+static const ParamSpec verify_params[] = { BWLIMIT_PARAM, { 0 } };
+
+/* --- restoring */
+
+/* A definition can give its guest any file or device of the node, so only root may define one from a file. */
+static int permit_restore(const Request *r, struct storaged_error *err)
+{
+        const char *volid = request_get(r, "volume");
+        AUTO(freep) char *source = xstrndup(volid, strcspn(volid, ":"));
+
+        TRY(require_on_storage(r, PRIV_DATASTORE_ALLOCATE, source, err));
+        TRY(require_on_storage(r, PRIV_DATASTORE_ALLOCATE, request_get(r, "storage"), err));
+        if (!params_get_bool(&r->params, "disks-only", false))
+                return error_set(err, -EACCES,
+                                 MSG(ONLY_ROOT_DEFINES_GUESTS, "only root@pam may define a guest: give --disks-only"));
+        return 0;
+}
+
+static int run_restore(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        RestoreSpec spec = { .user = r->user, .bwlimit = LIMIT_UNSET };
+        GuestBackupName name = { 0 };
+
+        PARAMS_DECODE(&r->params, r->route->params, RestoreSpec, &spec);
+        TRY(guest_restore_check(r->core, &spec, err));
+        (void) guest_backup_name_parse(spec.volid, &name);
+        job_rename(j, NULL, spec.name ?: name.guest);
+        TRY(job_become_task(j, &(TaskSpec) { r->user, spec.storage }, err));
+        return job_guest_restore(j, &spec, ret, err);
+}
+
+static const char *const formats[] = { "raw", "qcow2", NULL };
+
+static const ParamSpec restore_params[] = {
+        OPTION(RestoreSpec, volid, "volume", PARAM_STRING, "The backup's volume id.", .flags = PARAM_REQUIRED,
+               .max_length = 1024, .complete = "volume"),
+        OPTION(RestoreSpec, storage, "storage", PARAM_STRING, "The storage that gets the disks.",
+               .flags = PARAM_REQUIRED, .complete = "storage"),
+        OPTION(RestoreSpec, name, "name", PARAM_STRING,
+               "A new name, with which the guest also gets a new UUID and new MAC addresses.", .max_length = 200),
+        OPTION(RestoreSpec, format, "format", PARAM_ENUM, "The format of the disks; default: the storage's.",
+               .values = formats),
+        OPTION(RestoreSpec, vmid, "vmid", PARAM_VMID, "The number in the names of the disks; default: a free one."),
+        OPTION(RestoreSpec, is_disks_only, "disks-only", PARAM_BOOLEAN, "Only create the disks, and define no guest."),
+        OPTION_INTEGER(RestoreSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT),
+        { 0 },
+};
+
+const Route guest_backup_routes[] = {
+        { "POST", "/nodes/{node}/qemu/{guest}/backup", backup_params,
+          .permission = PERMIT_IF(permit_backup, "/vms/{guest}: VM.Backup; on the storage: Datastore.AllocateSpace"),
+          .description = "Backs up a running or stopped libvirt guest, and verifies the backup.",
+          .job = { "qmbackup", "{guest}", run_backup } },
+        { "POST", "/nodes/{node}/storage/{storage}/content/{volume}/verify", verify_params,
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "Compares the backup of a libvirt guest with its checksums, and marks it if it is damaged.",
+          .job = { "verifybackup", "", run_verify } },
+        { "POST", "/nodes/{node}/guests/restore", restore_params,
+          .permission = PERMIT_IF(permit_restore, "root@pam; with disks-only, Datastore.Allocate on both storages"),
+          .description = "Restores a libvirt guest from its backup, onto new volumes.",
+          .job = { "qmrestore", "", run_restore } },
+        { 0 },
+};

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A restore checks that the guest's name and UUID are free, imports each disk into a new volume, and compares that
+ * volume with the manifest's checksum. Defining the guest is the last step, and the one that makes the volumes stay.
+ *
+ * The volumes' names end in a random part. So they can be recorded before they exist, and removing them after a crash
+ * can't hit a volume of somebody else.
+ */
+#include "modules/guest-backup/restore.h"
+
+#include "base/alloc.h"
+#include "base/fault.h"
+#include "base/try.h"
+#include "core/config/traits.h"
+#include "core/nodes/nodes.h"
+#include "core/volume/volume.h"
+#include "modules/guest-backup/calls.h"
+#include "modules/guest-backup/leftovers.h"
+#include "modules/guest-backup/verify.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/ha-volumes.h"
+#include "modules/move/file.h"
+#include "modules/move/name.h"
+#include "wire/domain-xml.h"
+#include "wire/json-literal.h"
+#include "wire/traits.h"
+
+#define DEFINE_LOCK "storaged-guest-restore"
+
+typedef struct Restore {
+        const RestoreSpec *spec;
+        StoredBackup backup;
+        const char *name;
+        char uuid[DOMAIN_UUID_SIZE];
+        StrList volids;       /* the new volumes, in the order of the manifest's disks */
+        json_object *targets; /* the argument "disks" of the helper's call "backup-define" */
+        Limit *limit;
+} Restore;
+
+static void restore_deinit(Restore *x)
+{
+        stored_backup_deinit(&x->backup);
+        strlist_deinit(&x->volids);
+        json_object_put(x->targets);
+        (void) limit_free(x->limit);
+}
+
+/* --- checking the request */
+
+static const char *get_format(const StorageConfig *s, const RestoreSpec *spec)
+{
+        const char *wanted = spec->format ?: storage_config_get(s, "format");
+
+        /* The formats come from a table of constants, so the result stays valid while the job waits. */
+        return format_to_string(wanted ? format_from_string(wanted) : storage_get_default_format(s));
+}
+
+static int check_name(const char *name, struct storaged_error *err)
+{
+        if (*name && !strchr(name, '/') && !str_has_control(name))
+                return 0;
+        return error_set_param(
+                err, -EINVAL, "name",
+                MSG(INVALID_GUEST_NAME, "invalid name of a guest: give one without slashes or control characters"));
+}
+
+int guest_restore_check(Core *c, const RestoreSpec *spec, struct storaged_error *err)
+{
+        const StorageConfig *s;
+        const char *format;
+
+        TRY(backup_check_volid(spec->volid, err));
+        if (!backup_find_storage(c, spec->volid, err))
+                return err->code;
+        if (spec->name)
+                TRY(check_name(spec->name, err));
+        s = core_find_usable(c, spec->storage, err);
+        if (!s)
+                return err->code;
+        if (!(s->contents & STORAGED_CONTENT_IMAGES) || !type_has_op(s->type, SCHEMA_OP_IMPORT_STREAM))
+                return error_set_param(err, -EINVAL, "storage",
+                                       MSG(STORAGE_TAKES_NO_DISKS,
+                                           "storage '%s' can't take new disks: choose one with the content 'images'"),
+                                       s->id);
+        format = get_format(s, spec);
+        if (!format || !(format_from_string(format) & s->type->formats & ~(uint32_t) STORAGED_FORMAT_SUBVOL))
+                return error_set_param(err, -EINVAL, "format",
+                                       MSG(STORAGE_TYPE_NO_FORMAT, "storage '%s' of type '%s' has no format '%s'"),
+                                       s->id, s->type_name, format ?: "");
+        TRY(node_check_quorum(c, s, err));
+        TRY(node_check_name(c, err));
+        return MODULES_CHECK(check_new_volume, c, s->id, err);
+}
+
+/* --- the guest's identity */
+
+/* Makes a random UUID of version 4. */
+static void make_uuid(char ret[static DOMAIN_UUID_SIZE])
+{
+        char hex[STREAM_TOKEN_SIZE];
+
+        stream_make_token(hex);
+        (void) snprintf(ret, DOMAIN_UUID_SIZE, "%.8s-%.4s-4%.3s-a%.3s-%.12s", hex, hex + 8, hex + 13, hex + 17,
+                        hex + 20);
+}
+
+static int choose_identity(Restore *x, struct storaged_error *err)
+{
+        x->name = x->spec->name ?: x->backup.manifest.name;
+        if (x->spec->name)
+                make_uuid(x->uuid);
+        else
+                memcpy(x->uuid, x->backup.manifest.uuid, sizeof(x->uuid));
+        return check_name(x->name, err);
+}
+
+/* Fails if any node has a guest with that name or UUID. An offline node's guests count as it has published them. */
+static int check_no_such_guest(Job *j, const Restore *x, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(strlist_deinit) StrList managed = STRLIST_INIT;
+        const Guest *found;
+
+        TRY(job_inventory(j, &(InventoryQuery) { INVENTORY_ALL }, &guests, err));
+        TRY(job_add_members_domains(j, false, &guests, err));
+        found = inventory_find_named(&guests, x->uuid);
+        if (!found)
+                found = inventory_find_named(&guests, x->name);
+        if (found)
+                return error_set(err, -EEXIST,
+                                 MSG(RESTORED_GUEST_EXISTS,
+                                     "guest %s exists on node '%s': restore the backup under a new name, with --name"),
+                                 found->id, found->node ?: job_get_core(j)->node);
+        TRY(job_list_ha_domains(j, &managed, err));
+        if (strlist_has(&managed, x->uuid))
+                return error_set(err, -EEXIST,
+                                 MSG(RESTORED_GUEST_UNDER_HA,
+                                     "guest %s is still under HA: run `ha-manager remove` first, or give --name"),
+                                 x->name);
+        return 0;
+}
+
+/* Defines the guest, or with `is_dry_run` only checks that this would work. */
+static int define(Job *j, const Restore *x, bool is_dry_run, struct storaged_error *err)
+{
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("name", x->name), J_STRING("uuid", x->uuid),
+                                      J_VALUE("files", json_object_get(x->backup.files)),
+                                      J_VALUE("disks", json_object_get(x->targets)), J_VALUE("excluded", json_array()),
+                                      J_BOOLEAN("dry-run", is_dry_run));
+
+        VEC_EACH (slot, &x->backup.manifest.excluded)
+                json_array_append(json_get(args, "excluded"), json_string(*slot));
+        TRY(check_no_such_guest(j, x, err));
+        return job_agent(j, AGENT_LIBVIRT, "backup-define", NULL, args, NULL, err);
+}
+
+/* Lets QEMU's user open the new files. The guest exists by now, so a failure is only a warning. */
+static void grant_disks(Job *j, const Restore *x)
+{
+        const Guest guest = { .id = (char *) x->name, .uuid = (char *) x->uuid, .owner = GUEST_LIBVIRT };
+
+        json_object_object_foreach (x->targets, slot, target) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO_JSON *args = JSON_OBJECT(J_COPY("path", target), J_STRING("disk", slot));
+
+                if (path_is_local(json_get_string(target, "path")) &&
+                    job_agent(j, AGENT_LIBVIRT, "grant", &guest, args, NULL, &why) < 0)
+                        job_log(j, "warning: %s", why.text);
+        }
+}
+
+/* The lock keeps two nodes from restoring the same guest at once. */
+static int define_under_lock(Job *j, const Restore *x, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        TRY(job_lock(j, DEFINE_LOCK, false, LOCK_WAIT_USEC, &lock, err));
+        TRY(job_check_stop(j, err));
+        job_undo(j);
+        TRY(define(j, x, false, err));
+        (void) fault_point("restore.defined");
+        grant_disks(j, x);
+        VEC_EACH (slot, &x->backup.manifest.excluded)
+                job_log(j, "warning: the guest lacks its disk %s, which was excluded from the backup", *slot);
+        return 0;
+}
+
+/* --- the disks */
+
+static int choose_volumes(Job *j, Restore *x, struct storaged_error *err)
+{
+        NameSpec spec = { .vmid = x->spec->vmid };
+        char token[STREAM_TOKEN_SIZE], folder[16] = "";
+        const StorageConfig *s;
+
+        if (spec.vmid == 0)
+                TRY(move_choose_vmid(j, &spec.vmid, err));
+        s = core_find_usable(job_get_core(j), x->spec->storage, err);
+        if (!s)
+                return err->code;
+        spec.naming = s->type->naming;
+        spec.format = get_format(s, x->spec);
+        if (storage_has_files(s))
+                (void) snprintf(folder, sizeof(folder), "%u/", spec.vmid);
+        stream_make_token(token);
+        VEC_EACH (disk, &x->backup.manifest.disks) {
+                AUTO(freep) char *label = xasprintf("%s-%.8s", disk->slot, token), *volid = NULL;
+                char name[DISK_NAME_SIZE];
+
+                name_make(&spec, label, name);
+                volid = xasprintf("%s:%s%s", s->id, folder, name);
+                strlist_append(&x->volids, volid);
+                JSON_SET(x->targets,
+                         J_VALUE(disk->slot, JSON_OBJECT(J_STRING("to", volid), J_STRING("format", spec.format),
+                                                         J_UINT("size", disk->size))));
+        }
+        return 0;
+}
+
+static int import_disk(Job *j, const Restore *x, const ManifestDisk *disk, const char *volid,
+                       struct storaged_error *err)
+{
+        AUTO(backup_call_deinit) BackupCall send = { "backup_send", x->spec->volid };
+        AUTO(backup_call_deinit) BackupCall import = { "import", volid, .limit = x->limit };
+
+        send.args = JSON_OBJECT(J_VALUE("disk", json_checked(json_struct_new(manifest_disk_fields, disk))));
+        job_log(j, "copying %s to '%s'", disk->slot, volid);
+        task_set_phase(job_get_task(j), "copying");
+        TRY(job_backup_stream(j, &send, &import, err));
+        backup_announce_volume(job_get_core(j), volid);
+        return 0;
+}
+
+/* Reads the new volume back. This one pass proves both that the backup is intact and that the copy is. */
+static int verify_volume(Job *j, const Restore *x, const ManifestDisk *disk, const char *volid,
+                         struct storaged_error *err)
+{
+        AUTO(backup_call_deinit) BackupCall export = { "export", volid };
+        AUTO(backup_call_deinit) BackupCall read = { "copy", volid, .limit = x->limit };
+        const char *found;
+
+        task_set_phase(job_get_task(j), "verifying");
+        TRY(job_backup_stream(j, &export, &read, err));
+        found = json_get_string(read.answer, "checksum") ?: "none";
+        if (!str_eq(found, disk->checksum))
+                return error_set(err, -EBADMSG,
+                                 MSG(COPY_HAS_CHECKSUM_INSTEAD,
+                                     "the copy '%s' has checksum %s instead of %s: check storage '%s'"),
+                                 volid, found, disk->checksum, x->spec->storage);
+        job_log(j, "verified %s: checksum %s", disk->slot, found);
+        return 0;
+}
+
+static int restore_disk(Job *j, const Restore *x, const ManifestDisk *disk, const char *volid,
+                        struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *place = NULL;
+        int r = import_disk(j, x, disk, volid, err);
+
+        (void) fault_point("restore.imported");
+        if (r >= 0)
+                r = verify_volume(j, x, disk, volid, err);
+        /* If the data was wrong or unreadable, find out whether the backup is to blame. */
+        if ((r == -EBADMSG || r == -EIO) &&
+            job_stored_backup_verify_disk(j, x->spec->volid, disk, false, x->limit, &why) == -EBADMSG)
+                return error_set(err, why.code, "%s", why.text);
+        TRY(r);
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_empty_object(), &place, err));
+        JSON_SET(json_get(x->targets, disk->slot), J_COPY("path", place));
+        return 0;
+}
+
+/* --- the whole restore */
+
+static int prepare(Job *j, Restore *x, struct storaged_error *err)
+{
+        AUTO(freep) char *source = xstrndup(x->spec->volid, strcspn(x->spec->volid, ":"));
+        const LimitSpec limit = { "restore", { source, x->spec->storage }, x->spec->user, x->spec->bwlimit };
+
+        TRY(guest_restore_check(job_get_core(j), x->spec, err));
+        TRY(job_stored_backup_read(j, x->spec->volid, &x->backup, err));
+        TRY(choose_identity(x, err));
+        TRY(choose_volumes(j, x, err));
+        if (!x->spec->is_disks_only) {
+                TRY(job_ceph_login_check(j, x->spec->storage, err));
+                TRY(define(j, x, true, err));
+        }
+        return job_limit(j, &limit, &x->limit, err);
+}
+
+static int create_guest(Job *j, const Restore *x, Leftovers *leftovers, struct storaged_error *err)
+{
+        for (size_t i = 0; i < x->volids.n; i++)
+                TRY(restore_disk(j, x, &x->backup.manifest.disks.items[i], x->volids.items[i], err));
+        if (x->spec->is_disks_only)
+                return job_leftovers_keep(j, leftovers, err);
+        TRY(define_under_lock(j, x, err));
+        (void) job_leftovers_keep(j, leftovers, err); /* if the record stays, settling it finds the guest */
+        return 0;
+}
+
+static json_object *describe_result(const Restore *x)
+{
+        json_object *disks = json_array();
+
+        json_object_object_foreach (x->targets, slot, target)
+                json_array_append(
+                        disks, JSON_OBJECT(J_STRING("slot", slot), J_STRING("volid", json_get_string(target, "to"))));
+        if (x->spec->is_disks_only)
+                return JSON_OBJECT(J_VALUE("disks", disks));
+        return JSON_OBJECT(J_STRING("name", x->name), J_STRING("uuid", x->uuid), J_VALUE("disks", disks));
+}
+
+int job_guest_restore(Job *j, const RestoreSpec *spec, json_object **ret, struct storaged_error *err)
+{
+        AUTO(restore_deinit) Restore x = { spec, .targets = json_empty_object() };
+        AUTO(leftovers_deinit) Leftovers leftovers = { 0 };
+        int r;
+
+        TRY(prepare(j, &x, err));
+        TRY(job_leftovers_of_restore(j, x.name, spec->is_disks_only ? NULL : x.uuid, &x.volids, &leftovers, err));
+        r = create_guest(j, &x, &leftovers, err);
+        job_leftovers_settle(j, &leftovers, r);
+        TRY(r);
+        if (!spec->is_disks_only)
+                job_log(j, "restored guest %s, which is stopped", x.name);
+        *ret = describe_result(&x);
+        return 0;
+}

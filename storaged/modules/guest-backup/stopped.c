@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest-backup/stopped.h"
+
+#include "base/alloc.h"
+#include "base/try.h"
+#include "core/config/config.h"
+#include "core/volume/access.h"
+#include "core/volume/lock.h"
+#include "core/volume/state.h"
+#include "core/volume/volume.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/outdated.h"
+#include "wire/json-literal.h"
+#include "wire/traits.h"
+
+void disk_locks_deinit(DiskLocks *locks)
+{
+        VEC_EACH (lock, locks)
+                (void) op_lock_free(*lock);
+        VEC_DEINIT(locks);
+}
+
+/* Returns whether the id is that of a regular volume, and not of a file or a device that was named by hand. */
+static bool is_volume(Core *c, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *info = NULL;
+
+        return volid && volume_info(c, volid, &info, &ignored) >= 0;
+}
+
+static bool is_shared(Core *c, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const StorageConfig *s = volid ? backup_find_storage(c, volid, &ignored) : NULL;
+
+        return s && s->is_shared;
+}
+
+/* Refuses local disks if another node has the same guest, because nothing tells which node's disks are the newer. */
+static int check_only_copy(Job *j, const Guest *g, json_object *disks, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory others = { 0 };
+        bool has_local_disk = false;
+        const Guest *twin;
+
+        JSON_EACH (disk, disks)
+                has_local_disk |= !is_shared(job_get_core(j), json_get_string(disk, "volume"));
+        if (!has_local_disk)
+                return 0;
+        TRY(job_add_members_domains(j, false, &others, err));
+        twin = inventory_find_named(&others, g->uuid);
+        if (twin)
+                return error_set(err, -ENOTUNIQ,
+                                 MSG(GUEST_ALSO_DEFINED_LOCAL_DISKS,
+                                     "guest %s is also defined on node '%s', so its local disks may be outdated: "
+                                     "undefine it on one of the nodes"),
+                                 g->id, twin->node);
+        return 0;
+}
+
+/* Refuses a volume that the guest could not start on now, because it is outdated or somebody may be writing to it. */
+static int check_idle(Job *j, const VolumeRecords *v, struct storaged_error *err)
+{
+        const VolumeAccess start = { .intent = TO_RUN, .node = job_get_core(j)->node };
+        const enum volume_place place = volume_get_place(v, start.node);
+
+        if (place != HELD_NOWHERE && place != HELD_HERE)
+                return volume_refuse(v, err);
+        return volume_access_next(v, &start, err);
+}
+
+static int lock_volume(Job *j, const char *volid, DiskLocks *locks, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) VolumeRecords *records = NULL;
+        OpLock *hold = NULL;
+
+        TRY(job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err));
+        TRY(job_read_records(j, volid, &records, err));
+        TRY(check_idle(j, records, err));
+        TRY(op_lock_new(job_get_core(j), volid, OP_LOCK_READ, "backup", &hold));
+        VEC_APPEND(locks, hold);
+        return job_op_lock_publish(j, hold, lock, err);
+}
+
+/* Refuses a disk that a running guest of this node has. Its lease does not tell, because that belongs to the node. */
+static int check_unused_here(Job *j, json_object *disks, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory running = { 0 };
+
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES }, &running, err));
+        JSON_EACH (disk, disks) {
+                const char *volid = json_get_string(disk, "volume");
+
+                INVENTORY_EACH (user, &running) {
+                        const DiskRef *ref = volid ? guest_find_disk_ref(user, volid) : NULL;
+
+                        if (ref && disk_ref_is_in_use(user, ref) && !ref->is_readonly)
+                                return error_set(err, -EBUSY,
+                                                 MSG(VOLUME_OF_RUNNING_GUEST,
+                                                     "the running guest %s has the volume '%s': back up that guest"),
+                                                 user->id, volid);
+                }
+        }
+        return 0;
+}
+
+int job_stopped_lock_disks(Job *j, const Guest *g, json_object *disks, DiskLocks *ret, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain domain = { 0 };
+
+        TRY(job_outdated_read_checked(j, g->name, &domain, err));
+        TRY(check_only_copy(j, g, disks, err));
+        JSON_EACH (disk, disks)
+                if (json_get(disk, "volume"))
+                        TRY(lock_volume(j, json_get_string(disk, "volume"), ret, err));
+        if (domain_has_managed_save(job_get_core(j), g->name))
+                job_log(j, "the guest's saved memory is not in the backup, so the disks are as after a power cut");
+        return check_unused_here(j, disks, err);
+}
+
+/*
+ * Returns 1 if the disk's storage would export what the guest sees. That is not so if the definition has another
+ * format than the volume's name, as with a qcow2 image on a logical volume that counts as raw.
+ */
+static int is_exportable(Job *j, json_object *disk, struct storaged_error *err)
+{
+        const char *volid = json_get_string(disk, "volume"), *format;
+        AUTO_JSON *row = NULL;
+
+        if (!is_volume(job_get_core(j), volid))
+                return 0;
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, volid, json_empty_object(), &row, err));
+        format = json_get_string(row, "format");
+        return str_eq(str_eq(format, "iso") ? "raw" : format, json_get_string(disk, "format"));
+}
+
+int job_stopped_copy_disk(Job *j, json_object *disk, BackupCall *write, struct storaged_error *err)
+{
+        AUTO(backup_call_deinit) BackupCall export = { "export", json_get_string(disk, "volume") };
+
+        if (TRY(is_exportable(j, disk, err)))
+                return job_backup_stream(j, &export, write, err);
+        if (!path_is_local(json_get_string(disk, "path")))
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(DISK_ONLY_READ_BY_QEMU,
+                                     "disk %s is neither a volume nor a file, so only the guest's QEMU can read it: "
+                                     "start the guest, also with `virsh start --paused`"),
+                                 json_get_string(disk, "slot"));
+        JSON_SET(write->args, J_VALUE("source", JSON_OBJECT(J_COPY("path", disk), J_COPY("format", disk))));
+        return job_backup_copy(j, write, err);
+}
+
+int job_stopped_unlock_disks(Job *j, const Guest *g, DiskLocks *locks, struct storaged_error *err)
+{
+        pid_t pid = 0;
+
+        VEC_EACH (lock, locks)
+                TRY(job_op_lock_finish(j, *lock, err));
+        disk_locks_deinit(locks);
+        TRY(domain_read_pid(job_get_core(j), g->name, &pid, err));
+        if (pid > 0)
+                return error_set(err, -ESTALE, "guest %s: " MSG(HAS_JUST_STARTED, "it has just been started"), g->id);
+        return 0;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Reads the disks of a stopped guest. All its volumes get an operation lock before the first is read. A guest's start
+ * on any node voids those locks, so if they have lasted, the disks have not changed.
+ */
+#include "core/volume/operation-lock.h"
+#include "modules/guest-backup/calls.h"
+#include "wire/guest.h"
+
+typedef VEC(OpLock *) DiskLocks;
+
+void disk_locks_deinit(DiskLocks *locks);
+/* Checks that nobody uses the disks, and locks them. `disks` is from the helper's call "backup-describe". */
+int job_stopped_lock_disks(Job *j, const Guest *g, json_object *disks, DiskLocks *ret, struct storaged_error *err);
+/* Makes the call `write`, with one of those disks as its source. */
+int job_stopped_copy_disk(Job *j, json_object *disk, BackupCall *write, struct storaged_error *err);
+/* Releases the locks. Fails if a disk may have changed since they were taken. */
+int job_stopped_unlock_disks(Job *j, const Guest *g, DiskLocks *locks, struct storaged_error *err);

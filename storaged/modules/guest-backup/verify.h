@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Reads a guest's backup, and checks it against its manifest. A backup that fails the check is marked as damaged. */
+#include "core/storage/limit.h"
+#include "wire/backup-manifest.h"
+
+typedef struct StoredBackup {
+        Manifest manifest;
+        json_object *files; /* the definition and the firmware files; see helpers/guest/libvirt/backup.h */
+} StoredBackup;
+
+void stored_backup_deinit(StoredBackup *b);
+/* Fails unless the volume id has the form of a guest's backup. */
+int backup_check_volid(const char *volid, struct storaged_error *err);
+/* Reads the backup into a zeroed struct, and checks everything except the content of its disks. */
+int job_stored_backup_read(Job *j, const char *volid, StoredBackup *ret, struct storaged_error *err);
+/* Compares one disk's file with its checksum. `is_partial` says that the backup is not published yet. */
+int job_stored_backup_verify_disk(Job *j, const char *volid, const ManifestDisk *disk, bool is_partial, Limit *limit,
+                                  struct storaged_error *err);
+/* Checks the whole backup. If it is intact, an earlier mark is removed. */
+int job_stored_backup_verify(Job *j, const char *volid, Limit *limit, struct storaged_error *err);
