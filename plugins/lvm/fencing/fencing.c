@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common/text.h"
 #include "lvm/fencing/reservation-protocol.h"
@@ -24,19 +25,29 @@
 #define GROUPS_MAX (1u << 20)
 
 typedef struct Walk {
-        /* the fencing request; NULL when the key is registered while the group's lockspace starts */
-        const FencingCall *call;
+        const struct storaged_host *host;
+        const FencingCall *call; /* the request, if a fencing action runs on a group */
         const Vg *vg;
         uint64_t key;
+        const char *other_keys, *needed_keys; /* the keys of the nodes that stay, and of those that use the LUNs */
+        bool is_admitted;                     /* the node may register on a reserved LUN */
+        bool is_for_any_node;                 /* the dry run is not that of a particular node's fence */
+        bool tells_multipathd;
         const char *device;
         const ReservationProtocol *protocol; /* NVMe's protocol if any LUN is an NVMe namespace */
         unsigned n_accepted, n_refused;
-        bool is_undo; /* a LUN without reservations has nothing to undo, and is skipped */
+        bool is_not_aborted; /* a key was removed without aborting its host's commands */
+        bool is_undo;        /* a LUN without reservations has nothing to undo, and is skipped */
 } Walk;
 
 static int fail(const Walk *w, int r, const char *what, STORAGED_ERR)
 {
-        return r < 0 ? error_set(err, r, "can't %s %s: %s", what, w->device, reservation_strerror(r)) : 0;
+        AUTO(freep) char *reason = NULL;
+
+        if (r >= 0)
+                return 0;
+        reason = xasprintf("%s%s", reservation_strerror(r), reservation_get_status(r));
+        return error_set(err, r, "can't %s %s: %s", what, w->device, reason);
 }
 
 static int each_lun(Walk *w, int (*fn)(Walk *w, Reservation *lun, STORAGED_ERR), STORAGED_ERR)
@@ -91,10 +102,17 @@ static void tell_multipathd(const Walk *w, const Reservation *lun)
         char key[32];
 
         (void) snprintf(key, sizeof(key), KEY "%s", w->key, lun->is_lasting ? ":aptpl" : "");
-        if (run(w->call->host, (const char *[]) { "multipathd", "setprkey", "map", lun->map, "key", key, NULL },
-                &ignored) == 0)
-                (void) run(w->call->host, (const char *[]) { "multipathd", "setprstatus", "map", lun->map, NULL },
-                           &ignored);
+        if (run(w->host, (const char *[]) { "multipathd", "setprkey", "map", lun->map, "key", key, NULL }, &ignored) ==
+            0)
+                (void) run(w->host, (const char *[]) { "multipathd", "setprstatus", "map", lun->map, NULL }, &ignored);
+}
+
+void lvm_fencing_untell_multipathd(const struct storaged_host *host, const char *map)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        (void) run(host, (const char *[]) { "multipathd", "unsetprstatus", "map", map, NULL }, &ignored);
+        (void) run(host, (const char *[]) { "multipathd", "unsetprkey", "map", map, NULL }, &ignored);
 }
 
 static int check_not_foreign(const Walk *w, const Reservation *lun, STORAGED_ERR)
@@ -116,18 +134,16 @@ static int check_not_foreign(const Walk *w, const Reservation *lun, STORAGED_ERR
 
 static int register_key(Walk *w, Reservation *lun, STORAGED_ERR)
 {
-        bool is_admitted = w->call && storaged_config_get_bool(w->call->args, "admitted");
-
         if (!reservation_has_key(lun, w->key)) {
                 TRY(check_not_foreign(w, lun, err));
-                if (lun->type != 0 && !is_admitted)
+                if (lun->type != 0 && !w->is_admitted)
                         return error_set(err, -ESHUTDOWN,
                                          MSG(RESERVED_NODE_KEY, "%s is reserved, and this node's key is not on it"),
                                          w->device);
         }
         TRY(fail(w, reservation_register(lun, w->key), "register this node's key on", err));
         const bool is_scsi_map = lun->map[0] && lun->protocol == &reservation_scsi;
-        if (w->call && is_scsi_map && reservation_read(lun) == 0)
+        if (w->tells_multipathd && is_scsi_map && reservation_read(lun) == 0)
                 tell_multipathd(w, lun);
         return 0;
 }
@@ -203,7 +219,7 @@ static uint64_t find_foreign_key(const Walk *w, const Reservation *lun)
                 char text[24];
 
                 (void) snprintf(text, sizeof(text), KEY, lun->keys[i]);
-                if (!strstr(fencing_get(w->call, "other-keys"), text))
+                if (!strstr(w->other_keys, text))
                         return lun->keys[i];
         }
         return 0;
@@ -219,7 +235,7 @@ static int check_preconditions(Walk *w, Reservation *lun, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
 
-        if (strlist_split(&words, fencing_get(w->call, "needed-keys"), ",=") < 0 || words.n == 0)
+        if (strlist_split(&words, w->needed_keys, ",=") < 0 || words.n == 0)
                 return error_set_param(err, -EINVAL, "needed-keys",
                                        MSG(KEYS_NODES_STAY_MISSING, "the keys of the nodes that stay are missing"));
         TRY(compare_paths(w, lun, err));
@@ -247,7 +263,7 @@ static int probe(Walk *w, Reservation *lun, STORAGED_ERR)
 {
         TRY(register_key(w, lun, err));
         TRY(fail(w, reservation_read(lun), "read the reservation of", err));
-        if (!*fencing_get(w->call, "member"))
+        if (w->is_for_any_node)
                 TRY(fail(w, reservation_check_shared(lun, w->key), "rely on", err));
         return check_preconditions(w, lun, err);
 }
@@ -259,6 +275,7 @@ static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
 
         for (size_t left = lun->n_keys; r >= 0 && left > 0 && (victim = find_foreign_key(w, lun)); left--) {
                 r = reservation_preempt(lun, w->key, victim);
+                w->is_not_aborted |= r == RESERVATION_E_NOT_ABORTED;
                 /*
                  * Reread the keys, even after a reservation conflict (-EBADE), which may only mean that the key was
                  * removed meanwhile.
@@ -296,6 +313,39 @@ static int try_write(Walk *w, Reservation *lun, STORAGED_ERR)
         w->n_accepted += r > 0 ? (unsigned) r : 0;
         w->n_refused += refused;
         return fail(w, r, "try a write on", err);
+}
+
+/* --- the steps on a single LUN */
+
+static int fence_lun(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        TRY(check_preconditions(w, lun, err));
+        TRY(shut_out(w, lun, err));
+        TRY(fail(w, reservation_read(lun), "read the reservation of", err));
+        return confirm(w, lun, err);
+}
+
+int lvm_fencing_run_step(LunFencing *f, enum lun_fencing_step step, Reservation *lun, STORAGED_ERR)
+{
+        static int (*const steps[])(Walk *w, Reservation *lun, STORAGED_ERR) = {
+                [LUN_FENCING_REGISTER] = register_key, [LUN_FENCING_PROBE] = probe,     [LUN_FENCING_FENCE] = fence_lun,
+                [LUN_FENCING_TRY] = try_write,         [LUN_FENCING_RELEASE] = release,
+        };
+        Walk w = { .host = f->host,
+                   .key = f->key,
+                   .other_keys = f->staying,
+                   .needed_keys = f->staying,
+                   .is_admitted = step == LUN_FENCING_REGISTER,
+                   .is_for_any_node = true,
+                   .tells_multipathd = f->tells_multipathd,
+                   .device = f->name };
+
+        TRY(fail(&w, reservation_read(lun), "read the reservation of", err));
+        TRY(steps[step](&w, lun, err));
+        f->n_accepted = w.n_accepted;
+        f->n_refused = w.n_refused;
+        f->is_not_aborted = w.is_not_aborted;
+        return 0;
 }
 
 /* --- the fencing actions that the daemon calls */
@@ -364,7 +414,13 @@ static int act_unlock(Lvm *l, Walk *w, STORAGED_ERR)
 
 int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
 {
-        Walk w = { .call = f,
+        Walk w = { .host = f->host,
+                   .call = f,
+                   .other_keys = fencing_get(f, "other-keys"),
+                   .needed_keys = fencing_get(f, "needed-keys"),
+                   .is_admitted = storaged_config_get_bool(f->args, "admitted"),
+                   .is_for_any_node = !*fencing_get(f, "member"),
+                   .tells_multipathd = true,
                    .protocol = &reservation_scsi,
                    .vg = &l->state,
                    .key = strtoull(fencing_get(f, "key"), NULL, 16) };

@@ -32,7 +32,7 @@ typedef struct Report {
  * Sends an NVMe command, and repeats it after a path error. The kernel does not repeat a passthrough command, but
  * chooses another path for the next one.
  */
-static int nvme_command(int fd, struct nvme_passthru_cmd c)
+int reservation_nvme_send(int fd, struct nvme_passthru_cmd c)
 {
         int status = ioctl(fd, NVME_IOCTL_ID);
 
@@ -46,10 +46,10 @@ static int nvme_command(int fd, struct nvme_passthru_cmd c)
                         continue;
                 status &= 0x7ff;
                 if (status == INVALID_OPCODE || status == INVALID_FIELD || status == SHORT_HOST_ID)
-                        return -EOPNOTSUPP;
+                        return reservation_note_status(-EOPNOTSUPP, " (status 0x%x)", (unsigned) status);
                 if (status == 0)
                         return 0;
-                return status == CONFLICT ? -EBADE : -EIO;
+                return status == CONFLICT ? -EBADE : reservation_note_status(-EIO, " (status 0x%x)", (unsigned) status);
         }
         return status >= 0 || errno == EAGAIN || errno == ENODEV ? -ENOLINK : -errno;
 }
@@ -58,9 +58,9 @@ static int nvme_read(int fd, Reservation *r)
 {
         static const uint8_t scsi_types[] = { 0, 1, 3, 5, 6, 7, 8 };
         Report report = { 0 };
-        int e = nvme_command(fd, (struct nvme_passthru_cmd) { NVME_REPORT, .addr = (uintptr_t) &report,
-                                                              .data_len = sizeof(report),
-                                                              .cdw10 = sizeof(report) / 4 - 1, .cdw11 = 1 });
+        int e = reservation_nvme_send(fd, (struct nvme_passthru_cmd) { NVME_REPORT, .addr = (uintptr_t) &report,
+                                                                       .data_len = sizeof(report),
+                                                                       .cdw10 = sizeof(report) / 4 - 1, .cdw11 = 1 });
         size_t n = report.n_registrants[0] + 256u * report.n_registrants[1];
 
         if (e < 0)
@@ -112,14 +112,14 @@ static int nvme_change(int fd, const Change *c)
                 command.opcode = NVME_ACQUIRE;
                 command.cdw10 = WRITE_EXCLUSIVE_ALL << 8 | acquire_action(c);
         }
-        return nvme_command(fd, command);
+        return reservation_nvme_send(fd, command);
 }
 
 /* Tests write access with a flush. NVMe has no empty write, but a reservation treats a flush as a write. */
 static int nvme_try_write(int fd, bool is_reserved)
 {
         (void) is_reserved;
-        return nvme_command(fd, (struct nvme_passthru_cmd) { NVME_FLUSH });
+        return reservation_nvme_send(fd, (struct nvme_passthru_cmd) { NVME_FLUSH });
 }
 
 const ReservationProtocol reservation_nvme = { "NVMe reservation", "NVMe Flush", nvme_read, nvme_change,

@@ -17,14 +17,8 @@ enum { SENSE_NOT_READY = 2, SENSE_ILLEGAL_REQUEST = 5, SENSE_UNIT_ATTENTION = 6 
 
 enum { ASC_NO_SUCH_LUN = 0x25, ASC_NO_RESOURCES = 0x55 };
 
-/* Translates sense data into an error. -EAGAIN stands for a unit attention, after which the command is repeated. */
-static int judge_sense(const uint8_t sense[static 14])
+static int judge_sense(uint8_t key, uint8_t code)
 {
-        const bool has_descriptors = (sense[0] & 0x7f) >= 0x72;
-        const uint8_t key = sense[has_descriptors ? 1 : 2] & 15, code = sense[has_descriptors ? 2 : 12];
-
-        if (key == SENSE_UNIT_ATTENTION)
-                return -EAGAIN;
         if (key == SENSE_NOT_READY)
                 return -ENOLINK;
         if (key != SENSE_ILLEGAL_REQUEST)
@@ -34,32 +28,46 @@ static int judge_sense(const uint8_t sense[static 14])
         return code == ASC_NO_RESOURCES ? -ENOSPC : -EOPNOTSUPP;
 }
 
+/* Translates sense data, in fixed or in descriptor format, into an error. */
+static int take_sense(const uint8_t sense[static 14])
+{
+        const bool has_descriptors = (sense[0] & 0x7f) >= 0x72;
+        const uint8_t key = sense[has_descriptors ? 1 : 2] & 15, *code = &sense[has_descriptors ? 2 : 12];
+
+        if (key == SENSE_UNIT_ATTENTION)
+                return -EAGAIN;
+        return reservation_note_status(judge_sense(key, code[0]), " (sense %x/%02x/%02x)", key, code[0], code[1]);
+}
+
+int reservation_scsi_send(int fd, uint8_t *cdb, uint8_t cdb_len, int direction, void *data, uint32_t len)
+{
+        uint8_t sense[64] = { 0 };
+        sg_io_hdr_t io = { .interface_id = 'S',
+                           .cmdp = cdb,
+                           .cmd_len = cdb_len,
+                           .dxfer_direction = direction,
+                           .dxferp = data,
+                           .dxfer_len = len,
+                           .sbp = sense,
+                           .mx_sb_len = sizeof(sense),
+                           .timeout = COMMAND_MS };
+
+        if (ioctl(fd, SG_IO, &io) < 0)
+                return errno == ENXIO || errno == ENODEV ? -ENOLINK : -errno;
+        if (io.status == STATUS_CONFLICT)
+                return -EBADE;
+        if (io.status == 0)
+                return io.host_status == 0 ? 0 : -ENOLINK;
+        return take_sense(sense);
+}
+
 static int command(int fd, uint8_t cdb[static 10], int direction, void *data, uint32_t len)
 {
-        for (int i = 0; i < ATTENTIONS_MAX; i++) {
-                uint8_t sense[64] = { 0 };
-                sg_io_hdr_t io = { .interface_id = 'S',
-                                   .cmdp = cdb,
-                                   .cmd_len = 10,
-                                   .dxfer_direction = direction,
-                                   .dxferp = data,
-                                   .dxfer_len = len,
-                                   .sbp = sense,
-                                   .mx_sb_len = sizeof(sense),
-                                   .timeout = COMMAND_MS };
-                int r;
+        int r = -EAGAIN;
 
-                if (ioctl(fd, SG_IO, &io) < 0)
-                        return errno == ENXIO || errno == ENODEV ? -ENOLINK : -errno;
-                if (io.status == STATUS_CONFLICT)
-                        return -EBADE;
-                if (io.status == 0)
-                        return io.host_status == 0 ? 0 : -ENOLINK;
-                r = judge_sense(sense);
-                if (r != -EAGAIN)
-                        return r;
-        }
-        return -EAGAIN;
+        for (int i = 0; r == -EAGAIN && i < ATTENTIONS_MAX; i++)
+                r = reservation_scsi_send(fd, cdb, 10, direction, data, len);
+        return r;
 }
 
 static int ask(int fd, uint8_t action, void *data, uint16_t len)

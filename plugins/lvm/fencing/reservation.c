@@ -174,7 +174,7 @@ static int read_path(const Reservation *r, size_t i, Reservation *ret)
         return reservation_read(ret);
 }
 
-int reservation_init(Reservation *r, const char *device)
+int reservation_add_paths(Reservation *r, const char *device)
 {
         struct stat st;
         char link[64];
@@ -188,6 +188,12 @@ int reservation_init(Reservation *r, const char *device)
         TRY(find_paths(r, link));
         if (r->map[0])
                 drop_failed_paths(r);
+        return 0;
+}
+
+int reservation_init(Reservation *r, const char *device)
+{
+        TRY(reservation_add_paths(r, device));
         return reservation_read(r);
 }
 
@@ -422,7 +428,10 @@ int reservation_preempt(const Reservation *r, uint64_t key, uint64_t victim)
 {
         int e = change_once(r, (Change) { PREEMPT_AND_ABORT, key, victim });
 
-        return e == -EOPNOTSUPP ? change_once(r, (Change) { PREEMPT, key, victim }) : e;
+        if (e != -EOPNOTSUPP)
+                return e;
+        TRY(change_once(r, (Change) { PREEMPT, key, victim }));
+        return RESERVATION_E_NOT_ABORTED;
 }
 
 int reservation_try_write(const Reservation *r, unsigned *ret_refused)
@@ -444,6 +453,31 @@ int reservation_try_write(const Reservation *r, unsigned *ret_refused)
                 return -ENOLINK;
         *ret_refused = refused;
         return (int) accepted;
+}
+
+/* --- explaining errors */
+
+/* A worker makes one call at a time, so one place is enough. */
+static struct {
+        int error;
+        char text[32];
+} last_failure;
+
+int reservation_note_status(int r, const char *fmt, ...)
+{
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(last_failure.text, sizeof(last_failure.text), fmt, ap);
+        va_end(ap);
+        last_failure.error = r;
+        return r;
+}
+
+const char *reservation_get_status(int r)
+{
+        /* A path that is down has no code of the array, so an earlier one must not be taken for its reason. */
+        return r == last_failure.error && r != -ENOLINK ? last_failure.text : "";
 }
 
 const char *reservation_strerror(int r)

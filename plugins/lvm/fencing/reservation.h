@@ -36,6 +36,8 @@ struct Reservation {
         uint64_t keys[RESERVATION_KEYS_MAX]; /* one for each registered path of each host */
 };
 
+/* Adds the paths below a block device, without sending a command. -ENOTBLK: it is not on exactly one LUN. */
+int reservation_add_paths(Reservation *r, const char *device);
 /* Finds the paths below a block device and reads the state. -ENOTBLK: it is not on exactly one LUN. */
 int reservation_init(Reservation *r, const char *device);
 void reservation_deinit(Reservation *r);
@@ -61,8 +63,19 @@ int reservation_reserve(const Reservation *r, uint64_t key);
 int reservation_release(const Reservation *r, uint64_t key);
 /* Removes the reservation and all keys. */
 int reservation_clear(const Reservation *r, uint64_t key);
-/* Removes another host's key from all its paths, and aborts its commands if the LUN supports that. */
+
+enum { RESERVATION_E_NOT_ABORTED = 1 };
+
+/*
+ * Removes another host's key from all its paths, and aborts its commands. Returns RESERVATION_E_NOT_ABORTED if the LUN
+ * supports only the former.
+ */
 int reservation_preempt(const Reservation *r, uint64_t key, uint64_t victim);
 /* Sends an empty write over every path. Returns how many accepted it. */
 int reservation_try_write(const Reservation *r, unsigned *ret_refused);
 const char *reservation_strerror(int r);
+/*
+ * Returns the array's own code for the last command that has failed, as in " (sense 5/24/00)", if that command has
+ * caused the error `r`. Otherwise returns "".
+ */
+const char *reservation_get_status(int r);
