@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cli/commands/show-lun-test.h"
 #include "cli/output.h"
 #include "wire/json-rows.h"
 
@@ -224,7 +225,6 @@ void show_lun(Cli *c, json_object *data)
         AUTO(freep) json_object **rows = NULL;
         size_t n = 0;
 
-        (void) c;
         print_field("WWID", text_of(data, "wwid"));
         print_field("State", cell_state(data, buf));
         print_field("Size", cell_size(data, buf));
@@ -233,6 +233,8 @@ void show_lun(Cli *c, json_object *data)
         print_field("Transport", text_of(data, "transport"));
         print_field("Device", text_of(data, "device"));
         print_field("Content", cell_content(data, buf));
+        if (output_is_for_people())
+                show_lun_array(c, data);
         print_findings(data);
         (void) fputc('\n', stdout);
         if (output_rows(paths, &rows, &n) < 0 || output_table(stdout, columns, N(columns), rows, n, false) < 0)

@@ -39,6 +39,7 @@
 #include "lvm/locks/dlm.h"
 #include "lvm/locks/lock-daemons.h"
 #include "lvm/locks/locks.h"
+#include "lvm/lun-test/actions.h"
 #include "lvm/reach.h"
 #include "lvm/free-space.h"
 #include "lvm/skip.h"
@@ -997,6 +998,7 @@ const struct storaged_action lvm_actions[] = {
         { "protect-layers", "Make the snapshots of an active volume read-only.", STORAGE, p_volume },
         { "check-merge", "Check that a running guest could merge a snapshot.", STORAGE, p_snapshot },
         GROUP_ACTIONS,
+        LUN_TEST_ACTIONS,
         FENCING_ACTIONS,
         FENCING_ACTION("fence-probe", "Check all that a fence needs, without reserving the LUNs."),
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),
@@ -1016,6 +1018,8 @@ int lvm_act(const struct storaged_host *host, void *self, const char *action, co
 
         if (fencing_is_action(action))
                 return lvm_fencing_act(self, &(FencingCall) { host, action, args, fn, userdata }, err);
+        if (str_skip(action, LUN_TEST_PREFIX))
+                return lun_test_act(&(FencingCall) { host, action, args, fn, userdata }, err);
         if (guard_act(host, action, args, fn, userdata, &r, err) ||
             group_act(host, self, action, args, fn, userdata, &r, err))
                 return r;

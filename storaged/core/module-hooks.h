@@ -157,6 +157,12 @@ typedef struct ModuleHooks {
         int (*list_pinned_volumes)(Job *j, const char *storage, StrList *ret, struct storaged_error *err);
         /* Refuses if `vgchange -aly` on this node could take disks of the storage's volume group from other nodes. */
         int (*check_group_activation)(Job *j, const char *storage, struct storaged_error *err);
+        /* Refuses to fence on a storage whose array has failed `pvesm lun test`. `node` is one that sees its LUNs. */
+        int (*check_array_fences)(Job *j, const char *node, const char *storage, struct storaged_error *err);
+        /* Refuses to put a volume group on a LUN whose array is known to damage data. `lun` is a row of job_luns(). */
+        int (*check_array_is_safe)(Job *j, json_object *lun, struct storaged_error *err);
+        /* Refuses to use or remove a LUN that is being tested. */
+        int (*check_lun_not_tested)(Job *j, const char *wwid, struct storaged_error *err);
         /* May refuse a new fencing mode. */
         int (*check_fencing_mode)(Job *j, const char *mode, struct storaged_error *err);
         /*

@@ -19,6 +19,7 @@
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/each.h"
+#include "core/module.h"
 #include "core/nodes/releases.h"
 #include "core/storage/vg-nodes.h"
 #include "core/volume/held.h"
@@ -537,8 +538,10 @@ static int prepare_luns(const Cutoff *x, struct storaged_error *err)
  */
 static int prepare(const Cutoff *x, struct storaged_error *err)
 {
-        if (uses_keys(x))
+        if (uses_keys(x)) {
+                TRY(MODULES_CHECK(check_array_fences, x->job, pick_agent(x), x->storage, err));
                 return prepare_luns(x, err);
+        }
         if (!is_for_any_node(x))
                 TRY(cutoff_check_own_access(x, err));
         return probe(x, err);

@@ -37,6 +37,7 @@ static const RouteSource cluster_routes[] = {
         { "ha-rules.json", "/cluster/ha/rules", "The rules of high availability" },
         { "ha-status.json", "/cluster/ha/status/current", "The state of high availability" },
         { "links.json", "/cluster/config/links", "Corosync's links to the nodes" },
+        { "lun-tests.json", "/cluster/lun-tests", "The results of `pvesm lun test`" },
         { "migrations.json", "/cluster/migrate", "The unfinished migrations" },
         { "status.json", "/cluster/status", "The quorum, and which nodes are online" },
         { "work.json", "/cluster/work", "The unfinished work of all nodes" },
@@ -46,6 +47,7 @@ static const RouteSource cluster_routes[] = {
 static const RouteSource node_routes[] = {
         { "doctor.json", "/doctor", "The node's problems, from a full examination" },
         { "locks.json", "/locks", "The cluster locks that the node holds or waits for" },
+        { "lun-facts.json", "/lun-facts", "Firmware, limits and reservation keys of the LUNs, on each path" },
         { "luns.json", "/luns", "The LUNs and their paths" },
         { "machine.json", "/status", "Processors, memory and load" },
         { "multipath.json", "/multipath", "Whether the multipath configuration is applied" },

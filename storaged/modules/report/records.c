@@ -23,6 +23,7 @@ static const char *const included[] = {
         OURS "ha/nodes/*.json",
         OURS "holds/*.json",
         OURS "leases/*",
+        OURS "lun-tests/*.json",
         OURS "managed/*",
         OURS "marks/*.json",
         OURS "running/*.json",

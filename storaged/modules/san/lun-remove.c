@@ -444,6 +444,8 @@ static int begin(Job *j, LunJob *l, struct storaged_error *err)
         int r = lun_job_read(j, l, &matrix, &lun, err);
 
         if (r >= 0)
+                r = MODULES_CHECK(check_lun_not_tested, j, l->wwid, err);
+        if (r >= 0)
                 r = check(l, matrix, lun, err) ?: job_lun_check_guests(j, lun, LUN_TAKEN, err);
         if (r >= 0)
                 r = job_multipath_check_removal(j, lun, is_dead_everywhere(lun), err);

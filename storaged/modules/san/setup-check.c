@@ -109,7 +109,8 @@ static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_
                 TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
         }
         /* Check for guests before advising to erase the LUN. A node that does not answer is refused below. */
-        if (job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
+        if (job_vg_check_test(j, luns_find_in(matrix, wwid), &why) < 0 ||
+            job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
                 dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
         for (size_t i = 0; (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
                 if (check_node(plan, bystanders, matrix, node, verdict) < 0)

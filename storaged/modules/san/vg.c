@@ -18,6 +18,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/module.h"
 #include "core/storage/action.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/definition.h"
@@ -110,6 +111,14 @@ int job_vg_read_lun(Job *j, const char *wwid, json_object **ret, struct storaged
         return r;
 }
 
+int job_vg_check_test(Job *j, json_object *lun, struct storaged_error *err)
+{
+        if (!json_get_string(lun, "wwid"))
+                return 0;
+        TRY(MODULES_CHECK(check_lun_not_tested, j, json_get_string(lun, "wwid"), err));
+        return MODULES_CHECK(check_array_is_safe, j, lun, err);
+}
+
 /* ret_is_open: only note that the LUN is open; NULL: refuse it then. A missing map is only noted the first time. */
 static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_error *err)
 {
@@ -120,6 +129,7 @@ static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_erro
 
         if (r < 0)
                 return r;
+        TRY(job_vg_check_test(j, luns_find_in(matrix, v->wwid), err));
         luns_drop_nodes(matrix, &v->absent);
         if (vg_check_lun(matrix, v->wwid, &needs, ret_is_open, &reasons) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));

@@ -79,5 +79,7 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
 bool vg_lun_lacks_map(json_object *matrix, const char *wwid);
 /* Whether multipathd has yet to judge one of its paths, as for a few seconds after `lun allow`. */
 bool vg_lun_is_settling(json_object *matrix, const char *wwid);
+/* Refuses a LUN that is being tested, or whose array has failed the test. `lun` is a row of the matrix, or NULL. */
+int job_vg_check_test(Job *j, json_object *lun, struct storaged_error *err);
 /* Reads the matrix, and gives such a LUN some time. */
 int job_vg_read_lun(Job *j, const char *wwid, json_object **ret, struct storaged_error *err);

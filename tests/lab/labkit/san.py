@@ -43,8 +43,8 @@ def _lun(lab, op, number, *args, tid=1, check=True):
     return _admin(lab, "--mode", "logicalunit", "--op", op, "--tid", str(tid), "--lun", str(number), *args, check=check)
 
 
-def _show(lab, tid, number, file, serial):
-    _lun(lab, "new", number, "-b", f"/share/luns/{file}", tid=tid)
+def _show(lab, tid, number, file, serial, sector_size=512):
+    _lun(lab, "new", number, "-b", f"/share/luns/{file}", "--blocksize", str(sector_size), tid=tid)
     # lbppbe=0: with 4K physical sectors a sanlock LV would need 1 GiB.
     _lun(lab, "update", number, "--params",
          f"vendor_id=LABARRAY,product_id=LUN,scsi_id=LAB{serial:05d},scsi_sn=SN{serial:08d},lbppbe=0", tid=tid)
@@ -94,7 +94,7 @@ def serial_of(lab, number):
     return have[int(number)]
 
 
-def add_lun(lab, number, serial=None, megabytes=1024):
+def add_lun(lab, number, serial=None, megabytes=1024, sector_size=512):
     """Maps a LUN under a number; its identity is the serial's. The backing file is sparse and kept over a remap."""
     serial = serial or number
     if number in mapped(lab):
@@ -103,7 +103,7 @@ def add_lun(lab, number, serial=None, megabytes=1024):
     if not os.path.exists(path):
         with open(path, "wb") as f:
             f.truncate(megabytes << 20)
-    _show(lab, 1, number, f"lun{serial}", serial)
+    _show(lab, 1, number, f"lun{serial}", serial, sector_size)
 
 
 def remove_lun(lab, number):
@@ -123,6 +123,10 @@ def renumber_lun(lab, number, serial, megabytes=1024):
 def set_model(lab, number, vendor, product):
     """Nodes that find the LUN from now on give it multipathd's built-in settings for that array."""
     _lun(lab, "update", number, "--params", f"vendor_id={vendor},product_id={product}")
+
+
+def set_firmware(lab, number, revision):
+    _lun(lab, "update", number, "--params", f"product_rev={revision}")
 
 
 def protect_lun(lab, number, is_protected):

@@ -15,7 +15,7 @@ from tests.lib.guests.qemuguest import QemuGuest, write_conf
 PAGE = "docs/codes.md"
 # A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.
 NOT_CODES = set("""DELETE GET HEALTH_WARN KDMV KMGT LABEL LABELONE MOUNT NFS PATH_ PATH_FAILED PATH_REINSTATED POST PTTYPE PUT RUNNING STREAM TYPE
-                   NFS3ERR_JUKEBOX NFS4ERR_DELAY
+                   NFS3ERR_JUKEBOX NFS4ERR_DELAY UNMAP WRITE
                    AUTH_FAILED CHAP CHAP_ LIO LOGGED_IN NT_STATUS_ ONLINE QEMU SMB USAGE UUID LVM ZFS MINOR_VERS_MISMATCH NO_LOCKSPACES
                    NVRAM TPM GUEST NODE VOLUME WWID ID_SERIAL AVERAGE MAX STORAGED_MOVE THIN_PROVISIONING_SOFT_THRESHOLD_REACHED""".split())
 TOKEN = re.compile(r"""/\*.*?\*/ | //[^\n]* | '(?:\\.|[^'\\])*' | "((?:\\.|[^"\\])*)" """, re.S | re.X)

@@ -46,7 +46,8 @@ class Nodes(ClusterTest):
         old.add_dir("st", content="images")
         old.pvesm("free", old.alloc("st"))
         report = Report(self.nodes[0].d)
-        name, = report.gaps.keys() - NOT_HERE - {"nodes/n2/luns.json", "nodes/n2/ports.json"}  # it is built without the SAN's plugin
+        of_san = {"nodes/n2/luns.json", "nodes/n2/ports.json", "nodes/n2/lun-facts.json"}  # it is built without the SAN's plugin
+        name, = report.gaps.keys() - NOT_HERE - of_san
         self.assertRegex(name, r"^nodes/n2/\{journal-")
         self.assertIn("the release on node 'n2' can't send these files", report.gaps[name])
         self.assertEqual(json.loads(report.files["nodes/n2/version.json"])["storaged"], "0.5.0")

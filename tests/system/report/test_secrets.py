@@ -36,7 +36,7 @@ HARMLESS_PARAMETERS = {"auth", "certkey", "otp", "token-coefficient", "tokenid",
 PUBLIC_RECORDS = {
     "cluster": {f"priv/storaged/{path}" for path in (
         "blocklist/*.json", "fencing/node-*.json", "fencing/state.json", "group-users/*.json", "ha/guests/*.json", "ha/mode.json",
-        "ha/nodes/*.json", "holds/*.json", "leases/*", "managed/*", "marks/*.json", "running/*.json", "shared-disks/*.json",
+        "ha/nodes/*.json", "holds/*.json", "leases/*", "lun-tests/*.json", "managed/*", "marks/*.json", "running/*.json", "shared-disks/*.json",
         "stopped/*", "tickets/*", "vg-stray/*.json")},
     "nodes/n1": {"leases/*", "loans/*.json", "lost-nodes/*.json", "marks/*.json"},
 }

@@ -12,6 +12,7 @@
 
 #include "base/fault.h"
 #include "modules/separate/isolate/isolate.h"
+#include "modules/lun-test/steps.h"
 #include "modules/members/bootstrap.h"
 #include "modules/members/command.h"
 #include "modules/members/renewal.h"
@@ -36,6 +37,7 @@ static const struct {
         { &join_procedure, "adopt stop backup install start sync certify !vote" },
         { &link_procedure, "drop bring-up" },
         { &lun_remove_procedure, "block flush !delete unmap prove" },
+        { &lun_test_procedure, "same-blocks keys reserve fence trial hold after-hold unfence discard result" },
         { &renewal_procedure, "!ticket-key authority corosync-key node-keys" },
         { &separate_procedure,
           "check storage exclusive move unused nodes release cut-off verify reverify members "

@@ -10,7 +10,7 @@ const STALE_AFTER = {
   storage: /^\/storage|\/storages?$|\/doctor$|^\/cluster\/(problems|resources|lun)/,
   status: /^\/nodes\/.+\/(storage|workers)$/,
   volume: /\/(content|snapshot|holders|uses|moves|guests)$|^\/cluster\/migrate$/,
-  task: /\/tasks|^\/cluster\/(lun-setups|separate)/,
+  task: /\/tasks|^\/cluster\/(lun-setups|lun-tests|separate)/,
   lun: /\/(luns|ports|multipath|doctor|problems)\b/,
   locks: /\/locks$/,
   health: /\/ceph\/|\/(health|doctor|problems)$/,

@@ -6,6 +6,8 @@ import { ActionButton } from '../../parts/actions';
 import { ApiForm } from '../../parts/form';
 import { SameAs } from '../../parts/same-as';
 import { Button } from '../../pf';
+import { ArrayTest } from '../san/array-test';
+import { isFree } from '../san/model';
 import { MODIFY } from '../san/queries';
 import type { San } from '../san/types';
 import { LunStep } from './lun-step';
@@ -89,6 +91,9 @@ export function Questions({ san, draft, change, onStart }: Props) {
           {step === 'storage' && <StorageStep draft={draft} change={change} />}
           {step === 'check' && <CheckStep check={check} />}
         </ApiForm>
+        {step === 'check' && lun && isFree(lun) && (
+          <ArrayTest lun={lun} nodes={draft.nodes} isBrief onChange={check.again} />
+        )}
       </div>
       <Plan draft={draft} lun={lun} locking={check.data?.locking} answered={index} />
       <div className="wizard-foot">

@@ -11,6 +11,7 @@ import { PageSection } from '../../pf';
 import { isRunning } from '../tasks/model';
 import { useTasks } from '../tasks/queries';
 import { TaskPanel } from '../tasks/task-panel';
+import { ArrayTest } from './array-test';
 import { startJob, useLunActions } from './lun-actions';
 import { LunIo } from './lun-io';
 import { LunPaths } from './lun-paths';
@@ -91,10 +92,11 @@ export function LunPage() {
         <Loaded query={query}>
           {(san) => (
             <div className="two">
-              <div>
+              <div className="stack">
                 <SanIssues san={san} wwid={wwid} />
                 {removal && !running && <Removal wwid={wwid} name={name} step={removal.step} />}
                 {lun && !removal && <LunPaths lun={lun} nodes={san.nodes} />}
+                {lun && !removal && <ArrayTest lun={lun} />}
                 {!lun && !removal && <Empty title={t('gone')}>{wwid}</Empty>}
               </div>
               <div className="stack">

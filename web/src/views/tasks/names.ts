@@ -69,6 +69,8 @@ export const taskName = catalogue({
   lunscan: ['Rescan SAN', 'SAN neu durchsuchen', '重新扫描 SAN', 'Пошук у SAN'],
   lunresize: ['Resize LUN', 'LUN-Größe ändern', '调整 LUN 大小', 'Зміна розміру LUN'],
   lunremove: ['Remove LUN', 'LUN entfernen', '移除 LUN', 'Вилучення LUN'],
+  luntest: ['Test array', 'Array testen', '测试阵列', 'Тест масиву'],
+  luntestabort: ['Abort array test', 'Test des Arrays abbrechen', '中止阵列测试', 'Переривання тесту масиву'],
   lunsetup: [
     'Add storage on a LUN',
     'Speicher auf LUN hinzufügen',

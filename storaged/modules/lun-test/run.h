@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The tasks of `pvesm lun test`.
+ * Each makes the job a task. Its result has "wwid", and "result" if the test has ended, or "fenced" if it is held.
+ */
+#include "core/job/job.h"
+
+typedef struct LunTestRequest {
+        const char *wwid; /* in any spelling */
+        const char *confirm, *nodes;
+        bool is_held;
+        const char *user;
+} LunTestRequest;
+
+int job_lun_test_begin(Job *j, const LunTestRequest *rq, json_object **ret, struct storaged_error *err);
+int job_lun_test_continue(Job *j, const LunTestRequest *rq, json_object **ret, struct storaged_error *err);
+int job_lun_test_abort(Job *j, const LunTestRequest *rq, json_object **ret, struct storaged_error *err);

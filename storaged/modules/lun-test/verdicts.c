@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/lun-test/verdicts.h"
+
+#include "base/alloc.h"
+#include "base/message.h"
+#include "base/try.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/nodes/node-call.h"
+#include "modules/lun-test/order.h"
+#include "modules/lun-test/record-kinds.h"
+
+/* --- the records */
+
+int job_verdicts_load(Job *j, TestResults *ret, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        int r = job_record_list(j, &lun_test_result_record_kind, &records, err);
+
+        VEC_EACH (entry, &records) {
+                TestResult result = { 0 };
+
+                if (entry->data && json_struct_read(result_fields, entry->data, &result, NULL) >= 0)
+                        VEC_APPEND(ret, result);
+                else if (r >= 0)
+                        r = record_damaged(&job_get_core(j)->paths, &lun_test_result_record_kind, entry->name, err);
+        }
+        return r;
+}
+
+int job_verdicts_store(Job *j, const TestResult *result, const ClusterLock *lock, struct storaged_error *err)
+{
+        AUTO_JSON *record = result_to_json(result);
+        AUTO_JSON *earlier = NULL;
+
+        if (result->verdict == VERDICT_UNTESTED)
+                TRY(job_record_read(j, &lun_test_result_record_kind, result->wwid, &earlier, err));
+        if (earlier && !str_eq(json_get_string(earlier, "verdict"), verdict_names[VERDICT_UNTESTED])) {
+                job_log(j, "this test gives no verdict, so the earlier result stays: %s",
+                        json_get_string(earlier, "verdict"));
+                return 0;
+        }
+        return job_record_write(j, &lun_test_result_record_kind, result->wwid, record, lock, err);
+}
+
+bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node, json_object *view)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(observation_deinit) Observation facts = { 0 };
+        AUTO_JSON *answer = NULL;
+
+        if (json_get_uint(view, "n_active", 0) == 0 || job_order_facts(j, node, view, &answer, &ignored) < 0)
+                return false;
+        return observation_parse(answer, &facts, &ignored) >= 0 && array_has_other_firmware(&result->array, &facts);
+}
+
+/* --- fences and new volume groups */
+
+static int list_luns(Job *j, const char *node, json_object **ret, struct storaged_error *err)
+{
+        return job_node_call(j, &(NodeCall) { node, "GET", { "luns" }, .row_key = "wwid" }, ret, err);
+}
+
+static bool has_storage(json_object *lun, const char *storage)
+{
+        JSON_EACH (id, json_get(lun, "storages"))
+                if (str_eq(json_object_get_string(id), storage))
+                        return true;
+        return false;
+}
+
+static bool has_failure(const TestResults *results)
+{
+        VEC_EACH (result, results)
+                if (result->verdict >= VERDICT_CANNOT_FENCE)
+                        return true;
+        return false;
+}
+
+static int refuse(const TestResult *result, json_object *lun, int code, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
+
+        (void) checks_explain(&result->checks, result->verdict, &reasons);
+        return error_set(err, code,
+                         MSG(ARRAY_FAILED_TEST, "the array of LUN %s has failed its test (%.400s): repair the array "
+                                                "and test it again; see `pvesm lun-test show %s`"),
+                         json_get_string(lun, "wwid"), reasons.data, result->wwid);
+}
+
+int job_verdicts_check_fences(Job *j, const char *node, const char *storage, struct storaged_error *err)
+{
+        AUTO(results_deinit) TestResults results = { 0 };
+        AUTO_JSON *luns = NULL;
+
+        TRY(job_verdicts_load(j, &results, err));
+        if (!has_failure(&results)) /* a fence then does not depend on the inventory of LUNs */
+                return 0;
+        TRY(list_luns(j, node, &luns, err));
+        JSON_EACH (lun, luns) {
+                const TestResult *result = has_storage(lun, storage) ? results_find_for_lun(&results, lun) : NULL;
+
+                if (result && result->verdict >= VERDICT_CANNOT_FENCE)
+                        return refuse(result, lun, -EPROTONOSUPPORT, err);
+        }
+        return 0;
+}
+
+int job_verdicts_check_safe(Job *j, json_object *lun, struct storaged_error *err)
+{
+        AUTO(results_deinit) TestResults results = { 0 };
+        const TestResult *result;
+
+        TRY(job_verdicts_load(j, &results, err));
+        result = results_find_for_lun(&results, lun);
+        return result && result->verdict == VERDICT_UNSAFE ? refuse(result, lun, -EBUSY, err) : 0;
+}
+
+/* --- the doctor */
+
+static bool is_shared_group(const StorageConfig *s)
+{
+        return s && storage_get_volume_group(s) && s->is_shared && s->nodes.n != 1;
+}
+
+static bool has_shared_group(const Core *c)
+{
+        for (size_t i = 0; membership_is_cluster(c->members) && i < c->config->n_storages; i++)
+                if (is_shared_group(c->config->storages[i]))
+                        return true;
+        return false;
+}
+
+/* Whether a fence would go to this LUN. */
+static bool matters_for_fences(const Core *c, json_object *lun)
+{
+        if (!membership_is_cluster(c->members))
+                return false;
+        JSON_EACH (id, json_get(lun, "storages"))
+                if (is_shared_group(config_find(c->config, json_object_get_string(id) ?: "")))
+                        return true;
+        return false;
+}
+
+static void report_verdict(Doctor *d, const char *name, const TestResult *result)
+{
+        AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
+
+        (void) checks_explain(&result->checks, result->verdict, &reasons);
+        if (result->verdict == VERDICT_SOUND)
+                doctor_row(d, "ok", "ARRAY_TESTED", result->wwid, NULL,
+                           MSG(ARRAY_PASSED_TEST, "array '%s' has passed its test"), name);
+        else if (result->verdict == VERDICT_WEAK)
+                doctor_row(d, "warning", "ARRAY_FENCE_WEAK", result->wwid,
+                           MSG(DO_ADD_FENCE_DEVICES, "give each node a fence device: `pvesm fence-device add`"),
+                           MSG(ARRAY_FENCES_WEAKLY, "array '%s' stops a fenced node's writes, but: %s"), name,
+                           reasons.data);
+        else if (result->verdict == VERDICT_CANNOT_FENCE)
+                doctor_row(d, "error", "ARRAY_CANNOT_FENCE", result->wwid,
+                           MSG(DO_REPAIR_ARRAY_FENCE,
+                               "repair the array and test it again; until then, HA relies on the watchdog"),
+                           MSG(ARRAY_CANNOT_FENCE_NODE, "array '%s' can't fence a node: %s"), name, reasons.data);
+        else
+                doctor_row(d, "error", "ARRAY_UNSAFE", result->wwid,
+                           MSG(DO_REPAIR_UNSAFE_ARRAY,
+                               "move the guests to another array, or repair this one and test it again"),
+                           MSG(ARRAY_CAN_DAMAGE_DATA, "array '%s' can damage data: %s"), name, reasons.data);
+}
+
+static void report_array(Doctor *d, const char *name, json_object *lun, const TestResult *result)
+{
+        const char *action = MSG(DO_TEST_ARRAY, "map a small, empty LUN from that array, and run `pvesm lun test`");
+        const bool has_passed = result && result->verdict < VERDICT_CANNOT_FENCE;
+
+        if (!result)
+                doctor_row(d, "info", "ARRAY_UNTESTED", json_get_string(lun, "wwid"), action,
+                           MSG(ARRAY_NOT_TESTED, "nobody has tested whether array '%s' can fence a node"), name);
+        else if (has_passed && job_verdicts_is_outdated(d->job, result, d->core->node, lun))
+                doctor_row(d, "info", "ARRAY_UNTESTED", json_get_string(lun, "wwid"), action,
+                           MSG(ARRAY_TEST_OUTDATED, "array '%s' was tested with the firmware %s, and has another now"),
+                           name, result->array.firmware ?: "-");
+        else
+                report_verdict(d, name, result);
+}
+
+/* Returns a text that is the same for all LUNs of one array. The caller frees it. */
+static char *make_array_key(const ArrayFacts *array)
+{
+        AUTO(freep) char *ports = strlist_join(&array->ports, " ");
+
+        alloc_check(ports);
+        return xasprintf("%s/%s/%s", array->vendor ?: "", array->model ?: "", ports);
+}
+
+/* Reports each array once: those that were tested, and those on which a node may have to be fenced. */
+void check_arrays(Doctor *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(results_deinit) TestResults results = { 0 };
+        AUTO(strlist_deinit) StrList reported = STRLIST_INIT;
+        AUTO_JSON *luns = NULL;
+
+        (void) job_verdicts_load(d->job, &results, &ignored); /* other checks report damaged records and LUNs */
+        if (results.n == 0 && !has_shared_group(d->core))
+                return;
+        if (list_luns(d->job, d->core->node, &luns, &ignored) < 0)
+                return;
+        JSON_EACH (lun, luns) {
+                const TestResult *result = results_find_for_lun(&results, lun);
+                AUTO(array_deinit) ArrayFacts array = { 0 };
+                AUTO(freep) char *key = NULL, *name = NULL;
+
+                if (!result && !matters_for_fences(d->core, lun))
+                        continue;
+                array_identify(lun, &array);
+                key = result ? xstrdup(result->wwid) : make_array_key(&array);
+                if (strlist_has(&reported, key) || reported.n == DOCTOR_ROWS_MAX)
+                        continue;
+                strlist_append(&reported, key);
+                name = xasprintf("%s%s%s", array.vendor ?: "", array.vendor ? " " : "", array.model ?: "");
+                report_array(d, name, lun, result);
+        }
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The stored results of tests, and what follows from them for fences, new volume groups and the doctor. */
+#include "core/problem/doctor.h"
+#include "modules/lun-test/result.h"
+
+/* Appends all results. A damaged one is an error, because it may be a failure; the others are still appended. */
+int job_verdicts_load(Job *j, TestResults *ret, struct storaged_error *err);
+/* Stores a result. One without a verdict does not replace the LUN's earlier verdict. */
+int job_verdicts_store(Job *j, const TestResult *result, const ClusterLock *lock, struct storaged_error *err);
+/* Whether the LUN's array now has another firmware than the tested one. `view` is the LUN as `node` sees it. */
+bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node, json_object *view);
+
+/* The hooks check_array_fences and check_array_is_safe. */
+int job_verdicts_check_fences(Job *j, const char *node, const char *storage, struct storaged_error *err);
+int job_verdicts_check_safe(Job *j, json_object *lun, struct storaged_error *err);
+/* The doctor's check. */
+void check_arrays(Doctor *d);
