@@ -20,5 +20,5 @@ install-pve: $(PVE_PROPERTIES)
 	install -D -m 0755 -t $(DESTDIR)/usr/share/storaged pve/pve-check pve/pve-apt-check pve/pve-notify
 	install -D -m 0644 -t $(DESTDIR)/usr/share/pve-manager/templates/default pve/templates/*.hbs
 	install -D -m 0644 pve/apt.conf $(DESTDIR)$(sysconfdir)/apt/apt.conf.d/50storaged-pve
-	install -D -m 0755 -t $(DESTDIR)/usr/sbin pve/storaged-emergency-start
-	install -D -m 0644 -t $(DESTDIR)/usr/share/man/man8 pve/storaged-emergency-start.8
+	install -D -m 0755 -t $(DESTDIR)/usr/sbin pve/storaged-emergency-start pve/storaged-pve-trial
+	install -D -m 0644 -t $(DESTDIR)/usr/share/man/man8 pve/storaged-emergency-start.8 pve/storaged-pve-trial.8

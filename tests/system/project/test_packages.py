@@ -67,6 +67,7 @@ class Release(unittest.TestCase):
         templates = ["usr/share/pve-manager/templates/default/" + name for name in os.listdir(REPO + "/pve/templates")]
         self.assertEqual(sorted(files), sorted([*modules, *templates, "usr/share/storaged/pve-notify",
                                                 "usr/sbin/storaged-emergency-start", "usr/share/man/man8/storaged-emergency-start.8.gz",
+                                                "usr/sbin/storaged-pve-trial", "usr/share/man/man8/storaged-pve-trial.8.gz",
                                                 "usr/share/storaged/pve-apt-check", "usr/share/storaged/pve-check"]))
         self.assertIn("/etc/apt/apt.conf.d/50storaged-pve\n", (self.dir / "pve/DEBIAN/conffiles").read_text())
         self.assertIn("activate-noawait pve-api-updates\n", (self.dir / "pve/DEBIAN/triggers").read_text())

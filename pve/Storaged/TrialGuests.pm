@@ -1,0 +1,126 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Creates the guests of storaged-pve-trial, finds them again, and removes them with their volumes and backups.
+#
+# A guest belongs to a trial if its description has a marker that lists the guest's own id. A clone of such a guest has
+# another id, so it is left alone. The marker also names the storages, which had nothing with those ids when the trial
+# began. Each guest is created before its volumes and backups, and is removed after them. So the markers are all
+# the state that there is: after a crash, or after the death of the node, `--clean` finds everything through them.
+package Storaged::TrialGuests;
+
+use strict;
+use warnings;
+
+use Storaged::GuestConfig;
+use Storaged::Node qw(read_text);
+use Storaged::TrialCommands qw(must try_command volumes_of);
+
+# Far from the ids that sites use, and from those that Proxmox VE suggests.
+my ($FIRST_ID, $LAST_ID) = (999_999_900, 999_999_999);
+
+sub marker {
+    my ($trial) = @_;
+    my $ids = join ',', $trial->@{qw(guest rival copy)};
+
+    return "storaged-pve-trial guests=$ids storage=$trial->{storage} backup=$trial->{backup_storage}";
+}
+
+# Returns { vmid, storage, backup_storage } if the configuration is that of a trial's guest with this id.
+sub read_marker {
+    my ($vmid, $text) = @_;
+    my ($current) = Storaged::GuestConfig::split_sections($text);
+    my ($marker)  = $current =~ /^#storaged-pve-trial (.*)/m or return;
+    my ($ids, $storage, $backup_storage) = $marker =~ /\Aguests=(\S+) storage=(\S+) backup=(\S+)\z/;
+
+    return if !grep { $_ eq $vmid } split /,/, $ids // '';
+    return { vmid => $vmid, storage => $storage, backup_storage => $backup_storage };
+}
+
+# Returns the guests of all trials in the cluster. Each also has the member "node".
+sub find_all {
+    my @guests;
+
+    for my $path (Storaged::GuestConfig::files_of('*')) {
+        my ($node, $vmid) = $path =~ m{/([^/]+)/qemu-server/(\d+)\.conf\z} or next;
+        my $guest = read_marker($vmid, read_text($path)) or next;
+
+        push @guests, { %$guest, node => $node };
+    }
+    return @guests;
+}
+
+# Returns ids that no guest has, and with which the storages have neither a volume nor a backup.
+sub find_unused_ids {
+    my ($count, $storage, $backup_storage) = @_;
+    my @ids;
+
+    for my $vmid ($FIRST_ID .. $LAST_ID) {
+        next if Storaged::GuestConfig::files_of($vmid);
+        next if volumes_of(undef, $storage, $vmid, 'images');
+        next if volumes_of(undef, $backup_storage, $vmid, 'backup');
+        push @ids, $vmid;
+        return @ids if @ids == $count;
+    }
+    die "fewer than $count guest ids from $FIRST_ID to $LAST_ID are unused: remove guests, volumes or backups with those ids\n";
+}
+
+# The guest boots only from its empty CD drive, because a new raw volume can contain a former guest's system.
+sub create {
+    my ($trial, $node, $vmid) = @_;
+    my @hardware = (qw(--memory 128 --scsihw virtio-scsi-single --ide2), 'none,media=cdrom', qw(--boot order=ide2));
+
+    push @hardware, qw(--kvm 0) if !-e '/dev/kvm';
+    must($node, qw(qm create), $vmid, qw(--name storaged-trial), @hardware, '--description', marker($trial));
+    return;
+}
+
+# Returns the volume that the guest has as its disk, or undef.
+sub disk_of {
+    my ($vmid)    = @_;
+    my ($current) = Storaged::GuestConfig::split_sections(Storaged::GuestConfig::text_of($vmid));
+    my ($volume)  = $current =~ /^scsi0:\s*([^,\s]+)/m;
+
+    return $volume;
+}
+
+sub remove_backups {
+    my ($node, $guest) = @_;
+
+    for my $backup (volumes_of($node, $guest->@{qw(backup_storage vmid)}, 'backup')) {
+        next if !read_marker($guest->{vmid}, must($node, qw(pvesm extractconfig), $backup));
+        must($node, qw(pvesm free), $backup);
+    }
+    return;
+}
+
+# Frees the volumes that an interrupted command has allocated, but has not yet entered into the configuration.
+sub remove_stray_volumes {
+    my ($node, $guest) = @_;
+    my $text = Storaged::GuestConfig::text_of($guest->{vmid});
+
+    for my $volume (volumes_of($node, $guest->@{qw(storage vmid)}, 'images')) {
+        next if Storaged::GuestConfig::lines_with_volume($text, split /:/, $volume, 2);
+        must($node, qw(pvesm free), $volume);
+    }
+    return;
+}
+
+# Removes a guest, given as by find_all(). `qm destroy` frees only volumes that have the guest's id.
+sub remove {
+    my ($guest, $here) = @_;
+    my ($vmid,  $node) = ($guest->{vmid}, $guest->{node} eq $here ? undef : $guest->{node});
+
+    try_command($node, qw(qm unlock), $vmid) if Storaged::GuestConfig::text_of($vmid) =~ /^lock:/m;
+    must($node, qw(qm stop), $vmid);
+    remove_backups($node, $guest);
+    remove_stray_volumes($node, $guest);
+    must($node, qw(qm destroy), $vmid);
+
+    # `qm destroy` only warns if it can't free a volume.
+    my @remaining = volumes_of($node, $guest->{storage}, $vmid, 'images');
+
+    die "guest $vmid is destroyed, but not its volumes: run `pvesm free` for @remaining\n" if @remaining;
+    return;
+}
+
+1;

@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""storaged-pve-trial with real daemons, the plugin and QEMU. Proxmox VE's commands are stand-ins (tests/lib/proxmox/guest-programs)."""
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import unittest
+
+from tests.lib.base.harness import BUILD, REPO, main, needs_program, run, wait_until
+from tests.lib.cluster.cluster import cluster_is_possible
+from tests.lib.proxmox import pvereplay
+from tests.lib.proxmox.pveplugin import needs_perl
+
+TRIAL = REPO + "/pve/storaged-pve-trial"
+FIRST_ID = 999999900
+
+
+@needs_perl()
+@needs_program("qemu-system-x86_64")
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+class Trial(pvereplay.Replay):
+    def setUp(self):
+        super().setUp()
+        self.n1, self.top = self.by_name["n1"], pathlib.Path(self.tmp)
+        programs = self.top / "bin"
+        programs.mkdir()
+        for name in ("qm", "pvesm", "vzdump", "qmrestore"):
+            (programs / name).write_text(f'#!/bin/sh\nexec {REPO}/tests/lib/proxmox/guest-programs {name} "$@"\n')
+            (programs / name).chmod(0o755)
+        (programs / "storagectl").symlink_to(BUILD + "/pvesm")
+        self.env = dict(os.environ, STORAGED_ROOT=self.n1.root, PERL5LIB=REPO + "/tests/pve/lib", PATH=f"{programs}:{os.environ['PATH']}")
+        (self.top / "dumps").mkdir()
+        self.n1.d.post("/storage", type="dir", storage="dumps", path=f"{self.tmp}/dumps", shared=1, content="backup")
+        wait_until(lambda: (self.top / "dumps/dump").exists(), "the storage for backups")
+
+    def trial(self, *words):
+        return run(TRIAL, *words, env=self.env, check=False, timeout=600)
+
+    def trial_of_sa(self, *words):
+        return self.trial("sa", "--backup-storage", "dumps", *words)
+
+    def results(self, done):
+        return dict(re.findall(r"(?m)^([a-z ]+?) +(passed|skipped|FAILED) ", done.out))
+
+    def files(self):
+        """The guests' configurations, disks, backups, leases and processes."""
+        folders = (self.top / "sa", self.top / "dumps", pathlib.Path(self.shared, "priv/storaged/leases"))
+        found = [*(path for folder in folders for path in folder.rglob("*") if path.is_file() and "/." not in str(path)),
+                 *pathlib.Path(self.shared).glob("nodes/*/qemu-server/*"), *self.top.glob("*/run/qemu-server/*.pid")]
+        return sorted(map(str, found))
+
+    def test_all_steps_pass_and_only_its_own_things_are_removed(self):
+        """The site has a guest, a forgotten volume and an old backup with the first ids that the trial would choose."""
+        os.makedirs(self.shared + "/nodes/n1/qemu-server", exist_ok=True)
+        pathlib.Path(self.shared, f"nodes/n1/qemu-server/{FIRST_ID}.conf").write_text("name: storaged-trial\n")
+        self.n1.d.pvesm("alloc", "sa", str(FIRST_ID + 1), "", "1M")
+        (self.top / f"dumps/dump/vzdump-qemu-{FIRST_ID + 2}-2025_01_01-00_00_00.vma").touch()
+        before = self.files()
+        done = self.trial_of_sa("--target", "n3")
+        self.assertEqual(done.rc, 0, done.out + done.err)
+        steps = "start,second writer,resize,snapshot,migration,migration back,rollback,snapshot deletion,backup,restore".split(",")
+        self.assertEqual(self.results(done), {**dict.fromkeys(steps, "passed"), "thin growth": "skipped"})
+        self.assertIn(f"guest {FIRST_ID + 4} was refused the disk on n3", done.out)
+        self.assertIn("Storage 'sa' has passed 10 steps; 1 did not apply.", done.out)
+        self.assertEqual((self.files(), done.err), (before, ""))
+
+    def test_each_fault_fails_its_step(self):
+        before = self.files()
+        for fault, step, words in (("loses-writes", "migration", "does not have the data that the guest has written, at MiB 2\n"),
+                                   ("start-fails", "second writer", "but not because storaged refused it"),
+                                   ("no-plugin", "second writer", "has started on node n2")):
+            with self.subTest(fault):
+                (self.top / fault).touch()
+                done = self.trial_of_sa()
+                (self.top / fault).unlink()
+                self.assertEqual((done.rc, list(self.results(done).items())[-1]), (1, (step, "FAILED")), done.out + done.err)
+                self.assertIn(words, done.out)
+                self.assertEqual(self.files(), before)
+
+    def test_clean_after_a_crash_in_the_restore_spares_a_clone(self):
+        before, hold = self.files(), self.top / "hold-restore"
+        hold.touch()
+        with subprocess.Popen([TRIAL, "sa", "--backup-storage", "dumps"], env=self.env, stdout=subprocess.DEVNULL) as trial:
+            wait_until(lambda: hold.read_text() or trial.poll() is not None, "the restore has allocated its volume", 600, 0.1)
+            self.assertIn("a trial is running on this node", self.trial("--clean").err)
+            trial.kill()
+        os.kill(int(hold.read_text()), signal.SIGKILL)
+        self.assertIn("run `storaged-pve-trial --clean`", self.trial_of_sa().err)
+        guests = pathlib.Path(self.shared, "nodes/n1/qemu-server")
+        (guests / "101.conf").write_text((guests / f"{FIRST_ID + 2}.conf").read_text())
+        self.env["STORAGED_ROOT"] = self.by_name["n2"].root
+        done = self.trial("--clean")
+        self.assertEqual(done.rc, 0, done.out + done.err)
+        self.assertEqual(self.files(), sorted([*before, f"{guests}/101.conf"]))
+
+    def test_refusals_change_nothing(self):
+        os.unlink(self.shared + "/priv/storaged/managed/sb")
+        (self.top / "small").mkdir()
+        run("nsenter", "--mount", "--target", str(self.n1.d.pid), "mount", "-t", "tmpfs", "-o", "size=1g", "small", f"{self.tmp}/small")
+        self.n1.d.post("/storage", type="dir", storage="small", path=f"{self.tmp}/small", content="images")
+        pathlib.Path(self.shared, "priv/storaged/managed/small").touch()
+        before = self.files()
+        for words, expected in ((["sb"], "storage 'sb' is not managed"),
+                                (["nowhere"], "'nowhere' does not exist"),
+                                (["sa; id"], "invalid storage 'sa; id'"),
+                                (["small"], "GiB free, but the trial needs 6 GiB"),
+                                (["sa", "--backup-storage", "sc"], "storage 'sc' is not active, or does not take backups"),
+                                (["sa", "--backup-storage", "dumps", "--target", "n1"], "'n1' is not one of the other nodes"),
+                                (["sa", "--clean"], "usage: ")):
+            with self.subTest(words):
+                done = self.trial(*words)
+                self.assertEqual((done.rc, done.out), (2, ""))
+                self.assertIn(expected, done.err)
+        self.assertEqual(self.files(), before)
+
+
+if __name__ == "__main__":
+    main(namespace=True)
