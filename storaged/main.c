@@ -419,6 +419,8 @@ static int run_daemon(Core *core, sd_event *event, const HttpsPortOptions *https
                 r = sd_event_run(event, UINT64_MAX);
         (void) sd_notify(false, "STOPPING=1");
         log_info("stopping");
+        if (stop->is_requested)
+                MODULES_NOTIFY(stop_requested, core);
         if (stop->is_requested && stop->timeout_usec > 0)
                 shutdown_wait(core, server, stop->timeout_usec);
         if (stop->is_requested)

@@ -1,7 +1,69 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The commands that back up and restore libvirt's guests. */
+/* The commands that back up and restore libvirt's guests, and those for backup jobs. */
+#include <time.h>
+
+#include "base/macro.h"
+#include "cli/output.h"
 #include "cli/run.h"
+#include "cli/show.h"
 #include "cli/verbs.h"
+#include "wire/json.h"
+
+#define JOBS "/cluster/backup"
+
+static const char *format_time(json_object *row, const char *key, char buf[OUTPUT_CELL_SIZE])
+{
+        const time_t time = (time_t) json_get_int(row, key, 0);
+        struct tm tm;
+
+        return time > 0 && localtime_r(&time, &tm) && strftime(buf, OUTPUT_CELL_SIZE, "%F %R", &tm) > 0 ? buf : "-";
+}
+
+static const char *cell_next_run(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        if (json_get(row, "error"))
+                return "invalid";
+        return json_get_bool(row, "enabled", true) ? format_time(row, "next-run", buf) : "disabled";
+}
+
+static const char *cell_guests(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        (void) buf;
+        if (!json_get_bool(row, "all", false))
+                return json_get_string(row, "vmid") ?: "";
+        return json_get(row, "exclude") ? "all but the excluded" : "all";
+}
+
+static const char *cell_newest(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        return format_time(row, "newest", buf);
+}
+
+static void show_jobs(Cli *c, json_object *data)
+{
+        static const Column columns[] = {
+                { "Job", "id", .fits_title = true },
+                { "Schedule", "schedule", .fits_title = true },
+                { "Storage", "storage", .fits_title = true },
+                { "Next run", .cell = cell_next_run, .fits_title = true },
+                { "Guests", .cell = cell_guests },
+        };
+
+        (void) c;
+        output_array(columns, ELEMENTSOF(columns), data);
+}
+
+static void show_duties(Cli *c, json_object *data)
+{
+        static const Column columns[] = {
+                { "Guest", "guest", .fits_title = true }, { "Node", "node", .fits_title = true },
+                { "Job", "job", .fits_title = true },     { "Newest backup", .cell = cell_newest, .fits_title = true },
+                { "State", "state", .fits_title = true }, { "Reason", "reason" },
+        };
+
+        (void) c;
+        output_array(columns, ELEMENTSOF(columns), data);
+}
 
 static int run_backup(Cli *c)
 {
@@ -16,6 +78,49 @@ static const Param backup_params[] = { { .name = "guest", .text = "Name of a lib
 static const Param limit_params[] = { P_BWLIMIT, P_END };
 
 static const Verb backup_verbs[] = {
+        { .name = "backup-job add",
+          .text = "Add a job that backs up libvirt guests on a schedule. Guests without a recent backup get one at "
+                  "once.",
+          .arguments = "id",
+          .params = limit_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = JOBS,
+          .subject = SUBJECT_BACKUPS },
+        { .name = "backup-job list",
+          .text = "List the backup jobs.",
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = JOBS,
+          .show = show_jobs,
+          .empty = "There is no backup job." },
+        { .name = "backup-job remove",
+          .text = "Remove a backup job. Its backups stay.",
+          .arguments = "id",
+          .flags = VERB_EXACT,
+          .method = "DELETE",
+          .path = JOBS "/{id}" },
+        { .name = "backup-job set",
+          .text = "Change a backup job.",
+          .arguments = "id",
+          .params = limit_params,
+          .flags = VERB_EXACT,
+          .method = "PUT",
+          .path = JOBS "/{id}" },
+        { .name = "backup-job show",
+          .text = "Show a backup job.",
+          .arguments = "id",
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = JOBS "/{id}",
+          .show = show_object },
+        { .name = "backup-job check",
+          .text = "Show whether the backups of the jobs' guests are current.",
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = "/cluster/backup-info/guests",
+          .show = show_duties,
+          .empty = "No guest is in an enabled backup job." },
         { .name = "guest backup",
           .text = "Back up a libvirt guest to a storage. The guest may be running or stopped.",
           .arguments = "guest",

@@ -45,6 +45,8 @@ typedef struct ModuleHooks {
         void (*refresh_files)(Core *c);
         /* Counts the operations, apart from tasks and requests, for which a stop of the daemon should wait. */
         unsigned (*count_operations)(const Core *c);
+        /* Runs when a stop was requested, before the daemon waits for its tasks. */
+        void (*stop_requested)(Core *c);
         /* Runs after a requested stop has waited for the tasks. The event loop still works. */
         void (*before_stop)(Core *c);
         /* Runs when all jobs have ended, unless a write to the cluster directory still hangs. */
@@ -189,6 +191,8 @@ typedef struct ModuleHooks {
          * go of the guest. `guest` is a name or a UUID.
          */
         void (*yield_backup)(Job *j, const char *guest, enum guest_change change);
+        /* Tells whether this node's libvirt guest is in a backup that would give way to its migration. */
+        bool (*has_yielding_backup)(const Core *c, const char *uuid);
         /* Tells whether this node watches thin disks, and so will extend one that is full. */
         bool (*grows_thin_disks)(const Core *c);
         /* Tells whether this node's HA agent has started. */

@@ -32,8 +32,6 @@ WITHOUT_A_PAGE = {
         "DELETE /cluster/config/qdevice", "POST /cluster/vgs/{}/protect"],
     "the copy is there for clients of Proxmox VE; pages move and clone": [f"POST {STORAGE}/content/{{}}"],
     "its answer is for virsh, as storaged does not create guests": ["POST /nodes/{}/guests/disk-xml"],
-    "backups of libvirt guests have only commands": [
-        "POST /nodes/{}/qemu/{}/backup", "POST /nodes/{}/guests/restore", f"POST {STORAGE}/content/{{}}/verify"],
     "pages set the bandwidth limit when they start a task": ["PUT /nodes/{}/tasks/{}"],
 }
 

@@ -223,7 +223,7 @@ static const char *const contents[] = { "images", "rootdir", "iso",      "vztmpl
                                         "import", "vm-vol",  "vm-state", "ct-vol", NULL };
 static const char *const formats[] = { "raw", "qcow2", "vmdk", "subvol", NULL };
 static const char *const details[] = { "guest", "holders", "snapshots", NULL };
-static const char *const guest_types[] = { "qemu", "lxc", NULL };
+static const char *const guest_types[] = { "qemu", "lxc", "libvirt", NULL };
 const char *const checksum_algorithms[] = { "md5", "sha1", "sha224", "sha256", "sha384", "sha512", NULL };
 
 static const ParamSpec list_params[] = {

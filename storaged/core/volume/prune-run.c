@@ -2,7 +2,7 @@
 /*
  * Pruning a storage: list its backups, mark them (prune.c), then either return the marks or remove the backups that are
  * marked for it, one after another, as a task. If one can't be removed, the task logs it, continues with the others and
- * fails at the end. Only a backup whose name has exactly vzdump's form is ever removed.
+ * fails at the end. Only a backup whose name has exactly the form of vzdump or of `guest backup` is ever removed.
  */
 #include <assert.h>
 #include <errno.h>
@@ -11,21 +11,28 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/clock.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "base/vec.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
+#include "core/storage/storage.h"
 #include "core/volume/backup-name.h"
 #include "core/volume/prune.h"
 #include "core/volume/volume.h"
+#include "wire/backup-name.h"
+#include "wire/json-literal.h"
 #include "wire/json-scan.h"
+
+#define CHECK_TIMEOUT_USEC (60 * USEC_PER_SEC)
 
 typedef struct Candidate {
         char *volid;
-        char group[32]; /* qemu/100 */
+        char group[48]; /* qemu/100, libvirt/UUID */
         BackupName name;
         bool is_protected;
+        bool is_of_libvirt, is_doubtful;
         const char *mark;
 } Candidate;
 
@@ -44,10 +51,22 @@ static void prune_deinit(Prune *p)
 
 /* --- which backups */
 
+/* Fills in what the name of a libvirt guest's backup says. */
+static void describe_guest_backup(Candidate *c, const GuestBackupName *name, json_object *row)
+{
+        const int64_t now = (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC);
+
+        c->name = (BackupName) { .type = GUEST_BACKUP_FORMAT, .ctime = name->time, .is_standard = true };
+        (void) snprintf(c->group, sizeof(c->group), "%s/%s", c->name.type, name->uuid);
+        c->is_doubtful = !str_eq(json_get_string(row, "format"), GUEST_BACKUP_FORMAT) ||
+                         name->time > now + GUEST_BACKUP_CLOCK_SLACK_S;
+}
+
 static int add_candidate(Prune *p, json_object *row)
 {
         const char *volid = json_get_string(row, "volid"), *slash;
         const char *volname = volid ? str_skip(volid, p->call->storage) : NULL;
+        GuestBackupName guest = { 0 };
         Candidate c = { 0 };
         int r;
 
@@ -60,10 +79,15 @@ static int add_candidate(Prune *p, json_object *row)
                 c.name.vmid = (uint32_t) json_get_uint(row, "vmid", 0);
         if (!c.name.is_standard)
                 c.name.ctime = json_get_int(row, "ctime", 0);
+        (void) snprintf(c.group, sizeof(c.group), "%s/%u", c.name.type, c.name.vmid);
+        c.is_of_libvirt = guest_backup_name_parse(volid, &guest);
+        if (c.is_of_libvirt)
+                describe_guest_backup(&c, &guest, row);
+        if (p->call->uuid && !str_eq(p->call->uuid, guest.uuid))
+                return 0;
         if ((p->call->type && strcmp(p->call->type, c.name.type) != 0) ||
             (p->call->vmid && p->call->vmid != c.name.vmid))
                 return 0;
-        (void) snprintf(c.group, sizeof(c.group), "%s/%u", c.name.type, c.name.vmid);
         c.volid = strdup(volid);
         if (!c.volid)
                 return -ENOMEM;
@@ -92,18 +116,73 @@ static int mark_candidates(Prune *p)
 
         if (!backups)
                 return -ENOMEM;
-        if (n > 0)
-                qsort(p->candidates.items, n, sizeof(Candidate), candidate_compare);
         for (size_t i = 0; i < n; i++) {
                 const Candidate *c = &p->candidates.items[i];
 
-                backups[i] = (PruneBackup) { c->volid, c->name.is_standard ? c->group : NULL, c->name.ctime,
-                                             c->is_protected, NULL };
+                backups[i] = (PruneBackup) { c->volid,      c->name.is_standard ? c->group : NULL,
+                                             c->name.ctime, c->is_protected,
+                                             NULL,          c->is_doubtful };
         }
         prune_mark(&p->rule, backups, n);
         for (size_t i = 0; i < n; i++) {
                 p->candidates.items[i].mark = backups[i].mark;
                 assert(backups[i].mark);
+        }
+        return 0;
+}
+
+/* Returns 1 if the backup of a libvirt guest has a valid manifest and all its files, 0 if not, or -ECANCELED. */
+static int is_whole(Job *j, const Prune *p, const Candidate *c, struct storaged_error *err)
+{
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("volume", c->volid + strlen(p->call->storage) + 1));
+        const StorageCall call = { .op = "backup_read",
+                                   .args = args,
+                                   .fd = -1,
+                                   .timeout_usec = CHECK_TIMEOUT_USEC,
+                                   .needs_activation = true };
+        const StorageConfig *s = core_find_usable(job_get_core(j), p->call->storage, err);
+        int r = s ? job_storage(j, s, &call, NULL, err) : err->code;
+
+        if (r < 0 && r != -ECANCELED)
+                job_log(j, "'%s' does not count as a good backup: %s", c->volid, err->text);
+        return r == -ECANCELED ? r : r >= 0;
+}
+
+/*
+ * Finds each libvirt guest's newest backup that is whole, and sets {group: volid} in `newest`. A listing does not show
+ * that a file of a backup is missing, so the backups that are newer than that one become doubtful here.
+ */
+static int find_newest_whole(Job *j, Prune *p, json_object *newest, struct storaged_error *err)
+{
+        for (size_t i = p->candidates.n; i-- > 0;) {
+                Candidate *c = &p->candidates.items[i];
+
+                if (!c->is_of_libvirt || c->is_doubtful || json_get(newest, c->group))
+                        continue;
+                if (TRY(is_whole(j, p, c, err)))
+                        JSON_SET(newest, J_STRING(c->group, c->volid));
+                else
+                        c->is_doubtful = true;
+        }
+        return 0;
+}
+
+/* Marks the backups. A libvirt guest keeps its newest good backup, and loses none at all while it has no good one. */
+static int decide(Job *j, Prune *p, struct storaged_error *err)
+{
+        AUTO_JSON *newest = json_empty_object();
+
+        if (p->candidates.n > 0)
+                qsort(p->candidates.items, p->candidates.n, sizeof(Candidate), candidate_compare);
+        if (!p->rule.keep_all)
+                TRY(find_newest_whole(j, p, newest, err));
+        if (mark_candidates(p) < 0)
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        VEC_EACH (c, &p->candidates) {
+                const char *good = json_get_string(newest, c->group);
+
+                if (c->is_of_libvirt && str_eq(c->mark, "remove") && (!good || str_eq(good, c->volid)))
+                        c->mark = "keep";
         }
         return 0;
 }
@@ -147,7 +226,7 @@ static int find_candidates(Job *j, Prune *p, struct storaged_error *err)
         call->place = p;
         volume_call(job_get_core(j), &list, on_listed, call);
         r = job_call_wait(call, NULL, NULL, NULL, err);
-        return r >= 0 && mark_candidates(p) < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : r;
+        return r < 0 ? r : decide(j, p, err);
 }
 
 /* --- what happens to them */
@@ -249,7 +328,7 @@ int job_prune(Job *j, const PruneCall *call, struct storaged_error *err)
         AUTO(prune_deinit) Prune p = { .call = call };
 
         TRY(find_rule(job_get_core(j), call, &p.rule, err));
-        if (!call->is_dry_run)
+        if (!call->is_dry_run && !call->is_part)
                 TRY(become_task(j, call, err));
         TRY(find_candidates(j, &p, err));
         if (!call->is_dry_run)

@@ -194,7 +194,7 @@ static void mark_group(const PruneRule *rule, Entry *entries, size_t n)
                         entries[i].backup->mark = removed;
 }
 
-void prune_mark(const PruneRule *rule, PruneBackup *backups, size_t n)
+static void mark_backups(const PruneRule *rule, PruneBackup *backups, size_t n, bool with_doubtful)
 {
         AUTO(freep) Entry *entries = calloc(n ? n : 1, sizeof(*entries));
         size_t n_entries = 0;
@@ -205,6 +205,8 @@ void prune_mark(const PruneRule *rule, PruneBackup *backups, size_t n)
         for (size_t i = 0; i < n; i++) {
                 PruneBackup *b = &backups[i];
 
+                if (b->is_doubtful && !with_doubtful)
+                        continue;
                 b->mark = b->is_protected ? "protected" : !b->group ? "renamed" : keep_all ? keep : NULL;
                 if (!b->mark)
                         entry_init(&entries[n_entries++], b);
@@ -218,4 +220,15 @@ void prune_mark(const PruneRule *rule, PruneBackup *backups, size_t n)
                         ;
                 mark_group(rule, entries + from, to - from);
         }
+}
+
+void prune_mark(const PruneRule *rule, PruneBackup *backups, size_t n)
+{
+        mark_backups(rule, backups, n, true);
+        /* Decide again about the sound backups, as if there were no others. */
+        for (size_t i = 0; i < n; i++)
+                if (backups[i].is_doubtful) {
+                        mark_backups(rule, backups, n, false);
+                        return;
+                }
 }

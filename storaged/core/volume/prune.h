@@ -17,6 +17,7 @@ typedef struct PruneBackup {
         int64_t ctime;     /* of the name, local time */
         bool is_protected;
         const char *mark; /* out: "keep", "remove", "protected", "renamed" */
+        bool is_doubtful; /* it may be damaged or misdated, so it ages like the others, but takes the place of none */
 } PruneBackup;
 
 /* Marks all. Depends on nothing but its arguments and the local time zone. */
@@ -25,10 +26,12 @@ void prune_mark(const PruneRule *rule, PruneBackup *backups, size_t n);
 typedef struct PruneCall {
         const char *storage;
         const char *rule; /* NULL: the storage's prune-backups */
-        const char *type; /* "qemu", "lxc" or NULL */
+        const char *type; /* "qemu", "lxc", "libvirt" or NULL */
         uint32_t vmid;    /* 0: all */
         bool is_dry_run;
         const char *user;
+        const char *uuid; /* only the backups of this libvirt guest; or NULL */
+        bool is_part;     /* of the job's task, so the job does not become one */
 } PruneCall;
 
 /*

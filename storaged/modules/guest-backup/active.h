@@ -9,6 +9,7 @@ typedef struct ActiveBackup {
         LIST_ENTRY(ActiveBackup) link;
         Job *job; /* NULL while the struct is not listed */
         const Guest *guest;
+        bool is_scheduled; /* a job has begun it, and will repeat it; set before active_backup_enter() */
         bool has_yielded;
 } ActiveBackup;
 
@@ -17,5 +18,9 @@ void active_backup_enter(ActiveBackup *a, Job *j, const Guest *g);
 /* Says that the backup no longer needs its guest. Does nothing if the struct is not listed. */
 void active_backup_leave(ActiveBackup *a);
 
-/* Implements the hook yield_backup. */
+/* Returns until when the guest must get no scheduled backup, on the monotonic clock, because it is being changed. */
+uint64_t backup_get_postponement(const Core *c, const char *name, const char *uuid);
+
+/* These implement the hooks yield_backup and has_yielding_backup. */
 void job_yield_backup(Job *j, const char *guest, enum guest_change change);
+bool has_yielding_backup(const Core *c, const char *uuid);

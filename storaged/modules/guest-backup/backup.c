@@ -11,12 +11,14 @@
 #include "base/try.h"
 #include "core/module.h"
 #include "core/nodes/nodes.h"
+#include "core/volume/access.h"
 #include "modules/guest-backup/active.h"
 #include "modules/guest-backup/leftovers.h"
 #include "modules/guest-backup/module-state.h"
 #include "modules/guest-backup/stopped.h"
 #include "modules/guest-backup/verify.h"
 #include "modules/guest/agent.h"
+#include "modules/guest/domain/domain.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/places.h"
 #include "modules/libvirt/pull-backup.h"
@@ -183,12 +185,26 @@ static int copy_disks(Job *j, void *backup, struct storaged_error *err)
         return 0;
 }
 
+/* Refuses a disk that is being moved or getting other snapshots, because libvirt's backup would make that work fail. */
+static int check_not_changing(Job *j, json_object *disk, struct storaged_error *err)
+{
+        const VolumeAccess access = { .intent = TO_MIGRATE, .node = job_get_core(j)->node };
+        AUTO(freep) VolumeRecords *records = NULL;
+
+        if (!json_get(disk, "volume"))
+                return 0;
+        TRY(job_read_records(j, json_get_string(disk, "volume"), &records, err));
+        return volume_access_next(records, &access, err);
+}
+
 static int copy_running(Job *j, Backup *b, struct storaged_error *err)
 {
         AUTO_JSON *slots = json_array();
 
-        JSON_EACH (disk, json_get(b->description, "disks"))
+        JSON_EACH (disk, json_get(b->description, "disks")) {
+                TRY(check_not_changing(j, disk, err));
                 json_array_append(slots, json_string(json_get_string(disk, "slot")));
+        }
         b->pull = (PullBackup) { b->guest, slots, copy_disks, b };
         TRY(job_pull_backup(j, &b->pull, err));
         b->manifest.was_frozen = b->pull.was_frozen;
@@ -236,24 +252,54 @@ static int write_backup(Job *j, Backup *b, struct storaged_error *err)
         return publish(j, b, err);
 }
 
-int job_guest_backup(Job *j, const BackupSpec *spec, json_object **ret, struct storaged_error *err)
+static int back_up(Job *j, Backup *b, struct storaged_error *err)
 {
-        const LimitSpec limit = { "backup", { spec->storage }, spec->user, spec->bwlimit };
-        AUTO(backup_deinit) Backup b = { spec };
+        const LimitSpec limit = { "backup", { b->spec->storage }, b->spec->user, b->spec->bwlimit };
         AUTO(leftovers_deinit) Leftovers leftovers = { 0 };
         int r;
 
-        TRY(guest_backup_check(job_get_core(j), spec, err));
-        TRY(find_guest(j, &b, err));
-        active_backup_enter(&b.active, j, b.guest);
-        TRY(job_pull_backup_lock(j, b.guest, &b.turn, err));
-        TRY(describe_first(j, &b, err));
-        TRY(job_limit(j, &limit, &b.limit, err));
-        TRY(choose_name(j, &b, err));
-        TRY(job_leftovers_of_backup(j, b.guest->name, b.volid, &leftovers, err));
-        r = write_backup(j, &b, err);
-        let_go_of_guest(&b);
+        TRY(job_pull_backup_lock(j, b->guest, &b->turn, err));
+        TRY(describe_first(j, b, err));
+        TRY(job_limit(j, &limit, &b->limit, err));
+        TRY(choose_name(j, b, err));
+        TRY(job_leftovers_of_backup(j, b->guest->name, b->volid, &leftovers, err));
+        r = write_backup(j, b, err);
+        let_go_of_guest(b);
         job_leftovers_settle(j, &leftovers, r);
+        return r;
+}
+
+/* Returns whether the running guest has ended before its disks were copied, as when it is shut down from inside. */
+static bool has_lost_guest(const Core *c, const Backup *b)
+{
+        const bool is_copied =
+                b->description && b->manifest.disks.n == json_count_rows(json_get(b->description, "disks"));
+        pid_t pid = 0;
+
+        return b->guest->is_running && !is_copied && domain_read_pid(c, b->guest->name, &pid, NULL) >= 0 && pid == 0;
+}
+
+static int fail_yielded(const Backup *b, struct storaged_error *err)
+{
+        return error_set(err, -EAGAIN,
+                         MSG(BACKUP_GAVE_WAY, "the backup has given way to a start, stop or migration of guest %s"),
+                         b->guest->id);
+}
+
+int job_guest_backup(Job *j, const BackupSpec *spec, json_object **ret, struct storaged_error *err)
+{
+        AUTO(backup_deinit) Backup b = { spec, .active.is_scheduled = spec->is_scheduled };
+        Core *c = job_get_core(j);
+        int r;
+
+        TRY(guest_backup_check(c, spec, err));
+        TRY(find_guest(j, &b, err));
+        if (spec->is_scheduled && backup_get_postponement(c, b.guest->name, b.guest->uuid) > now_usec())
+                return fail_yielded(&b, err);
+        active_backup_enter(&b.active, j, b.guest);
+        r = back_up(j, &b, err);
+        if (r < 0 && (b.active.has_yielded || has_lost_guest(c, &b)))
+                return fail_yielded(&b, err);
         TRY(r);
         job_log(j, "backed up guest %s to '%s'", b.guest->id, b.volid);
         *ret = json_string(b.volid);

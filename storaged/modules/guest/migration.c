@@ -9,6 +9,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/module.h"
 #include "core/config/config.h"
 #include "core/nodes/node-call.h"
 #include "core/storage/preflight.h"
@@ -300,6 +301,11 @@ int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const St
         return r;
 }
 
+bool guest_backup_blocks_migration(const Core *c, const Guest *g)
+{
+        return str_eq(g->pinned, GUEST_IN_BACKUP) && !MODULE_CALL(has_yielding_backup, false, c, g->uuid);
+}
+
 static int check_guest(const Core *core, const Check *c, struct storaged_error *err)
 {
         const Member *target = membership_find(core->members, c->target);
@@ -310,7 +316,7 @@ static int check_guest(const Core *core, const Check *c, struct storaged_error *
                 return error_set(err, -ESRCH, MSG(NOT_RUNNING, "it is not running"));
         if (c->guest->problem)
                 return error_set(err, -EBUSY, "%s", c->guest->problem);
-        if (str_eq(c->guest->pinned, GUEST_IN_BACKUP))
+        if (guest_backup_blocks_migration(core, c->guest))
                 return error_set(err, -EBUSY, "%s", c->guest->pinned);
         if (c->guest->lock)
                 return error_set(err, -EBUSY, MSG(IT_IS_LOCKED, "it is locked (%s)"), c->guest->lock);

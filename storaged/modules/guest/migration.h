@@ -33,3 +33,5 @@ bool guest_is_local_medium(const Core *c, const DiskRef *drive);
 bool guest_is_local_layer(const Core *c, const DiskRef *drive, const DiskRef *n);
 /* Returns the drive's first layer for which guest_is_local_layer() holds, or NULL. */
 const DiskRef *guest_find_local_layer(const Core *c, const Guest *g, const DiskRef *drive);
+/* Returns whether the guest is in a backup of libvirt, other than a scheduled one that would give way. */
+bool guest_backup_blocks_migration(const Core *c, const Guest *g);

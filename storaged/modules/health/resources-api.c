@@ -328,7 +328,6 @@ const Route resource_routes[] = {
         { "GET", "/cluster/nextid", next_id_params, .permission = PERMIT_USER,
           .description = "The lowest id that no guest's configuration has. It is not reserved.",
           .job = { "nextid", "", run_next_id } },
-        EMPTY("/cluster/backup-info/not-backed-up", json_type_array, "backup jobs"),
         EMPTY("/cluster/log", json_type_array, "the cluster log"),
         EMPTY("/nodes/{node}/qemu", json_type_array, "virtual machines"),
         EMPTY("/nodes/{node}/lxc", json_type_array, "containers"),

@@ -42,7 +42,7 @@ int migration_check_target(const Core *c, const char *target, struct storaged_er
         return membership_check_quorum(c->members, err);
 }
 
-static int check_owner(const Guest *g, const MigrationRequest *request, struct storaged_error *err)
+static int check_owner(const Core *c, const Guest *g, const MigrationRequest *request, struct storaged_error *err)
 {
         if (g->owner == GUEST_PVE)
                 return error_set(err, -EOPNOTSUPP,
@@ -58,7 +58,7 @@ static int check_owner(const Guest *g, const MigrationRequest *request, struct s
         if (str_eq(g->pinned, GUEST_SAVED))
                 return error_set(err, -EBUSY,
                                  MSG(MEMORY_SAVED_NODE, "its memory is saved on this node: start it first"));
-        if (str_eq(g->pinned, GUEST_IN_BACKUP))
+        if (guest_backup_blocks_migration(c, g))
                 return error_set(err, -EBUSY, "%s", g->pinned);
         return 0;
 }
@@ -166,7 +166,7 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
         AUTO(strlist_deinit) StrList copied = STRLIST_INIT;
         Core *c = job_get_core(j);
         TRY(migration_check_target(c, request->target, err));
-        TRY(check_owner(g, request, err));
+        TRY(check_owner(c, g, request, err));
         TRY(migration_check_alone(c, g->name, err));
         TRY(job_release_check(j, request->target, err));
         if (request->with_local_disks)

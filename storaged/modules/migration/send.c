@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
+#include "core/module.h"
 #include "core/storage/limit.h"
 #include "modules/guest/agent.h"
 #include "modules/migration/local-disks.h"
@@ -185,6 +186,7 @@ static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock
         int r;
 
         TRY(job_migration_check(j, request, m, err));
+        MODULES_NOTIFY(yield_backup, j, m->uuid, GUEST_WILL_MIGRATE);
         if (!m->is_online) {
                 idle = m->volumes;
                 m->volumes = STRLIST_INIT;

@@ -262,7 +262,7 @@ class GuestComesFirst(BackupTest):
             upid = self.wait_copying(self.begin_backup(bwlimit=1, **{"exclude-disks": slot}))
             self.assertIn("is being read by a task", self.refusal("resize", self.second if slot == "vda" else self.volid, "+1M"))
             self.virsh("start", "web")
-            self.assertIn("interrupt", self.failure(upid))
+            self.assertIn("given way", self.failure(upid))
             self.guest.writes()
             self.virsh("destroy", "web")
         self.wait_clean()

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "core/module.h"
 #include "modules/guest/agent.h"
 #include "wire/domain-xml.h"
 #include "wire/json-literal.h"
@@ -226,6 +227,10 @@ int job_domain_do(Job *j, const char *name, enum domain_action action, struct st
                 [DOMAIN_AUTOSTART_OFF] = "domain-autostart-off",
         };
 
+        if (action == DOMAIN_SHUTDOWN)
+                MODULES_NOTIFY(yield_backup, j, name, GUEST_WILL_SHUT_DOWN);
+        else if (action == DOMAIN_KILL || action == DOMAIN_UNDEFINE)
+                MODULES_NOTIFY(yield_backup, j, name, GUEST_WILL_END);
         return job_domain_call(j, ops[action], name, NULL, NULL, err);
 }
 

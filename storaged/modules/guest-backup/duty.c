@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest-backup/duty.h"
+
+#include <sys/param.h>
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "wire/json-literal.h"
+
+#define SUCCESS_PAUSE_USEC (5 * USEC_PER_SEC) /* until the listing certainly has the new backup */
+#define BUSY_PAUSE_USEC (30 * USEC_PER_SEC)
+/* Each attempt freezes the guest for a moment, and may fill the storage, so the pauses after failures grow. */
+#define FAILURE_PAUSE_USEC (300 * USEC_PER_SEC)
+#define FAILURE_PAUSE_MAX_USEC (3600 * USEC_PER_SEC)
+
+void duty_deinit(Duty *d)
+{
+        free(d->job);
+        free(d->storage);
+        free(d->uuid);
+        free(d->name);
+        free(d->node);
+        free(d->reason);
+}
+
+void duties_deinit(Duties *duties)
+{
+        VEC_EACH (duty, duties)
+                duty_deinit(duty);
+        VEC_DEINIT(duties);
+}
+
+static int compare_duties(const void *a, const void *b)
+{
+        const Duty *x = a, *y = b;
+        int order = strcmp(x->job, y->job);
+
+        if (order == 0)
+                order = strcmp(x->storage, y->storage);
+        return order != 0 ? order : strcmp(x->uuid, y->uuid);
+}
+
+void duties_sort(Duties *duties)
+{
+        if (duties->n > 0)
+                qsort(duties->items, duties->n, sizeof(Duty), compare_duties);
+}
+
+Duty *duties_find(const Duties *duties, const Duty *key)
+{
+        return duties->n > 0 ? bsearch(key, duties->items, duties->n, sizeof(Duty), compare_duties) : NULL;
+}
+
+/* Returns the time at which the next backup becomes due, which may be in the past. */
+static int64_t find_due_time(const Duty *d, const Calendar *schedule)
+{
+        /* Without a list, it is only certain that the times scheduled since then were not served by this node. */
+        if (!d->is_listed)
+                return calendar_next(schedule, d->watched_since);
+        if (d->newest > 0)
+                return calendar_next(schedule, d->newest);
+        /* Nothing tells since when a guest has lacked its first backup. */
+        return MAX(calendar_next(schedule, 0), d->watched_since);
+}
+
+void duty_judge(Duty *d, const Calendar *schedule, int64_t grace_s, int64_t now)
+{
+        const int64_t due = find_due_time(d, schedule);
+
+        if (due > now) {
+                d->state = d->is_listed ? DUTY_CURRENT : DUTY_UNKNOWN;
+                d->due_since = CALENDAR_NEVER;
+                d->n_failures = 0;
+                free(TAKE(d->reason));
+                return;
+        }
+        d->due_since = due;
+        d->state = d->n_failures > 0 || now - due >= grace_s ? DUTY_OVERDUE : DUTY_DUE;
+}
+
+void duty_note_attempt(Duty *d, int code, const char *reason, uint64_t now_usec)
+{
+        uint64_t pause_usec = SUCCESS_PAUSE_USEC;
+
+        if (code == -EBUSY || code == -EAGAIN) { /* the guest is in other work, which is no failure */
+                pause_usec = BUSY_PAUSE_USEC;
+        } else if (code < 0) {
+                pause_usec = MIN(FAILURE_PAUSE_USEC << MIN(d->n_failures, 8), FAILURE_PAUSE_MAX_USEC);
+                d->n_failures++;
+        } else {
+                d->n_failures = 0;
+        }
+        str_assign(&d->reason, code < 0 ? reason : NULL);
+        d->not_before_usec = now_usec + pause_usec;
+}
+
+json_object *duty_to_json(const Duty *d)
+{
+        static const char *const states[] = {
+                [DUTY_UNKNOWN] = "unknown", [DUTY_CURRENT] = "current", [DUTY_DUE] = "due", [DUTY_OVERDUE] = "overdue"
+        };
+
+        return JSON_OBJECT(J_STRING("guest", d->name), J_STRING("uuid", d->uuid), J_STRING("node", d->node),
+                           J_STRING("job", d->job), J_STRING("storage", d->storage),
+                           J_STRING("state", states[d->state]), J_IF(d->newest > 0, J_INT("newest", d->newest)),
+                           J_IF(d->due_since != CALENDAR_NEVER, J_INT("due-since", d->due_since)),
+                           J_STRING("reason", d->reason));
+}

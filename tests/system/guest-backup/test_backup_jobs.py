@@ -1,0 +1,161 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Backup jobs: when they run, what they keep, their alarms, and how they give way to the guest."""
+import os
+import re
+import shutil
+import unittest
+
+from tests.lib.api.monitoring import Inbox
+from tests.lib.base.harness import IS_ASAN, DaemonTest, main, wait_until
+from tests.lib.guests.backups import WithBackups
+from tests.lib.guests.libvirtd import PATIENCE, has_libvirt
+from tests.lib.guests.migrating import Migrating
+
+
+def watch_alarms(daemon, folder):
+    daemon.pvesm("monitor", "set", "--delay", "0", "--interval", "1")
+    Inbox(daemon, folder)
+
+
+def wait_alarms(daemon, *kinds):
+    """Waits until the open alarms about backups are of these kinds, and returns their text."""
+    def read():
+        alarms = [alarm for alarm in daemon.get("/cluster/alarms") if alarm["id"].startswith("backup-")]
+        return sorted(re.match("[a-z-]+", alarm["id"])[0] for alarm in alarms) == sorted(kinds) and repr(alarms)
+    return wait_until(read, f"the alarms are {kinds}", PATIENCE, 0.2)
+
+
+def wait_state(daemon, state):
+    return wait_until(lambda: [d for d in daemon.get("/cluster/backup-info/guests") if d["state"] == state], f"a backup is {state}", PATIENCE, 0.1)[0]
+
+
+def wait_backup_copying(daemon):
+    def find():
+        tasks = [t["upid"] for t in daemon.get("/nodes/localhost/tasks", source="active") if t["type"] == "qmbackup"]
+        return tasks and daemon.get(daemon.task(tasks[0]) + "/status").get("progress") and tasks[0]
+    return wait_until(find, "a scheduled backup copies", PATIENCE, 0.05)
+
+
+@unittest.skipUnless(has_libvirt() and not IS_ASAN, "needs libvirtd, and no sanitizer")
+class Jobs(WithBackups, DaemonTest):
+    def add_job(self, *options, schedule="yearly", check=True):
+        return self.d.pvesm("backup-job", "add", "night", "--schedule", schedule, "--storage", "nas", *options, check=check)
+
+    def copy_to_year(self, backup, year):
+        def redate(name):
+            return re.sub(r"-\d{8}T", f"-{year}0601T", name)
+        for path in self.dump.glob(self.file_of(backup, "*").name):
+            shutil.copy(path, self.dump / redate(path.name))
+        return redate(backup)
+
+    def test_a_job_backs_up_at_once_and_then_on_schedule(self):
+        self.assertEqual([g["name"] for g in self.d.get("/cluster/backup-info/not-backed-up")], ["web"])
+        self.add_job("--all", "1", "--exclude-disks", "web:vdb")
+        wait_state(self.d, "current")
+        [first] = self.backups()
+        self.assertEqual([name.split(".", 1)[1] for name in self.files()], ["json", "vda.qcow2", "xml"])
+        self.assertEqual(self.d.get("/cluster/backup-info/not-backed-up"), [])
+        self.assertRegex(self.d.pvesm("backup-job", "list").out, r"night +yearly +nas +\d{4}-01-01 00:00 +all")
+        self.assertRegex(self.d.pvesm("backup-job", "check").out, r"web .* night .* current")
+
+        self.d.kill()
+        self.start_daemon()
+        wait_state(self.d, "current")
+        self.assertEqual(self.backups(), [first])
+
+        self.d.pvesm("backup-job", "set", "night", "--schedule", "*:*:*", "--prune-backups", "keep-last=1")
+        wait_until(lambda: first not in self.backups(), "the next backup replaces the first", PATIENCE, 0.1)
+        self.d.pvesm("backup-job", "remove", "night")
+        self.wait_clean()
+        self.d.pvesm("guest", "verify", self.backups()[-1])
+
+    def test_a_wrong_job_is_refused(self):
+        for options, schedule, text in ((("--all", "1"), "25:00", "invalid schedule"), ((), "daily", "either a list of guests"),
+                                        (("--all", "1", "--node", "n9"), "daily", "not a member"),
+                                        (("--all", "1", "--prune-backups", "keep-most=1"), "daily", "keep-most"),
+                                        (("--vmid", "web", "--exclude-disks", "vdb"), "daily", "GUEST:DISK")):
+            self.assertIn(text, self.add_job(*options, schedule=schedule, check=False).err)
+        r = self.d.request("POST", "/cluster/backup", {"id": "a", "schedule": "daily", "storage": "nas", "all": 1, "comment": "a\n\tenabled 0"})
+        self.assertEqual(r.status, 400, r)
+        self.assertEqual(self.d.get("/cluster/backup"), [])
+
+    def test_pruning_keeps_the_last_good_backup(self):
+        made = self.back_up()
+        old, good, incomplete, damaged, future = (self.copy_to_year(made, year) for year in (2001, 2002, 2003, 2004, 2190))
+        self.d.pvesm("free", made)
+        self.file_of(incomplete, "vda.qcow2").unlink()
+        self.file_of(damaged, "xml").write_text("<domain/>")
+        self.assertNotEqual(self.d.pvesm("guest", "verify", damaged, check=False).rc, 0)
+        self.d.pvesm("prune-backups", "nas", "--keep-last", "1")
+        self.assertEqual({old, good, future} & set(self.backups()), {good, future})
+
+        spare = self.copy_to_year(good, 2000)
+        for backup in (spare, good):
+            self.file_of(backup, "vda.qcow2").unlink()
+        before = self.backups()
+        self.d.pvesm("prune-backups", "nas", "--keep-last", "1")
+        self.assertEqual(self.backups(), before)
+
+    def test_a_failure_raises_the_alarm_and_prunes_nothing(self):
+        made = self.back_up()
+        kept = [self.copy_to_year(made, year) for year in (2001, 2002)]
+        self.d.pvesm("free", made)
+        watch_alarms(self.d, self.tmp)
+        self.add_job("--vmid", "web,gone", "--exclude-disks", "web:vda,web:vdb,web:vdz", "--prune-backups", "keep-last=1")
+        wait_until(lambda: wait_state(self.d, "overdue").get("reason"), "the attempt has failed", PATIENCE, 0.1)
+        self.assertIn("finds no libvirt guest 'gone'", wait_alarms(self.d, "backup-job", "backup-overdue"))
+        self.assertIn("BACKUP_OVERDUE", self.d.pvesm("doctor", "--output-format", "json", check=False).out)
+        self.assertEqual(self.backups(), kept)
+        self.d.pvesm("backup-job", "set", "night", "--vmid", "web", "--delete", "exclude-disks")
+        wait_alarms(self.d)
+        wait_until(lambda: not set(kept) & set(self.backups()), "the old backups are pruned", PATIENCE, 0.1)
+
+    def test_a_scheduled_backup_gives_way_to_a_stop(self):
+        self.add_job("--all", "1", "--bwlimit", "1")
+        upid = wait_backup_copying(self.d)
+        self.d.pvesm("guest", "stop", "web")
+        self.assertIn("given way", self.failure(upid))
+        self.assertEqual(self.virsh("domstate", "web").strip(), "shut off")
+        self.d.pvesm("backup-job", "set", "night", "--delete", "bwlimit")
+        wait_state(self.d, "current")
+
+    def test_a_scheduled_backup_does_not_delay_the_end_of_the_daemon(self):
+        self.d.stop()
+        self.start_daemon(args=("--stop-timeout", "600"))
+        self.add_job("--all", "1", "--bwlimit", "1")
+        wait_backup_copying(self.d)
+        self.d.stop()
+        self.assertFalse(self.is_in_backup())
+        self.guest.writes()
+        self.start_daemon()
+        wait_backup_copying(self.d)
+
+
+class TwoNodes(Migrating):
+    def test_the_job_follows_its_guest_and_a_dead_node_raises_the_alarm(self):
+        for node in self.nodes:
+            os.makedirs(self.libvirtds[node].top + "/lib/libvirt/images")
+        one, two = self.n1.d, self.n2.d
+        one.put("/storage/pool", content="images,backup")
+        self.start_guest()
+        with open(one.path(self.volids["web"]), "r+b") as disk:
+            disk.write(os.urandom(8 << 20))
+        watch_alarms(one, self.tmp)
+        one.post("/cluster/backup", id="night", schedule="yearly", storage="pool", all=1, bwlimit=1)
+        upid = wait_backup_copying(one)
+        one.wait_task(migration := self.begin(self.n1), PATIENCE)
+        one.done(migration)
+        self.assertIn("given way", one.get(one.task(upid) + "/status")["exitstatus"])
+        one.put("/cluster/backup/night", delete="bwlimit")
+        self.assertEqual(wait_state(two, "current")["node"], self.n2.name)
+        self.assert_runs_on(self.n2)
+        self.assertEqual(len(one.get(one.at("pool", "/content"), content="backup")), 1)
+
+        two.kill()
+        one.put("/cluster/backup/night", schedule="*:*:*", **{"overdue-after": 0})
+        self.assertIn("guest web", wait_alarms(one, "backup-overdue"))
+
+
+if __name__ == "__main__":
+    main(namespace=True)

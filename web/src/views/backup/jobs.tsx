@@ -1,0 +1,96 @@
+import { path, request, useApi, useObstacle } from '../../api';
+import type { Schema } from '../../api/types';
+import { dateTime } from '../../i18n/format';
+import { word } from '../../i18n/words';
+import {
+  commentField,
+  editAction,
+  Enabled,
+  type Field,
+  formAction,
+  ItemList,
+  m,
+  nameField,
+  oneOf,
+  removeAction,
+  spaced,
+} from '../../parts/manage';
+import { Named } from '../../parts/state';
+import { POLLED, useStorageNames } from './queries';
+import { t } from './texts';
+
+type Job = Schema<'BackupJob'>;
+
+const fieldsOf = (storages: string[]): Field[] => [
+  nameField('id'),
+  { name: 'schedule', label: t('schedule'), initial: '02:00', help: t('scheduleHelp'), isRequired: true },
+  { name: 'storage', label: word('storage'), options: oneOf(storages), isRequired: true },
+  { name: 'all', label: t('allGuests'), kind: 'flag', initial: '1' },
+  {
+    name: 'vmid',
+    label: m('guests'),
+    help: m('withCommas'),
+    isRequired: true,
+    when: ({ all }) => all === '0',
+  },
+  { name: 'exclude', label: t('except'), help: m('withCommas'), when: ({ all }) => all === '1' },
+  { name: 'prune-backups', label: t('retention'), help: t('retentionHelp') },
+  { name: 'enabled', label: m('enabled'), kind: 'flag', initial: '1' },
+  {
+    name: 'exclude-disks',
+    label: t('excludedDisks'),
+    help: t('example', { text: 'web:vdb' }),
+    isAdvanced: true,
+  },
+  { name: 'overdue-after', label: t('overdueAfter'), kind: 'number', isAdvanced: true },
+  { ...commentField(), isAdvanced: true },
+];
+
+function guestsOf({ all, vmid, exclude }: Job) {
+  if (!all) return spaced(vmid);
+  return exclude ? t('allExcept', { guests: spaced(exclude) }) : t('allGuests');
+}
+
+export function Jobs() {
+  const obstacle = useObstacle()({ privilege: 'Sys.Modify' });
+  const storages = useStorageNames('backup');
+  const fields = fieldsOf(storages);
+  return (
+    <ItemList
+      title={t('jobs')}
+      help={t('jobsHelp')}
+      query={useApi<Job[]>('/cluster/backup', {}, POLLED)}
+      rowKey={({ id }) => id}
+      columns={[
+        { title: word('name'), cell: ({ id, comment }) => <Named name={id} what={comment} /> },
+        { title: word('state'), cell: ({ enabled, error }) => <Enabled is={!!enabled} error={error} /> },
+        { title: t('schedule'), cell: ({ schedule }) => schedule },
+        { title: t('nextRun'), wideOnly: true, cell: (job) => job['next-run'] && dateTime(job['next-run']) },
+        { title: word('storage'), cell: ({ storage }) => storage },
+        { title: m('guests'), wideOnly: true, cell: guestsOf },
+      ]}
+      buttons={[
+        formAction(obstacle ?? (storages.length > 0 ? undefined : t('noStorage')), {
+          title: t('addJob'),
+          fields,
+          command: ['backup-job', 'add'],
+          run: (params) => request('POST', '/cluster/backup', params),
+        }),
+      ]}
+      actions={(job) => [
+        editAction(obstacle, job.id, {
+          fields,
+          current: job,
+          deletes: true,
+          command: ['backup-job', 'set'],
+          run: (params) => request('PUT', path`/cluster/backup/${job.id}`, params),
+        }),
+        removeAction(obstacle, job.id, {
+          intro: t('backupsStay'),
+          command: ['backup-job', 'remove', job.id],
+          run: () => request('DELETE', path`/cluster/backup/${job.id}`),
+        }),
+      ]}
+    />
+  );
+}
