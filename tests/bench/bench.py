@@ -3,7 +3,7 @@
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm plugin rbd
-                                     copy copylab copyrbd thin guestio oldgroup mirror guestmigrate
+                                     copy copylab copyrbd thin guestio oldgroup mirror guestmigrate guestbackup
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
@@ -340,6 +340,10 @@ class Bench:
         from tests.bench import guest_migrate_figures  # pylint: disable=import-outside-toplevel
         guest_migrate_figures.figures(self, record)
 
+    def guestbackup(self):
+        from tests.bench import guest_backup_figures  # pylint: disable=import-outside-toplevel
+        guest_backup_figures.figures(self, record)
+
     def copy(self):
         from tests.bench import copy_figures  # pylint: disable=import-outside-toplevel
         copy_figures.figures(self, record)
@@ -425,7 +429,7 @@ def client(path, k, seconds):
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
              "login", "lvm", "sharedlvm", "plugin", "rbd", "copy", "copylab", "copyrbd", "thin", "guestio", "oldgroup",
-             "mirror", "guestmigrate", "scale", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
+             "mirror", "guestmigrate", "guestbackup", "scale", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))
