@@ -154,7 +154,7 @@ class Lvm(Same, DaemonTest):
         return found
 
     def test_the_builtin_type_can_use_an_inflated_disk(self):
-        self.add("left", content="images", thin=1, **{"thin-step": 4})
+        self.add("left", content="images", thin=1, **{"thin-step": 8})
         disk, device = "left:vm-100-disk-0.qcow2", f"/dev/{self.group('left')}/vm-100-disk-0.qcow2"
         self.d.pvesm("alloc", "left", "100", "", "32M")
         for i, snapshot in enumerate(("s1", "s2")):
