@@ -1,4 +1,4 @@
-// Whether a user could still give out permissions, by the rules of docs/access.md.
+// Whether a user could still give out permissions, by the rules of docs/reference/access.md.
 import type { Schema } from '../../api/types';
 
 export interface Rights {
