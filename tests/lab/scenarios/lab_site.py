@@ -63,8 +63,8 @@ class Steps(SiteCase):
         self.eventually(1, "pvesm doctor --all", 60)
 
     def take_snapshot(self):
-        self.follow(1, "thin.md", "guest snapshot add")
-        self.assertIn("monday", self.follow(1, "thin.md", "guest snapshot list"))
+        self.follow(1, "snapshots.md", "guest snapshot add")
+        self.assertIn("monday", self.follow(1, "snapshots.md", "guest snapshot list"))
         self.domain_writes(1)
 
     def restart_guest(self):
@@ -147,7 +147,7 @@ class NewSite(Steps):
 
     def last_node_works_alone(self):
         self.domain_writes(1)
-        self.follow(1, "thin.md", "guest snapshot remove")
+        self.follow(1, "snapshots.md", "guest snapshot remove")
         self.restart_guest()
         self.doctor_finds_nothing()
 
