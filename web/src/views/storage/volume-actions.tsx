@@ -25,7 +25,7 @@ const DISK_ACTIONS = [
   { feature: 'rename', Form: Rename },
 ] as const;
 
-/** What the daemon would refuse because of a guest: docs/guests.md. */
+/** What the daemon would refuse because of a guest: docs/reference/guests.md. */
 export function guestsObstacle({ type }: Site, volume: Volume, uses: Uses, feature: string) {
   if (feature === 'clone' || (feature === 'snapshot' && type?.type === 'lvm')) return undefined;
   // Nobody can write to a template, so the guest would not start again.
