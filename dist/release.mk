@@ -1,4 +1,4 @@
-# What a release consists of: packages, an apt repository, a source tarball, a bill of materials (docs/install.md).
+# What a release consists of: packages, an apt repository, a source tarball, a bill of materials (docs/reference/install.md).
 DEBS ?= build/deb
 TARBALL := $(B)/storaged-$(VERSION).tar.gz
 SBOM := $(B)/storaged-$(VERSION).spdx

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The packages on nodes that boot systemd. The commands are taken from the README and from docs/install.md."""
+"""The packages on nodes that boot systemd. The commands are taken from the README and from the manual's pages on installing."""
 import json
 import os
 import re
@@ -113,7 +113,7 @@ class OneNode(InstallCase):
         def has_nfs():
             return next(t["plugin"] for t in self.data("schema")["types"] if t["type"] == "nfs")
 
-        make, use = blocks("An apt repository")
+        make, use = blocks("An apt repository", "docs/reference/install.md")
         with debs.signing_key() as env:
             run("sh", "-c", make.replace("/srv/apt", self.lab.share + "/apt"), env=dict(env, DEBS=debs.current()), cwd=REPO, timeout=SLOW)
         self.assertFalse(has_nfs())
@@ -134,7 +134,7 @@ class OneNode(InstallCase):
 
     def removal(self):
         config = self.sh("cat /etc/pve/storage.cfg")
-        self.sh("test -s /var/lib/storaged/history/fast\n" + blocks("Upgrade and removal")[0])
+        self.sh("test -s /var/lib/storaged/history/fast\n" + blocks("Upgrade and removal", "docs/reference/install.md")[0])
         self.refused("pgrep storaged")
         self.assertEqual(self.sh("systemctl list-units --no-legend 'storaged*'"), "")
         self.assertEqual(self.sh("find /etc/systemd /usr/sbin /usr/lib /var/lib/systemd -maxdepth 4 -name '*storaged*' -o -name pvesm"), "")
@@ -201,14 +201,14 @@ class OneNodeCluster(InstallCase):
             self.assertIn("interrupted", self.data(f"task status {shlex.quote(upid)}")["exitstatus"])
 
     def purge_and_installation(self):
-        self.assertIn("stay in /var/lib/storaged/clusterfs", self.sh(blocks("Upgrade and removal")[0]))
+        self.assertIn("stay in /var/lib/storaged/clusterfs", self.sh(blocks("Upgrade and removal", "docs/reference/install.md")[0]))
         self.sh("apt-get install -y --no-install-recommends ./storaged{,-pvesm}_*.deb")
         self.assertIn("install storaged-clusterfs again", self.refused("pvesm status"))
         self.sh(re.search(r"^  (systemctl [\w -]+)", self.sh("apt-get install -y ./storaged-clusterfs_*.deb"), re.M)[1])
         self.assertEqual(self.volumes("fast"), [VOLUME])
 
     def back_to_a_plain_directory(self):
-        (commands,) = blocks("Without clusterfs")
+        (commands,) = blocks("Without clusterfs", "docs/reference/install.md")
         self.sh("systemctl stop clusterfs")
         self.assertIn("not a mountpoint", self.refused(f"bash -c {shlex.quote(commands)}"))
         self.sh("systemctl start clusterfs\n" + commands)
@@ -245,7 +245,7 @@ class BesideProxmox(InstallCase):
         self.sh("apt-get install -y ./storaged-clusterfs_*.deb; systemctl start clusterfs")
         self.assertEqual(self.unit("clusterfs", "ActiveState"), "inactive")
         self.assertIn("use storagectl", self.refused("apt-get install -y ./storaged-pvesm_*.deb"))
-        self.sh(blocks("Upgrade and removal")[0])
+        self.sh(blocks("Upgrade and removal", "docs/reference/install.md")[0])
         self.assertLessEqual(before, self.installed())
         self.assertEqual(self.sh("dpkg --verify " + " ".join(self.THEIRS)), "")
 
@@ -352,7 +352,7 @@ class ThreeNodes(InstallCase):
         self.assertEqual(self.unit("clusterfs lvmlockd", "InvocationID"), before)
 
     def removal(self):
-        purge = blocks("Upgrade and removal")[0].strip()
+        purge = blocks("Upgrade and removal", "docs/reference/install.md")[0].strip()
         before = self.installed()
         text = self.refused("apt-get purge -y storaged-lvm")
         self.assertIn("in use on this node: san", text)

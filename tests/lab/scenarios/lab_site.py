@@ -137,9 +137,9 @@ class NewSite(Steps):
 
     def purge_removed_nodes(self):
         def purge(n):
-            self.sh(n, self.manual.quoted("install.md", "systemctl disable --now clusterfs"))
-            self.sh(n, self.manual.quoted("install.md", "apt-get purge storaged-lvm") + " -y")
-            self.follow(n, "install.md", "?source-package")
+            self.sh(n, self.manual.quoted("reference/install.md", "systemctl disable --now clusterfs"))
+            self.sh(n, self.manual.quoted("reference/install.md", "apt-get purge storaged-lvm") + " -y")
+            self.follow(n, "reference/install.md", "?source-package")
             self.assertEqual(self.sh(n, "systemctl list-units --no-legend --state active 'storaged*' 'clusterfs*'"), "")
             self.sh(n, "test ! -e /usr/sbin/storaged; test ! -e /etc/libvirt/hooks/qemu.d/storaged")
         self.fault("boot", 3)
