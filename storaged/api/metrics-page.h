@@ -2,7 +2,7 @@
 #pragma once
 /*
  * The answer to GET /metrics while it is written. A module adds its metrics with `add_metrics` in its descriptor, and
- * lists them in docs/monitoring.md. Leave out an unknown value; never report it as zero.
+ * lists them in docs/reference/monitoring.md. Leave out an unknown value; never report it as zero.
  */
 #include "base/str.h"
 #include "core/core.h"

@@ -207,7 +207,8 @@ class Metrics(DaemonTest):
         run("promtool", "check", "rules", rules, self.tmp + "/panels.yml", cwd=REPO)
         served = {family.name + ("_total" if family.type == "counter" else "") for family in self.families()}
         self.assertEqual(set(re.findall(r"storaged_\w+", read(rules) + dashboard)) - served, set())
-        self.assertEqual([name for name in served if f"`{name.removeprefix('storaged_')}`" not in read("docs/monitoring.md")], [])
+        listed = read("docs/reference/monitoring.md")
+        self.assertEqual([name for name in served if f"`{name.removeprefix('storaged_')}`" not in listed], [])
 
 
 if __name__ == "__main__":

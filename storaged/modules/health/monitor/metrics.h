@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* This node's metrics for Prometheus. docs/monitoring.md lists them. */
+/* This node's metrics for Prometheus. docs/reference/monitoring.md lists them. */
 #include "api/metrics-page.h"
 
 /* Adds the metrics of the storages, the LUNs' paths, the daemon and the cluster. */
