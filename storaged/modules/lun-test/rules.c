@@ -172,7 +172,7 @@ void rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *in
                 if (sent->status == PATH_OK)
                         checks_note(checks, id, CHECK_FAILED, "%s was accepted from %s", intrusion->command,
                                     victim->node);
-                else if (was_read && sent->status != PATH_DOWN)
+                else if (was_read && sent->status != PATH_DOWN && checks_get(checks, id) == CHECK_NOT_TESTED)
                         checks_note(checks, id, CHECK_PASSED, "refused on every path");
         }
 }

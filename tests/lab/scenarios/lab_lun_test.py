@@ -20,6 +20,7 @@ ALL = (1, 2, 3)
 SPARE, LARGE_SECTORS = san.wwid(1), san.wwid(3)
 LIO, LIO_PORTALS = "360014050123456789abcdef012345678", ("10.77.2.3", "10.77.3.3")
 LIO_RECORD = "iscsiadm -m node -T iqn.2026-01.lab:lio"
+GUEST = "/etc/pve/nodes/n2/qemu-server/500.conf"
 WEAKNESSES_OF_TGT = {"fence-discard": "failed", "abort": "lacking", "power-loss": "lacking"}
 
 
@@ -117,6 +118,9 @@ class Arrays(HaWords, ThinCase):
             put(offset, noise)
             refused(command(), f"data between {where} MiB")
             put(offset, bytes(len(noise)))
+        self.must(1, f"mkdir -p $(dirname {GUEST}); echo 'scsi0: {san.device(1)}' > {GUEST}")
+        refused(command(), "is scsi0 of guest 500 on node n2")
+        self.must(1, f"rm {GUEST}")
         put(4086, b"SWAPSPACE2")
         put(1024, b"\1\0\0\0\xff\x3f")
         refused(command(), "finds data on it", "swap", "use an empty LUN")
@@ -333,6 +337,8 @@ class Arrays(HaWords, ThinCase):
         self.on_lun(1, ALL, f"pvesm vg add {LARGE_SECTORS} --vgname ibm")
         self.run_on(1, f"pvesm add lvm ibm --vgname ibm --thin 1 --thin-step {self.STEP}")
         self.refused(1, command(LARGE_SECTORS), 'finds volume group "ibm" on it')
+        self.must(1, f"pvesm lun-test remove {SPARE} && pvesm lun-test remove {LARGE_SECTORS}")
+        self.assertEqual(self.finding("ARRAY_UNTESTED")["severity"], "info")
         guest = self.filler(100, 64, burst=4)
         self.assertEqual(self.run_on(1, f"blockdev --getss {guest.disk}"), "4096")
         before = self.device_size(1, guest.volume)

@@ -139,6 +139,40 @@ class Alone(ArrayStory, LabCase):
         self.sh(read)
 
 
+class LunTest(ArrayStory, LabCase):
+    KIND, SERVER, UP = "nt", 3, ("--nodes", "2", "--lock", "none", "--cluster", *LAB)
+    WWID = f"uuid.{UUID}2"
+
+    def test_story(self):
+        for n in 1, 2:
+            self.allow(n)
+        wait_until(lambda: self.on(1, "pvesm status --node n2")[0] == 0, "n1 reaches n2", SLOW, 1)
+        self.sh(self.add("--content none"))
+        for n in 1, 2:
+            self.wait_state("active", n=n)
+        self.steps(self.whole_test, self.target_forgets_the_fence)
+
+    def findings(self, options):
+        print(self.sh(f"pvesm lun test {self.WWID} {options}", timeout=5 * SLOW), flush=True)
+        self.array("cmp -n $((33 << 20)) /dev/vdc /dev/zero")
+        report = json.loads(self.sh(f"nvme resv-report /dev/disk/by-id/nvme-{self.WWID} --eds --numd 1023 -o json"))
+        self.assertEqual((report["rtype"], report["regctl"]), (0, 0))
+        result = self.data(f"lun-test show {self.WWID}")["result"]
+        return result["verdict"], {check["id"] for check in result["checks"] if check["result"] in ("failed", "lacking")}
+
+    def whole_test(self):
+        self.assertEqual(self.findings(f"--confirm {self.WWID}"), ("weak", {"power-loss"}))
+
+    def target_forgets_the_fence(self):
+        self.sh(f"pvesm lun test {self.WWID} --confirm {self.WWID} --hold", timeout=5 * SLOW)
+        self.array(f"cd {SUBSYSTEM}/namespaces/2; echo 0 > enable; echo 1 > enable")
+        for n in 1, 2:
+            wait_until(lambda n=n: self.on(n, f"dd if=/dev/disk/by-id/nvme-{self.WWID} of=/dev/null count=1 iflag=direct")[0] == 0,
+                       f"n{n} has the namespace again", SLOW, 1)
+        verdict, found = self.findings("--continue")
+        self.assertEqual((verdict, "held-fence" in found), ("weak", True))
+
+
 class Cluster(ArrayStory, LabCase):
     KIND, SERVER, UP = "nc", 4, ("--nodes", "3", "--lock", "dlm", *LAB)
     WRITE = f"dd if=/dev/zero of=/dev/disk/by-id/nvme-uuid.{UUID}2 bs=4k seek=262143 count=1 oflag=direct"
