@@ -28,11 +28,14 @@ sub shell_line {
 }
 
 # Proxmox VE knows the address and the host key of each node, and uses the same command for its migrations.
+# It reads the addresses in cfs_update(). Without that it would resolve the name, which a node usually can't.
 sub on_node {
     my ($node, @command) = @_;
 
     return @command if !defined $node;
+    require PVE::Cluster;
     require PVE::SSHInfo;
+    PVE::Cluster::cfs_update();
     return (PVE::SSHInfo::ssh_info_to_command(PVE::SSHInfo::get_ssh_info($node))->@*, shell_line(@command));
 }
 

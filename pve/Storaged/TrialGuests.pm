@@ -83,14 +83,15 @@ sub disk_of {
     return $volume;
 }
 
+# Returns the backups that could not be removed. A Proxmox Backup Server often lets a node add backups, but not remove them.
 sub remove_backups {
     my ($node, $guest) = @_;
 
     for my $backup (volumes_of($node, $guest->@{qw(backup_storage vmid)}, 'backup')) {
         next if !read_marker($guest->{vmid}, must($node, qw(pvesm extractconfig), $backup));
-        must($node, qw(pvesm free), $backup);
+        try_command($node, qw(pvesm free), $backup);
     }
-    return;
+    return volumes_of($node, $guest->@{qw(backup_storage vmid)}, 'backup');
 }
 
 # Frees the volumes that an interrupted command has allocated, but has not yet entered into the configuration.
@@ -106,13 +107,15 @@ sub remove_stray_volumes {
 }
 
 # Removes a guest, given as by find_all(). `qm destroy` frees only volumes that have the guest's id.
+# Returns the backups that remain.
 sub remove {
     my ($guest, $here) = @_;
     my ($vmid,  $node) = ($guest->{vmid}, $guest->{node} eq $here ? undef : $guest->{node});
 
     try_command($node, qw(qm unlock), $vmid) if Storaged::GuestConfig::text_of($vmid) =~ /^lock:/m;
     must($node, qw(qm stop), $vmid);
-    remove_backups($node, $guest);
+    my @backups = remove_backups($node, $guest);
+
     remove_stray_volumes($node, $guest);
     must($node, qw(qm destroy), $vmid);
 
@@ -120,7 +123,7 @@ sub remove {
     my @remaining = volumes_of($node, $guest->{storage}, $vmid, 'images');
 
     die "guest $vmid is destroyed, but not its volumes: run `pvesm free` for @remaining\n" if @remaining;
-    return;
+    return @backups;
 }
 
 1;

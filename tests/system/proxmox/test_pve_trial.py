@@ -30,7 +30,7 @@ class Trial(pvereplay.Replay):
             (programs / name).write_text(f'#!/bin/sh\nexec {REPO}/tests/lib/proxmox/guest-programs {name} "$@"\n')
             (programs / name).chmod(0o755)
         (programs / "storagectl").symlink_to(BUILD + "/pvesm")
-        self.env = dict(os.environ, STORAGED_ROOT=self.n1.root, PERL5LIB=REPO + "/tests/pve/lib", PATH=f"{programs}:{os.environ['PATH']}")
+        self.env = dict(os.environ, STORAGED_ROOT=self.n1.root, PERL5LIB=REPO + "/tests/pve/nodes", PATH=f"{programs}:{os.environ['PATH']}")
         (self.top / "dumps").mkdir()
         self.n1.d.post("/storage", type="dir", storage="dumps", path=f"{self.tmp}/dumps", shared=1, content="backup")
         wait_until(lambda: (self.top / "dumps/dump").exists(), "the storage for backups")
@@ -65,6 +65,16 @@ class Trial(pvereplay.Replay):
         self.assertIn(f"guest {FIRST_ID + 4} was refused the disk on n3", done.out)
         self.assertIn("Storage 'sa' has passed 10 steps; 1 did not apply.", done.out)
         self.assertEqual((self.files(), done.err), (before, ""))
+
+    def test_a_node_without_the_storage_and_a_backup_that_must_stay(self):
+        self.n1.d.pvesm("set", "sa", "--nodes", "n1,n3")
+        wait_until(lambda: not re.search(r"(?m)^sa .* active", self.sh("n2", "pvesm status")), "n2 has dropped the storage")
+        (self.top / "keeps-backups").touch()
+        done = self.trial_of_sa()
+        self.assertEqual(done.rc, 0, done.out + done.err)
+        self.assertIn("the guest runs on n3", done.out)
+        self.assertIn(f"remove its backup yourself: dumps:backup/vzdump-qemu-{FIRST_ID}-", done.out)
+        self.assertEqual([path for path in self.files() if "/dumps/" not in path], [])
 
     def test_each_fault_fails_its_step(self):
         before = self.files()

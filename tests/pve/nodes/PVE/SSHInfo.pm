@@ -8,6 +8,8 @@ use warnings;
 
 sub get_ssh_info {
     my ($node) = @_;
+
+    die "hostname lookup '$node' failed\n" if !PVE::Cluster::was_updated();
     return { name => $node };
 }
 
