@@ -8,13 +8,23 @@
 #include "modules/report/sources.h"
 #include "wire/json-literal.h"
 
-/* The paths of the kinds, in the cluster directory or on a node. No kind here may hold a guest's definition. */
+/*
+ * The paths of the kinds, in the cluster directory or on a node. No kind here may hold a guest's definition.
+ * tests/system/report/test_secrets.py has the reason for each kind that is left out.
+ */
 static const char *const included[] = {
+        "guest-backups/*.json",
+        "guest-restores/*.json",
         "leases/*",
         "loans/*.json",
         "lost-nodes/*.json",
         "marks/*.json",
+        "removals/*.json",
+        "renames/*.json",
+        OURS "activation-skip/*",
         OURS "blocklist/*.json",
+        OURS "declared-local/*",
+        OURS "drains/*.json",
         OURS "fencing/node-*.json",
         OURS "fencing/state.json",
         OURS "group-users/*.json",
@@ -22,14 +32,20 @@ static const char *const included[] = {
         OURS "ha/mode.json",
         OURS "ha/nodes/*.json",
         OURS "holds/*.json",
+        OURS "inflations/*.json",
         OURS "leases/*",
+        OURS "leaving/*",
         OURS "lun-tests/*.json",
+        OURS "luns/*",
         OURS "managed/*",
         OURS "marks/*.json",
+        OURS "resume.json",
         OURS "running/*.json",
+        OURS "setups/*.json",
         OURS "shared-disks/*.json",
         OURS "stopped/*",
         OURS "tickets/*",
+        OURS "twins.json",
         OURS "vg-stray/*.json",
 };
 

@@ -32,13 +32,46 @@ PLANTED_PARAMETERS = {"authorization", "community", "encryption-key", "key", "ke
                       "confirmation-password", "secret", "secrets", "token", "totp", "url"}
 HARMLESS_PARAMETERS = {"auth", "certkey", "otp", "token-coefficient", "tokenid", "tokens"}
 
-# The records that a report may contain. Every other kind gets a planted value, and so does a new one.
+# The records that a report contains. Every other kind gets a planted value, and so does a new one.
 PUBLIC_RECORDS = {
     "cluster": {f"priv/storaged/{path}" for path in (
-        "blocklist/*.json", "fencing/node-*.json", "fencing/state.json", "group-users/*.json", "ha/guests/*.json", "ha/mode.json",
-        "ha/nodes/*.json", "holds/*.json", "leases/*", "lun-tests/*.json", "managed/*", "marks/*.json", "running/*.json", "shared-disks/*.json",
-        "stopped/*", "tickets/*", "vg-stray/*.json")},
-    "nodes/n1": {"leases/*", "loans/*.json", "lost-nodes/*.json", "marks/*.json"},
+        "activation-skip/*", "blocklist/*.json", "declared-local/*", "drains/*.json", "fencing/node-*.json", "fencing/state.json",
+        "group-users/*.json", "ha/guests/*.json", "ha/mode.json", "ha/nodes/*.json", "holds/*.json", "inflations/*.json", "leases/*",
+        "leaving/*", "lun-tests/*.json", "luns/*", "managed/*", "marks/*.json", "resume.json", "running/*.json", "setups/*.json",
+        "shared-disks/*.json", "stopped/*", "tickets/*", "twins.json", "vg-stray/*.json")},
+    "nodes/n1": {"guest-backups/*.json", "guest-restores/*.json", "leases/*", "loans/*.json", "lost-nodes/*.json", "marks/*.json",
+                 "removals/*.json", "renames/*.json"},
+}
+PUBLIC_PATHS = {f"etc/pve/{path}" for path in PUBLIC_RECORDS["cluster"]} | {f"var/lib/storaged/{path}" for path in PUBLIC_RECORDS["nodes/n1"]}
+
+
+def paths(cluster="", node="", run=""):
+    places = {"etc/pve/priv": cluster, "var/lib/storaged": node, "run/storaged": run}
+    return [f"{place}/{name}" for place, names in places.items() for name in names.split()]
+
+
+# Why a report leaves the other kinds out.
+OMITTED_RECORDS = {
+    "it has secrets, or belongs to the keys and logins": paths(
+        "storaged/ca.* storaged/nodes/* storaged/https-*.sha256 storaged/ticket.keys storaged/sessions storaged/join-tokens/* "
+        "storaged/fence-devices.cfg storaged/notifications.cfg", "node.key https/* corosync-key.new backup/*.tar.gz"),
+    "it may have copies of configuration files or keys": paths(
+        "storaged/settings/* storaged/isolate/* storaged/separate/*.json", "isolate/* separate.json join.json multipath-applied"),
+    "it has a guest's definition, or parts of it": paths(
+        "storaged/ha/guests/*.xml storaged/ha/profiles/*.json storaged/definitions/*.json storaged/domains/*.json",
+        "ha-definitions/* migrations/*.json moves/*.json snapshots/*.json hook-events/*.json unleased-guests.json guest-runs/*.json",
+        "unsaved-guest-runs/*.json"),
+    "another file of the report shows its state": paths(
+        "lock/* ceph/*.creating storaged/alarms.json storaged/array-results/*.json storaged/renewal storaged/ha/reports/*.json "
+        "storaged/ha/beats/*.json", "alarms.json locks/* tasks/*",
+        "abandoned-workers task-results.json fence-devices.json lost-paths.json array-warnings.json"),
+    "it is not JSON, and its mere existence says little": paths(
+        "storaged/vgs/*.json storaged/vg-writers/* storaged/removed-nodes storaged/cluster.id",
+        "vgs/*.json former-vgs/*.json vg-stray/*.json history/* multipath-wwids lvm-devices",
+        "vg-writers/* reservation-key keyed-groups idle-watchdog guest-exports/* lun-test/*"),
+    "it is bookkeeping, and a refusal that rests on it is in the logs": paths(
+        "storaged/changes/* storaged/host-ids storaged/double-use/*.json storaged/superseded/*.json storaged/old-files/*.json",
+        "old-files/*.json saved/*.json", "stored-definitions/*.json autostart.json"),
 }
 # These hold only a message and the name of a step, which `doctor` and `work list` quote.
 QUOTED_RECORDS = {"run/storaged/fence-devices.json", "etc/pve/priv/storaged/renewal"}
@@ -181,14 +214,13 @@ vendor: array
 
     def plant_in_records(self):
         """Among them are the definitions of libvirt's guests, the tokens for joining and Corosync's next key."""
-        public = {f"etc/pve/{path}" for path in PUBLIC_RECORDS["cluster"]} | {f"var/lib/storaged/{path}" for path in PUBLIC_RECORDS["nodes/n1"]}
         for kind in all_kinds():
             if kind.path in QUOTED_RECORDS:
                 continue
             path = kind.path.replace("*", "planted")
             if os.path.exists(os.path.join(self.root, path)):
                 self.write(path, f"\n#{self.hide(kind.path)}\n")
-            elif kind.path in public:  # the text of a damaged record stays out, too
+            elif kind.path in PUBLIC_PATHS:  # the text of a damaged record stays out, too
                 self.write(path, self.hide(kind.path))
             else:
                 self.write(path, json.dumps({"version": 1, "xml": self.hide(kind.path)}))
@@ -217,6 +249,10 @@ vendor: array
         self.assertTrue([text for name, text in report.files.items() if "/tasks/" in name and "[removed].iso" in text])
         for folder, kinds in PUBLIC_RECORDS.items():
             self.assertEqual(json.loads(report.files[f"{folder}/records.json"]).keys(), kinds)
+
+    def test_each_kind_of_record_is_included_or_has_a_reason(self):
+        omitted = [path for group in OMITTED_RECORDS.values() for path in group]
+        self.assertCountEqual([kind.path for kind in all_kinds()], [*PUBLIC_PATHS, *omitted])
 
     def test_each_parameter_that_may_be_secret_is_known(self):
         schema = self.d.get("/schema")
