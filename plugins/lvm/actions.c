@@ -427,6 +427,8 @@ static int sharing(Act *a)
                         /* A template in a thin pool belongs to a storage of type lvmthin. */
                         if (str_skip(lv->name, "base-") && !lv->pool[0])
                                 json_object_object_add(a->answer, "template", json_object_new_string(lv->name));
+                        if (str_skip(lv->name, "vm-") && str_eq(strrchr(lv->name, '.'), ".qcow2") && !lv->pool[0])
+                                json_object_object_add(a->answer, "qcow2", json_object_new_string(lv->name));
                 }
                 if (vg_is_shared(&v) && !h.uses_lockd)
                         json_object_object_add(a->answer, "host-problem",

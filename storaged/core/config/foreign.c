@@ -35,6 +35,11 @@ bool storage_is_added_type(const StorageConfig *s)
         return str_eq(s->type_name, "multipath") || (may_be_theirs && s->type && s->type->has_plugin);
 }
 
+bool storage_is_dropped_type(const StorageConfig *s)
+{
+        return str_eq(s->type_name, "glusterfs");
+}
+
 bool type_has_package(const char *name)
 {
         static const char *const ours[] = { "cephfs",    "cifs", "dir",  "glusterfs", "iscsi", "lvm", "lvmthin",

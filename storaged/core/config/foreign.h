@@ -13,5 +13,7 @@ bool storage_is_foreign(const Schema *schema, const StorageConfig *s);
 int storage_refuse_unserved(const Schema *schema, const StorageConfig *s, const char *node, struct storaged_error *err);
 /* Tells whether Proxmox VE knows the storage's type only through storaged's plugin. */
 bool storage_is_added_type(const StorageConfig *s);
+/* Tells whether Proxmox VE 8 has the storage's type, but later versions don't. */
+bool storage_is_dropped_type(const StorageConfig *s);
 /* Whether storaged comes with a plugin for that type, installed or not. */
 bool type_has_package(const char *name);

@@ -2,8 +2,8 @@
 #pragma once
 /*
  * Decides which storages storaged may change by itself. On Proxmox VE, a storage that is not managed is only watched,
- * so that a site can install storaged without consequences. Background work asks here before it changes a storage, or
- * a setting of the node for the sake of one. Commands don't ask.
+ * so that a site can install storaged without consequences. Background work asks here before it changes a storage, one
+ * of its guests, or a setting of the node for the sake of one. Commands don't ask.
  */
 #include "base/str.h"
 #include "core/job/job.h"

@@ -76,6 +76,7 @@ int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
         str_assign(&ret->order, ret->order ?: "");
         str_assign(&ret->skip, ret->skip ?: "");
         ret->is_auto = json_get_bool(stored, "auto", true);
+        ret->is_set = stored != NULL;
         return 0;
 }
 

@@ -5,6 +5,7 @@
 #include "wire/guest.h"
 
 typedef struct ResumePolicy {
+        bool is_set; /* a command has stored the policy; otherwise these are the defaults */
         bool is_auto;
         char *order, *skip; /* comma-separated guests: those to resume first, and those to leave paused */
         uint64_t delay_s;   /* the delay between resuming two guests */

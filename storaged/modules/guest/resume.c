@@ -20,6 +20,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
+#include "core/volume/consent.h"
 #include "core/volume/state.h"
 #include "host/guest-process.h"
 #include "modules/guest/agent.h"
@@ -53,7 +54,8 @@ typedef struct Paused {
 /* One pass over all guests of the node. */
 typedef struct Round {
         enum resume_mode mode;
-        bool only_flushes; /* automatic resuming is off, so the paused guests' disks are only flushed */
+        bool only_flushes;  /* automatic resuming is off, so the paused guests' disks are only flushed */
+        bool needs_consent; /* no command has asked for this pass, or has set the policy */
         ResumePolicy policy;
         const StrList *grown; /* the thin volumes that have free space again (job_resume_grown()); or NULL */
         Inventory guests;
@@ -269,6 +271,31 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                        : error_set(err, -ENOENT, MSG(NONE_DISKS_REPORTS_ERROR, "none of its disks reports an error"));
 }
 
+/* Fails if a failed disk is on a storage that storaged may only watch. */
+static int check_consent(Job *j, const Round *round, const Guest *g, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList changeable = STRLIST_INIT;
+
+        if (!round->needs_consent)
+                return 0;
+        TRY(job_consent_list(j, (ConsentFacts) { CONSENT_UPKEEP }, &changeable, err));
+        GUEST_EACH_DISK_REF (disk, g) {
+                char storage[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (!disk->volid || !disk->io_status)
+                        continue;
+                TRY(volid_split(disk->volid, storage, &volname, err));
+                if (!strlist_has(&changeable, storage))
+                        return error_set(err, -EPERM,
+                                         MSG(NOT_RESUMED_ON_UNMANAGED_STORAGE,
+                                             "storage '%s' is not managed, so storaged does not resume the guest by "
+                                             "itself"),
+                                         storage);
+        }
+        return 0;
+}
+
 /* --- resuming the paused guests in the policy's order */
 
 /*
@@ -305,7 +332,7 @@ static void note_progress(Job *j, const Guest *g)
 static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged_error *why)
 {
         bool may_write = check_guest(j, round, g, why) >= 0 && lost_locks_check(job_get_core(j), g, why) >= 0 &&
-                         job_ha_gate_resume(j, g, why) >= 0;
+                         job_ha_gate_resume(j, g, why) >= 0 && check_consent(j, round, g, why) >= 0;
         bool is_skipped = policy_skips(&round->policy, g);
 
         const bool is_left_paused = is_skipped || round->only_flushes;
@@ -431,6 +458,7 @@ static int examine(Job *j, Round *round, struct storaged_error *err)
                 return note_guests(j, round, err);
         r = job_read_policy(j, &round->policy, err);
         round->only_flushes = !round->policy.is_auto;
+        round->needs_consent = !round->policy.is_set;
         if (r >= 0)
                 r = handle_all(j, round, err);
         if (r < 0)

@@ -12,6 +12,8 @@
 #define PVE_REPAIR_ADVICE PUBLIC_MSG(DO_INSTALL_PVE_PACKAGE, "install or reinstall the package storaged-pve")
 #define PVE_UPGRADE_ADVICE "upgrade the package storaged-pve"
 
+#define PVE_9_FIRST_API 12 /* the version of the storage API that came with Proxmox VE 9 */
+
 bool pve_has_package(const Core *c);
 
 /*

@@ -58,7 +58,7 @@ static const ParamSpec manage_params[] = {
 };
 static const ParamSpec unmanage_params[] = {
         OPTION(ManageCall, is_forced, "force", PARAM_BOOLEAN,
-               "Even if guests with thin disks or linked clones can then no longer start."),
+               "Even if Proxmox VE alone can't use all disks, such as thin disks or linked clones."),
         { 0 },
 };
 static const ParamSpec reconcile_params[] = {

@@ -28,6 +28,7 @@
 #include "core/volume/unleased.h"
 #include "modules/fencing/keys.h"
 #include "modules/proxmox/host.h"
+#include "modules/proxmox/own-code.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -282,50 +283,6 @@ static int warn_of_locks(Job *j, const ManageCall *m, struct storaged_error *err
         return 0;
 }
 
-/* Finds volumes that Proxmox VE's own code can't use. It accepts no template on LVM, and so none of its clones. */
-static int check_volumes(Job *j, const char *storage, struct storaged_error *err)
-{
-        AUTO(answers_deinit) Answers answers = { 0 };
-        const StorageConfig *s = find(job_get_core(j), storage, err);
-        const char *template = NULL;
-        bool is_thin, is_known = false;
-
-        if (!s)
-                return err->code;
-        is_thin = storage_is_thin(s);
-        if (!is_thin && !sharing_can_be_asked(s))
-                return 0;
-        if (!is_thin)
-                TRY(job_act_on_nodes_of(j, s, NULL, "sharing", &answers, err));
-        VEC_EACH (a, &answers) {
-                is_known |= a->data != NULL;
-                is_thin |= json_get_bool(a->data, "thin", false);
-                template = template ?: json_get_string(a->data, "template");
-        }
-        if (is_thin)
-                return error_set(
-                        err, -EBUSY,
-                        MSG(THIN_DISKS_PVE_OWN_CODE,
-                            "storage '%s' is thin or has thin disks, on which Proxmox VE's own code can't start "
-                            "guests: set --thin 0 and convert the disks with `pvesm inflate`, or use --force"),
-                        storage);
-        if (template)
-                return error_set(
-                        err, -EBUSY,
-                        MSG(TEMPLATE_PVE_OWN_CODE,
-                            "storage '%s' has the template %s, and Proxmox VE's own code can't use templates or "
-                            "linked clones on LVM: move the clones with `pvesm move`, then move or remove the "
-                            "template, or use --force"),
-                        storage, template);
-        if (!is_known)
-                return error_set(err, -EAGAIN,
-                                 MSG(NO_NODE_CAN_CHECK_VOLUMES,
-                                     "no node can tell whether storage '%s' has thin disks or templates, which Proxmox "
-                                     "VE's own code can't use: make the storage available, or use --force"),
-                                 storage);
-        return 0;
-}
-
 static int set_switch(Job *j, const ManageCall *m, struct storaged_error *err)
 {
         TRY(job_check_stop(j, err));
@@ -414,14 +371,7 @@ static int withdraw_keys(Job *j, const char *storage, struct storaged_error *err
 
 static int unmanage(Job *j, const ManageCall *m, struct storaged_error *err)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        const int r = check_volumes(j, m->storage, &why);
-
-        if (r < 0 && !m->is_forced)
-                return error_set(err, r, "%s", why.text);
-        if (r < 0)
-                job_log(j, "warning: guests with thin disks or linked clones on storage '%s' can no longer start",
-                        m->storage);
+        TRY(job_own_code_check(j, m->storage, m->is_forced, err));
         TRY(MODULES_CHECK(before_unmanage, j, m->storage, m->is_forced, err));
         TRY(set_switch(j, m, err));
         TRY(warn_of_locks(j, m, err));

@@ -13,9 +13,8 @@
 #include "core/config/traits.h"
 #include "core/nodes/releases.h"
 #include "core/volume/managed.h"
+#include "modules/proxmox/host.h"
 #include "wire/json.h"
-
-#define PVE_9_API 12 /* the first version of Proxmox VE's storage API with qcow2 on LVM */
 
 int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct storaged_error *err)
 {
@@ -41,7 +40,7 @@ static int judge(const Core *c, const NodeAnswer *a, struct storaged_error *err)
                                  MSG(CANNOT_CHECK_WHETHER_NODE_CAN_USE,
                                      "can't check whether node '%s' can use thin disks: %.400s"),
                                  a->node, a->err.text);
-        if (api > 0 && api < PVE_9_API)
+        if (api > 0 && api < PVE_9_FIRST_API)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(NODE_RUNS_PVE_THIN, "node '%s' runs Proxmox VE 8, which can't use thin disks"),
                                  a->node);

@@ -3,7 +3,9 @@
 #include "modules/thin/guest-disks.h"
 
 #include "base/alloc.h"
+#include "base/fs.h"
 #include "base/try.h"
+#include "core/config/config-file.h"
 #include "core/config/traits.h"
 #include "core/volume/volume.h"
 #include "modules/guest/inventory.h"
@@ -55,11 +57,32 @@ static void add_disks(Job *j, const Guest *g, json_object *listings, json_object
         }
 }
 
+/* Proxmox VE keeps its guests below this directory, which exists whenever its cluster file system is mounted. */
+static int check_guests_directory(Core *c, void *unused, struct storaged_error *err)
+{
+        AUTO(freep) char *path = xasprintf("%s/nodes", c->paths.cluster);
+        int r = fs_exists(path);
+
+        (void) unused;
+        if (r == 0)
+                r = -ENOTCONN;
+        return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, fs_strerror(r)) : 0;
+}
+
+/* An empty list permits the removal of the packages, so it must not come from an empty mount point. */
+static int check_config(Job *j, struct storaged_error *err)
+{
+        TRY(job_read_config(j, err));
+        TRY(config_check_known(job_get_core(j), err));
+        return pve_is_host(job_get_core(j)) ? job_in_io_thread(j, check_guests_directory, NULL, err) : 0;
+}
+
 int job_thin_list_guest_disks(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *listings = json_empty_object(), *disks = json_array();
 
+        TRY(check_config(j, err));
         TRY(job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_VISIBLE }, &guests, err));
         INVENTORY_EACH (g, &guests)
                 add_disks(j, g, listings, disks);

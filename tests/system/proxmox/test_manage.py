@@ -9,11 +9,12 @@ import contextlib
 import http.client
 import os
 import pathlib
+import unittest.mock
 
 from tests.lib.api import openapi
 from tests.lib.base.harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
 from tests.lib.cluster.cluster import ClusterTest
-from tests.lib.guests.qemuguest import QemuGuest, counts, write_conf
+from tests.lib.guests.qemuguest import QemuGuest, counts, small_storage, write_conf
 from tests.lib.proxmox import pveplugin
 from tests.lib.proxmox.pvecheck import install_plugin, put
 from tests.lib.storage.lockd import Lockd
@@ -133,6 +134,57 @@ class Obstacles(Pve):
         write_conf(self.d, 310, "scsi0: st:310/vm-310-disk-0.raw\n")
         self.assertEqual(self.findings(), {("error", "GUEST_VOLUME_UNUSABLE")})
         self.d.pvesm("manage", "st")  # it still has to repair leases
+
+    def test_guests_keep_a_storage_managed_whose_type_proxmox_lacks(self):
+        types = dict.fromkeys(("multipath", "glusterfs"), 1)
+        install_plugin(self.root, types=types)
+        self.d.pvesm("add", "multipath", "mp", "--disable", 1)
+        self.d.pvesm("add", "glusterfs", "gl", "--server", "127.0.0.1", "--volume", "vm", "--disable", 1)
+        for storage, kind, volname in (("mp", "multipath", "3600507680c80810c2000000000000001"), ("gl", "glusterfs", "100/vm-100-disk-0.raw")):
+            write_conf(self.d, 100, "scsi0: other:100/vm-100-disk-0.raw\n", node="n2")
+            self.d.pvesm("unmanage", storage)
+            self.d.pvesm("manage", storage)
+            write_conf(self.d, 100, f"scsi0: {storage}:{volname}\n", node="n2")
+            self.fails_with(f"guest 100 has the volume '{storage}:{volname}', but Proxmox VE's own code lacks the storage type '{kind}'",
+                            "unmanage", storage)
+            self.assertIn("can't start without", self.d.pvesm("unmanage", storage, "--force").out)
+            self.assertFalse(is_managed(self.d, storage))
+        install_plugin(self.root, types=types, api=11)
+        self.d.pvesm("manage", "gl")
+        self.assertNotIn("warning", self.d.pvesm("unmanage", "gl").out)
+
+
+@needs_root()
+@needs_program("qemu-system-x86_64")
+class PausedGuests(Pve):
+    """A guest that a full storage has paused. The storage is not managed, and has space again."""
+
+    def setUp(self):
+        super().setUp()
+        fill = small_storage(self, self.d, "one")
+        volid = self.d.alloc("one")
+        write_conf(self.d, 100, f"virtio0: {volid}\n")
+        self.guest = QemuGuest(self, self.d, 100, [self.d.path(volid)], drive=",werror=stop", more=["-S"])
+        filler = fill()
+        self.guest.qmp("cont")
+        self.guest.wait_state("io-error")
+        os.unlink(filler)
+        self.d.stop()  # so that the problem below comes from a background round, which follows the start
+        self.start_daemon()
+        wait_until(lambda: "storage 'one' is not managed, so" in str(self.d.get("/nodes/n1/problems")), "the guest is left paused")
+        self.assertEqual(self.guest.state(), "io-error")
+
+    def test_the_command_resumes_it(self):
+        self.assertEqual(self.d.pvesm("guest", "resume", "--output-format", "json").json, [{"guest": "100", "state": "resumed"}])
+
+    def test_it_is_resumed_once_its_storage_is_managed(self):
+        install_plugin(self.root)
+        self.d.pvesm("manage", "one")
+        self.guest.wait_state("running")
+
+    def test_it_is_resumed_once_the_policy_is_set(self):
+        self.d.pvesm("guest", "policy", "set", "--auto", 1)
+        self.guest.wait_state("running")
 
 
 class Doctor(Pve):
@@ -358,6 +410,21 @@ class Groups(Pve):
     def create(self, name, *more):
         self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "8m", "-n", name, *more, "plain")
 
+    def test_qcow2_disks_need_the_property_for_chains(self):
+        self.lockd.group("plain", locks="none")
+        install_plugin(self.root)
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--thin", 1)
+        self.create("vm-100-disk-0.qcow2")
+        self.fails_with("set --thin 0 --snapshot-as-volume-chain 1", "unmanage", "plain")
+        self.d.pvesm("set", "plain", "--thin", 0)
+        self.assertNotIn("snapshot-as-volume-chain", self.d.get("/storage/plain"))
+        self.fails_with("set plain --snapshot-as-volume-chain 1`", "unmanage", "plain")
+        self.assertIn("the qcow2 disks on storage 'plain' need", self.d.pvesm("unmanage", "plain", "--force").out)
+        put(self.root, "/etc/pve/priv/storaged/managed/plain")  # `manage` would need device-mapper
+        self.d.pvesm("set", "plain", "--snapshot-as-volume-chain", 1)
+        self.assertNotIn("warning", self.d.pvesm("unmanage", "plain").out)
+        self.assertFalse(is_managed(self.d, "plain"))
+
     def test_templates_and_unknown_volumes_keep_a_storage_managed(self):
         self.lockd.group("plain", locks="none")
         install_plugin(self.root)
@@ -374,10 +441,35 @@ class Groups(Pve):
         env = dict(self.d.env, PATH=f"{self.tmp}/bin:{os.environ['PATH']}", DPKG_ROOT=self.root, **env)
         return run("sh", f"{REPO}/debian/{package}.prerm", action, env=env, check=False)
 
-    def test_the_packages_stay_while_a_guest_of_the_node_has_a_thin_disk(self):
-        packages = "storaged-lvm", "storaged-pve"
+    def install_remove_check(self):
         put(self.tmp, "/bin/storagectl", f'#!/bin/sh\nexec {self.d.build}/pvesm "$@"\n')
         put(self.root, "/usr/lib/storaged/storaged-remove-check", pathlib.Path(REPO, "dist/storaged-remove-check").read_text())
+
+    def test_the_packages_warn_while_the_cluster_directory_is_not_mounted(self):
+        def warns():
+            r = self.prerm("storaged-lvm", "remove")
+            self.assertEqual(r.rc, 0)
+            return "it is not known whether" in r.err
+        self.install_remove_check()
+        write_conf(self.d, 100, "memory: 64\n")
+        self.assertFalse(warns())
+        os.rename(self.root + "/etc/pve", self.tmp + "/pve")
+        os.mkdir(self.root + "/etc/pve")
+        self.assertTrue(warns())
+
+        # Without Proxmox VE, an empty directory is a valid configuration unless the node has a cluster file system.
+        os.unlink(self.root + "/usr/sbin/qm")
+        for has_database in (False, True):
+            self.d.stop()
+            if has_database:
+                put(self.root, "/var/lib/storaged/clusterfs/clusterfs.db")
+            with unittest.mock.patch.object(self, "before_start"):
+                self.start_daemon(env=self.lockd.env)
+            self.assertEqual(warns(), has_database)
+
+    def test_the_packages_stay_while_a_guest_of_the_node_has_a_thin_disk(self):
+        packages = "storaged-lvm", "storaged-pve"
+        self.install_remove_check()
         self.lockd.group("plain", locks="none")
         self.create("vm-100-disk-0.qcow2")
         self.create("vm-101-disk-0.qcow2", "--addtag", "storaged-thin")
