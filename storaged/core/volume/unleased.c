@@ -16,9 +16,9 @@
 #include "core/nodes/running.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
+#include "core/storage/managed.h"
 #include "core/volume/activation.h"
 #include "core/volume/lease.h"
-#include "core/volume/managed.h"
 #include "core/volume/shared-disk.h"
 #include "wire/json-rows.h"
 

@@ -11,7 +11,7 @@
 #include "core/volume/volume-job.h"
 
 #include "core/config/foreign.h"
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 
 #define SLOW_USEC (2 * USEC_PER_SEC)
 

@@ -13,7 +13,7 @@
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/pve-ceph.h"
-#include "core/volume/consent.h"
+#include "core/storage/consent.h"
 
 #define LOCK_NAME "file-storage_cfg"
 

@@ -14,7 +14,7 @@
 #include "core/config/traits.h"
 #include "core/job/each.h"
 #include "core/nodes/releases.h"
-#include "core/volume/consent.h"
+#include "core/storage/consent.h"
 #include "modules/fencing/record-kinds.h"
 #include "modules/fencing/step.h"
 #include "modules/ha-state/store.h"

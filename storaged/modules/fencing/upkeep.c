@@ -23,7 +23,7 @@
 #include "core/nodes/releases.h"
 #include "core/record-kinds.h"
 #include "core/storage/action.h"
-#include "core/volume/consent.h"
+#include "core/storage/consent.h"
 #include "host/uevents.h"
 #include "modules/fencing/ability.h"
 #include "modules/fencing/auto-fence.h"

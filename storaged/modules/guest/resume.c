@@ -20,7 +20,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
-#include "core/volume/consent.h"
+#include "core/storage/consent.h"
 #include "core/volume/state.h"
 #include "host/guest-process.h"
 #include "modules/guest/agent.h"

@@ -16,7 +16,7 @@ enum resume_mode { RESUME_NOW, RESUME_DRY_RUN };
 int job_resume_guests(Job *j, enum resume_mode mode, json_object **ret, struct storaged_error *err);
 /*
  * Resumes guests whenever one may be able to continue, unless the policy forbids it. Until a command has set the
- * policy, that needs the consent of the failed disks' storages (core/volume/consent.h).
+ * policy, that needs the consent of the failed disks' storages (core/storage/consent.h).
  */
 extern const BackgroundTask resume_background_task;
 /* Adds the guests that stay paused to the list of problems (problem/problem.h). */

@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/try.h"
 #include "core/nodes/nodes.h"
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 #include "host/guest-process.h"
 #include "modules/guest/split-cluster.h"
 #include "modules/move/old-file.h"

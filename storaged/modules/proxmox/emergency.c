@@ -17,7 +17,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/try.h"
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 #include "modules/proxmox/manage.h"
 #include "wire/json-rows.h"
 

@@ -7,7 +7,7 @@
 #include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
-#include "core/volume/consent.h"
+#include "core/storage/consent.h"
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/manage.h"
 

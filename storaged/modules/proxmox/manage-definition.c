@@ -12,7 +12,7 @@
 #include "core/config/config.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/manage.h"
 #include "modules/proxmox/settings-rules.h"

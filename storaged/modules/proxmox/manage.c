@@ -23,8 +23,8 @@
 #include "core/config/traits.h"
 #include "core/module.h"
 #include "core/nodes/releases.h"
+#include "core/storage/managed.h"
 #include "core/storage/sharing.h"
-#include "core/volume/managed.h"
 #include "core/volume/unleased.h"
 #include "modules/fencing/keys.h"
 #include "modules/proxmox/host.h"
@@ -295,7 +295,7 @@ static int set_switch(Job *j, const ManageCall *m, struct storaged_error *err)
         return 0;
 }
 
-/* The dry run of set_switch(). It also names the background work that the switch allows (core/volume/consent.h). */
+/* The dry run of set_switch(). It also names the background work that the switch allows (core/storage/consent.h). */
 static int plan_switch(Job *j, const char *storage, json_object *plan, struct storaged_error *err)
 {
         const StorageConfig *s;

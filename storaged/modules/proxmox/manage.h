@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Makes a storage managed or unmanaged while its guests keep running. On a managed storage, Proxmox VE asks storaged
- * before it uses a volume (core/volume/managed.h).
+ * before it uses a volume (core/storage/managed.h).
  */
 #include "core/job/job.h"
 #include "core/storage/definition.h"

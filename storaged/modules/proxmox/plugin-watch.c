@@ -14,7 +14,7 @@
 #include "base/try.h"
 #include "core/config/foreign.h"
 #include "core/job/thread.h"
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/module-state.h"
 #include "modules/proxmox/settings-rules.h"

@@ -12,7 +12,7 @@
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/nodes/releases.h"
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 #include "modules/proxmox/host.h"
 #include "wire/json.h"
 

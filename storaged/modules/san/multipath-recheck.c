@@ -5,7 +5,7 @@
  *
  * Each node decides for itself whether it needs the option, so it does not matter who has added the storage, or when
  * the node has joined. The option affects all multipath maps of a node, so it is not set on a node that has no storage
- * on a map, or only storages that it must leave alone (core/volume/consent.h).
+ * on a map, or only storages that it must leave alone (core/storage/consent.h).
  */
 #include "modules/san/multipath-recheck.h"
 
@@ -18,7 +18,7 @@
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/storage/action.h"
-#include "core/volume/consent.h"
+#include "core/storage/consent.h"
 #include "modules/san/lun-storages.h"
 #include "wire/json-rows.h"
 

@@ -7,8 +7,8 @@
 
 #include "cluster/membership.h"
 #include "modules/thin/doctor-thin.h"
+#include "core/storage/managed.h"
 #include "core/storage/storage.h"
-#include "core/volume/managed.h"
 #include "core/volume/unleased.h"
 #include "modules/fencing/fencing-state.h"
 #include "modules/proxmox/thin-nodes.h"

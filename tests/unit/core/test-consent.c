@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "core/volume/consent.h"
+#include "core/storage/consent.h"
 
 #define IS_GIVEN(...) consent_is_given(&(ConsentFacts) { __VA_ARGS__ })
 

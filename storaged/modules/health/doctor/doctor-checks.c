@@ -14,9 +14,9 @@
 #include "core/config/traits.h"
 #include "core/nodes/links.h"
 #include "core/storage/action.h"
+#include "core/storage/managed.h"
 #include "core/storage/storage.h"
 #include "core/volume/unleased.h"
-#include "core/volume/managed.h"
 #include "modules/members/renewal.h"
 #include "wire/json-rows.h"
 

@@ -8,7 +8,7 @@
 #include "core/config/options.h"
 #include "core/config/oversize.h"
 #include "modules/health/doctor/examination.h"
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 #include "modules/ha-state/store.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/notify-file.h"

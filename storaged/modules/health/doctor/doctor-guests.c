@@ -4,8 +4,8 @@
 
 #include "cluster/membership.h"
 #include "core/config/traits.h"
+#include "core/storage/managed.h"
 #include "core/storage/storage.h"
-#include "core/volume/managed.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "modules/guest/claim/double-use.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Decides which storages storaged may change by itself; see consent.h. */
-#include "core/volume/consent.h"
+#include "core/storage/consent.h"
 
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/traits.h"
 #include "core/job/background-task.h"
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 
 bool consent_is_given(const ConsentFacts *f)
 {

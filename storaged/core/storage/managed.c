@@ -3,7 +3,7 @@
  * Reads and writes the flag file that marks a storage as managed by storaged. Only the file's existence matters, so
  * `rm` can turn management off in an emergency.
  */
-#include "core/volume/managed.h"
+#include "core/storage/managed.h"
 
 #include <errno.h>
 #include <string.h>
