@@ -13,6 +13,8 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/storage/consent.h"
 #include "core/storage/preflight.h"
 #include "wire/message-codes.h"
 #include "wire/json.h"
@@ -65,13 +67,15 @@ static bool is_provable(const Core *c, const StorageConfig *s)
 
 static int prove_all(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT, changeable = STRLIST_INIT;
         Core *c = job_get_core(j);
         int r = 0;
 
         (void) data;
         if (!c->proofs->is_together)
                 return 0;
+        if (job_consent_list(j, (ConsentFacts) { CONSENT_UPKEEP }, &changeable, err) < 0)
+                log_warning("%s", err->text);
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
                 r = strlist_adds(&ids, c->config->storages[i]->id);
         for (size_t i = 0; r != -ECANCELED && i < ids.n; i++) {
@@ -79,6 +83,8 @@ static int prove_all(Job *j, void *data, struct storaged_error *err)
                 AUTO_JSON *rows = NULL;
 
                 if (!is_provable(c, s))
+                        continue;
+                if (storage_has_files(s) && !strlist_has(&changeable, s->id)) /* the check would write a probe file */
                         continue;
                 r = job_preflight(j, s, false, NULL, &rows, err);
                 if (r < 0)

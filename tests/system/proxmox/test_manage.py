@@ -543,6 +543,17 @@ class Nodes(ClusterTest):
         d.pvesm("unmanage", "st")
         self.assertEqual(leases(d, disk), [])
 
+    def test_a_node_that_joins_writes_no_probe_file_to_an_unmanaged_storage(self):
+        for n in self.nodes:
+            put(n.root, "/usr/sbin/qm")
+        for storage in ("first", "second"):
+            os.mkdir(f"{self.tmp}/{storage}")
+        put(self.shared, "/storage.cfg", "".join(f"dir: {s}\n\tpath {self.tmp}/{s}\n\tshared 1\n\n" for s in ("first", "second")))
+        put(self.shared, "/priv/storaged/managed/second")
+        d = self.start_all()[0].d
+        checked = wait_until(lambda: [row["storage"] for row in d.get("/nodes/n1/storage") if "identity" in row], "a storage is checked")
+        self.assertEqual(checked, ["second"])  # they are checked in their order
+
     @needs_program("losetup")
     def test_only_management_or_fencing_has_the_nodes_try_their_keys(self):
         """A loop device has no reservations, which doctor finds out only by trying. lab_manage.py has the keys themselves."""
