@@ -6,7 +6,8 @@
  * With "read-back", the call also begins to verify the target, and replies how far it got. A second call without a
  * target takes that position as "resume", and replies with the checksum of the whole disk.
  *
- * With "volume", the plugin opens the target if it can, or the source if there is no target.
+ * With "volume", the plugin opens the target if it can, or the source if there is no target. It opens nothing for a
+ * call that only reads a stream.
  *
  * A copy can be incremental. The reply's "layers" identifies the source's files. If the next source consists of those
  * files plus one more layer on top, passing that value as "since" copies only the data of the new layer. With
@@ -166,9 +167,10 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
 
 int call_copy(Call *c)
 {
+        const bool only_reads_stream = !json_get(c->args, "source") && !json_get(c->args, "target");
         struct storaged_volname vol;
 
-        if (!c->ops->use_disk || !json_get(c->args, "volume"))
+        if (!c->ops->use_disk || !json_get(c->args, "volume") || only_reads_stream)
                 return run_copy(c, NULL);
         TRY(call_volume(c, &vol));
         return c->ops->use_disk(c->self, &vol, json_get(c->args, "target") != NULL, run_copy, c, c->err);
