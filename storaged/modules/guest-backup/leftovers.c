@@ -130,10 +130,12 @@ void job_leftovers_settle(Job *j, Leftovers *l, int result)
         const bool may_hang = result == -ETIMEDOUT || result == -ECANCELED;
 
         job_undo(j);
-        if (may_hang || settle(j, l->kind, l->id, &why) < 0)
+        if (may_hang) {
                 settle_later(job_get_core(j), l->kind, l->id);
-        if (why.code < 0)
+        } else if (settle(j, l->kind, l->id, &why) < 0) {
+                settle_later(job_get_core(j), l->kind, l->id);
                 job_log(j, "warning: what is left will be removed later: %s", why.text);
+        }
 }
 
 /* --- the background tasks, with an instance for each record */

@@ -160,7 +160,10 @@ class Restores(BackupTest):
         }
         for words, damage in damages.items():
             damage()
-            self.assertIn(words, self.refusal("guest", "restore", backup, "--storage", "one", "--name", "copy"))
+            restore = self.d.pvesm("guest", "restore", backup, "--storage", "one", "--name", "copy", check=False)
+            self.assertNotEqual(restore.rc, 0)
+            self.assertIn(words, restore.err)
+            self.assertNotIn("removed later", restore.out + restore.err)
             self.assertEqual((self.d.volids("one"), self.virsh("list", "--all", "--name")), ([self.volid], "web"))
             self.assertEqual([row["format"] for row in self.d.get(self.d.at("nas", "/content"))], ["invalid"], words)
             self.assertIn("the backup is damaged", self.refusal("guest", "verify", backup))
