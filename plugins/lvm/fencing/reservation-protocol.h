@@ -26,7 +26,7 @@ int reservation_note_status(int r, const char *fmt, ...) __attribute__((format(p
 
 struct nvme_passthru_cmd;
 
-/* Sends a SCSI command once. -EAGAIN stands for a unit attention, after which the command has to be repeated. */
+/* Sends a SCSI command once. -EAGAIN stands for a unit attention or a busy array: the command has to be repeated. */
 int reservation_scsi_send(int fd, uint8_t *cdb, uint8_t cdb_len, int direction, void *data, uint32_t len);
 /* Sends an NVMe I/O command to the namespace of `fd`. */
 int reservation_nvme_send(int fd, struct nvme_passthru_cmd c);

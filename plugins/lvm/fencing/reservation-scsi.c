@@ -4,14 +4,16 @@
 #include <errno.h>
 #include <scsi/sg.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "lvm/fencing/reservation-protocol.h"
 
 #define ATTENTIONS_MAX 64
-#define STATUS_CONFLICT 0x18
+#define BUSY_PAUSE_USEC 20000u
 #define TYPE_MASK_IS_VALID 0x80
 
 enum { WRITE_10 = 0x2a, MODE_SELECT_10 = 0x55, RESERVE_IN = 0x5e, RESERVE_OUT = 0x5f };
+enum { STATUS_BUSY = 0x08, STATUS_CONFLICT = 0x18, STATUS_TASK_SET_FULL = 0x28 };
 enum { READ_KEYS, READ_RESERVATION, REPORT_CAPABILITIES };
 enum { SENSE_NOT_READY = 2, SENSE_ILLEGAL_REQUEST = 5, SENSE_UNIT_ATTENTION = 6 };
 
@@ -58,6 +60,10 @@ int reservation_scsi_send(int fd, uint8_t *cdb, uint8_t cdb_len, int direction, 
                 return -EBADE;
         if (io.status == 0)
                 return io.host_status == 0 ? 0 : -ENOLINK;
+        if (io.status == STATUS_BUSY || io.status == STATUS_TASK_SET_FULL) {
+                (void) usleep(BUSY_PAUSE_USEC);
+                return reservation_note_status(-EAGAIN, " (status 0x%x)", io.status);
+        }
         return take_sense(sense);
 }
 

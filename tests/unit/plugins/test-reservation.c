@@ -19,7 +19,8 @@
 static uint64_t listed_key;
 static bool is_registered;
 static uint8_t type_mask;
-static uint8_t refusal_code; /* if not 0, changes fail with ILLEGAL REQUEST and this additional sense code */
+static uint8_t busy_status, n_busy; /* the next n_busy commands end with this status */
+static uint8_t refusal_code;        /* if not 0, changes fail with ILLEGAL REQUEST and this additional sense code */
 
 /* Fakes an unregistered path to a reserved LUN that has one key. */
 int __wrap_ioctl(int fd, unsigned long request, sg_io_hdr_t *io);
@@ -29,7 +30,10 @@ int __wrap_ioctl(int fd, unsigned long request, sg_io_hdr_t *io)
         uint8_t *bytes = io->dxferp;
 
         (void) fd, (void) request;
-        if (io->cmdp[0] == RESERVE_OUT && refusal_code) {
+        if (n_busy > 0) {
+                n_busy--;
+                io->status = busy_status;
+        } else if (io->cmdp[0] == RESERVE_OUT && refusal_code) {
                 io->status = 2;
                 memcpy(io->sbp, (uint8_t[14]) { 0x70, 0, SENSE_ILLEGAL_REQUEST, [12] = refusal_code }, 14);
         } else if (io->cmdp[0] == RESERVE_OUT) {
@@ -75,7 +79,21 @@ static void only_an_unknown_command_means_that_the_lun_has_no_reservations(void 
         refusal_code = 0x55;
         assert_int_equal(reservation_register(&lun, OWN_KEY), -ENOSPC);
         refusal_code = 0;
-        assert_int_equal(judge_sense((uint8_t[14]) { 0x72, SENSE_ILLEGAL_REQUEST, 0x25 }), -ENOLINK);
+        assert_int_equal(take_sense((uint8_t[14]) { 0x72, SENSE_ILLEGAL_REQUEST, 0x25 }), -ENOLINK);
+}
+
+static void a_command_to_a_busy_array_is_repeated(void **state)
+{
+        AUTO(reservation_deinit) Reservation lun = { &reservation_scsi };
+
+        (void) state;
+        assert_true(strlist_adds(&lun.paths, "null") >= 0);
+        for (const uint8_t *status = (uint8_t[]) { STATUS_BUSY, STATUS_TASK_SET_FULL, 0 }; *status; status++) {
+                busy_status = *status;
+                n_busy = 2;
+                assert_int_equal(reservation_register(&lun, OWN_KEY), 0);
+                assert_int_equal(n_busy, 0);
+        }
 }
 
 static void type_is_missing_only_if_a_valid_mask_lacks_it(void **state)
@@ -119,6 +137,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(new_path_is_registered_unless_the_key_was_preempted),
                 cmocka_unit_test(only_an_unknown_command_means_that_the_lun_has_no_reservations),
+                cmocka_unit_test(a_command_to_a_busy_array_is_repeated),
                 cmocka_unit_test(type_is_missing_only_if_a_valid_mask_lacks_it),
                 cmocka_unit_test(release_fails_while_the_lun_shows_the_reservation),
                 cmocka_unit_test(failed_paths_are_read_from_the_status_of_the_map),
