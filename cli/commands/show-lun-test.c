@@ -129,6 +129,15 @@ static void print_hold(const char *wwid, const char *fenced)
         print_line("When all paths are back, run `pvesm lun test %s --continue`.", wwid);
 }
 
+static void print_remaining(json_object *earlier)
+{
+        const char *wwid = text_of(earlier, "wwid");
+
+        print_line("But the earlier verdict '%s' of LUN %s stays in force, because this test has not covered %s.",
+                   text_of(earlier, "verdict"), wwid, text_of(earlier, "not-covered"));
+        print_line("Repeat the test with that. If it is gone for good, run `pvesm lun-test remove %s` first.", wwid);
+}
+
 void show_lun_test_outcome(Cli *c, json_object *data)
 {
         (void) c;
@@ -139,6 +148,8 @@ void show_lun_test_outcome(Cli *c, json_object *data)
                 print_hold(text_of(data, "wwid"), text_of(data, "fenced"));
         else
                 print_line("The test of LUN %s has ended without a result.", text_of(data, "wwid"));
+        JSON_EACH (earlier, json_get(data, "remaining"))
+                print_remaining(earlier);
 }
 
 void show_lun_test(Cli *c, json_object *data)

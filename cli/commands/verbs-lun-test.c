@@ -4,7 +4,7 @@
 #include "cli/commands/show-lun-test.h"
 #include "cli/follow.h"
 #include "cli/verbs.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 /* --continue and --abort act on a test that has begun, so they have routes of their own. */
 static int call_begun_test(Cli *c, bool is_abort, Answer *ret)
@@ -24,12 +24,27 @@ static int call_begun_test(Cli *c, bool is_abort, Answer *ret)
         return strbuf_error(&path) < 0 ? cli_oom() : cli_call(c, "POST", path.data, NULL, ret);
 }
 
+static bool is_failure(json_object *result)
+{
+        const char *verdict = json_get_string(result, "verdict");
+
+        return str_eq(verdict, "cannot-fence") || str_eq(verdict, "unsafe");
+}
+
+/* Whether the test has failed, or has left an earlier failure in force. */
+static bool has_failure(json_object *outcome)
+{
+        JSON_EACH (earlier, json_get(outcome, "remaining"))
+                if (is_failure(earlier))
+                        return true;
+        return is_failure(json_get(outcome, "result"));
+}
+
 static int run_lun_test(Cli *c)
 {
         const bool is_abort = args_get_bool(&c->args, "abort");
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         AUTO_JSON *outcome = NULL;
-        const char *verdict;
         int r = is_abort || args_get_bool(&c->args, "continue") ? call_begun_test(c, is_abort, &a)
                                                                 : cli_call_verb(c, &a);
 
@@ -37,8 +52,7 @@ static int run_lun_test(Cli *c)
                 r = follow_answer(c, a.data, follow_log_file(c), &outcome);
         if (r == CLI_OK)
                 r = cli_show(c, outcome);
-        verdict = json_get_string(json_get(outcome, "result"), "verdict");
-        if (r == CLI_OK && (str_eq(verdict, "cannot-fence") || str_eq(verdict, "unsafe")))
+        if (r == CLI_OK && has_failure(outcome))
                 return CLI_FOUND;
         return r;
 }

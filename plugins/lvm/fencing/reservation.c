@@ -378,6 +378,11 @@ int reservation_unregister(const Reservation *r, uint64_t key)
         return 0;
 }
 
+int reservation_check_registered(const Reservation *r, const char *disk, uint64_t key)
+{
+        return change(r, disk, (Change) { REGISTER, key, key, r->is_lasting });
+}
+
 int reservation_reserve(const Reservation *r, uint64_t key)
 {
         return change_once(r, (Change) { RESERVE, key });

@@ -57,6 +57,8 @@ bool reservation_is_lvm_key(uint64_t key);
 /* Registers `key` on every path. A different key that a path has is replaced only if it has LVM's form. */
 int reservation_register(const Reservation *r, uint64_t key);
 int reservation_unregister(const Reservation *r, uint64_t key);
+/* Replaces `key` by itself on one path, which changes nothing. -EBADE: that path is not registered with `key`. */
+int reservation_check_registered(const Reservation *r, const char *disk, uint64_t key);
 
 int reservation_reserve(const Reservation *r, uint64_t key);
 /* Releases a reservation of RESERVATION_TYPE on each path that shows one. -EBUSY: a path still shows it. */

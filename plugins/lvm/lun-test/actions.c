@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * An action fails only if it could not be carried out. What the array has refused is a finding, and is part of the
- * answer: the status of each path, or the member "refusal".
+ * answer: the status of each path, or the member "refusal". A lost path or an I/O error is no refusal.
  */
 #include "lvm/lun-test/actions.h"
 
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/message.h"
 #include "base/try.h"
@@ -39,7 +40,7 @@ static int read_blocks(TestCall *c, STORAGED_ERR)
                 json_object *marks = NULL;
                 const int r = call_read_marks(&blocks, &marks);
 
-                if (r < 0 && r != -ENOLINK)
+                if (r < 0 && p->state == 0)
                         return disk_explain(&c->disk, p, r, err);
                 JSON_SET(call_report_path(c, p, r), J_VALUE("marks", marks));
         }
@@ -83,7 +84,7 @@ static int change_on_each_path(TestCall *c, int (*change)(const Blocks *blocks, 
 
                 if (r == -ESTALE)
                         return disk_explain(&c->disk, p, r, err);
-                (void) call_report_path(c, p, r);
+                (void) call_report_path(c, p, call_examine_conflict(c, p, r));
         }
         return 0;
 }
@@ -146,16 +147,28 @@ static int check_no_stranger(Reservation *lun, const char *wwid, STORAGED_ERR)
         return 0;
 }
 
-/* Whether a failed step shows a fault of the array, and not just a path that has gone or a busy moment. */
+/* Whether a failed step shows a fault of the array: it has refused a command, or shows wrong keys or reservations. */
 static bool is_refusal(int r)
 {
-        static const int refusals[] = { EBADE, EBUSY,      EIO,       ENOKEY,          ENOSPC,
-                                        EXDEV, EOPNOTSUPP, EOVERFLOW, EPROTONOSUPPORT, ESHUTDOWN };
+        static const int wrong_states[] = { EBUSY, ENOKEY, EXDEV, EPROTONOSUPPORT, ESHUTDOWN };
 
-        for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
-                if (r == -refusals[i])
+        for (size_t i = 0; i < sizeof(wrong_states) / sizeof(wrong_states[0]); i++)
+                if (r == -wrong_states[i])
                         return true;
-        return false;
+        return call_is_refused(r);
+}
+
+/* Fails if a path has lost its key, because a conflict on that path says nothing about the array. */
+static int check_all_registered(const TestCall *c, STORAGED_ERR)
+{
+        DISK_EACH_PATH(p, &c->disk)
+        {
+                const int r = p->state == 0 ? call_check_registered(c, p) : 0;
+
+                if (r < 0)
+                        return disk_explain(&c->disk, p, r, err);
+        }
+        return 0;
 }
 
 static int run_fencing_step(TestCall *c, enum lun_fencing_step step, STORAGED_ERR)
@@ -163,6 +176,7 @@ static int run_fencing_step(TestCall *c, enum lun_fencing_step step, STORAGED_ER
         struct storaged_error why = STORAGED_ERROR_INIT;
         LunFencing f = { c->request->host, "the LUN", c->key, fencing_get(c->request, "staying"), c->is_held };
         uint64_t start_usec;
+        bool has_conflict;
         int r;
 
         if (!reservation_is_lvm_key(c->key))
@@ -176,6 +190,9 @@ static int run_fencing_step(TestCall *c, enum lun_fencing_step step, STORAGED_ER
         JSON_SET(c->answer, J_IF(r < 0, J_STRING("refusal", why.text)), J_UINT("accepted", f.n_accepted),
                  J_UINT("refused", f.n_refused), J_BOOL01("not-aborted", f.is_not_aborted),
                  J_UINT("milliseconds", (now_usec() - start_usec) / USEC_PER_MSEC));
+        has_conflict = r == -EBADE || f.n_refused > 0;
+        if (has_conflict && step != LUN_FENCING_REGISTER)
+                TRY(check_all_registered(c, err));
         return 0;
 }
 
@@ -207,8 +224,7 @@ static int fence_amid_streams(TestCall *c, STORAGED_ERR)
         int r;
 
         TRY(stream_await_all(c, c->block, c->count, err));
-        TRY(call_open_disk(c, err)); /* checks the identity of each path again, after the wait */
-        TRY(call_check_paths(c, err));
+        TRY(call_check_same_paths(c, err)); /* checks the identity of each path again, after the wait */
         TRY(run_fencing_step(c, LUN_FENCING_FENCE, err));
         streams = call_get_blocks(c, disk_find_usable(&c->disk), LUN_TEST_STREAM_BLOCKS, c->count);
         r = call_read_marks(&streams, &marks);
@@ -238,6 +254,7 @@ enum {
         NEEDS_DISK = 1 << 2,   /* the paths are opened */
         NEEDS_PATHS = 1 << 3,  /* some path must work, and none may lead to another LUN */
         NEEDS_UNUSED = 1 << 4, /* the LUN's first MiB must still be empty */
+        NEEDS_STABLE = 1 << 5, /* the action skips a path that goes away, so the paths are compared after it */
         READS = NEEDS_ID | NEEDS_DISK | NEEDS_PATHS,
         CHANGES = READS | NEEDS_PERMIT | NEEDS_UNUSED,
 };
@@ -262,11 +279,11 @@ static const Action actions[] = {
         { "discard-range", discard_range, CHANGES },
         { "stream", stream_run, CHANGES },
         { "watch", stream_watch, NEEDS_ID | NEEDS_PERMIT },
-        { "register", register_key, CHANGES },
-        { "probe", probe, CHANGES },
-        { "fence", fence, CHANGES },
-        { "try", try_write, CHANGES },
-        { "release", release, CHANGES },
+        { "register", register_key, CHANGES | NEEDS_STABLE },
+        { "probe", probe, CHANGES | NEEDS_STABLE },
+        { "fence", fence, CHANGES | NEEDS_STABLE },
+        { "try", try_write, CHANGES | NEEDS_STABLE },
+        { "release", release, CHANGES | NEEDS_STABLE },
         { "clean-up", clean_up_lun, NEEDS_ID | NEEDS_DISK },
 };
 
@@ -299,8 +316,11 @@ static int prepare(TestCall *c, unsigned needs, STORAGED_ERR)
                                        MSG(LUN_TEST_INVALID_ID, "invalid id '%s': use 16 hexadecimal digits"), c->test);
         if (needs & NEEDS_PERMIT)
                 TRY(permit_open(&c->permit, c->request->host, c->test, err));
-        if (needs & NEEDS_DISK)
+        if (needs & NEEDS_DISK) {
                 TRY(call_open_disk(c, err));
+                c->path_set = disk_name_paths(&c->disk);
+                JSON_SET(c->answer, J_STRING("path-set", c->path_set));
+        }
         if (needs & NEEDS_PATHS)
                 TRY(call_check_paths(c, err));
         if (needs & NEEDS_UNUSED)
@@ -311,6 +331,7 @@ static int prepare(TestCall *c, unsigned needs, STORAGED_ERR)
 static void call_deinit(TestCall *c)
 {
         disk_close(&c->disk);
+        free(c->path_set);
         permit_close(&c->permit);
         json_object_put(c->answer);
 }
@@ -335,6 +356,8 @@ int lun_test_act(const FencingCall *request, STORAGED_ERR)
                         continue;
                 TRY(prepare(&c, a->needs, err));
                 TRY(a->run(&c, err));
+                if (a->needs & NEEDS_STABLE)
+                        TRY(call_check_same_paths(&c, err));
                 text = json_text(c.answer);
                 return text ? request->fn(request->userdata, text, strlen(text)) : -ENOMEM;
         }

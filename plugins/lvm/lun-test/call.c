@@ -24,6 +24,47 @@ int call_check_paths(const TestCall *c, STORAGED_ERR)
         return 0;
 }
 
+int call_check_same_paths(TestCall *c, STORAGED_ERR)
+{
+        AUTO(freep) char *found = NULL;
+
+        TRY(call_open_disk(c, err));
+        TRY(call_check_paths(c, err));
+        found = disk_name_paths(&c->disk);
+        if (str_eq(found, c->path_set))
+                return 0;
+        return error_set(err, -ENOLINK,
+                         MSG(LUN_TEST_PATHS_CHANGED, "the paths to LUN %s have changed from '%s' to '%s' during the "
+                                                     "test: wait until they are stable, and run the test again"),
+                         c->disk.wwid, c->path_set, found);
+}
+
+bool call_is_refused(int r)
+{
+        return r == -EBADE || r == -EOPNOTSUPP || r == -ENOSPC;
+}
+
+/* The list of keys does not show which path a key belongs to, and an array may keep the key of an ended session. */
+int call_check_registered(const TestCall *c, const DiskPath *p)
+{
+        char *name = (char *) p->name;
+        Reservation state = { c->disk.reservation.protocol, { .items = &name, .n = 1 } };
+        int r;
+
+        TRY(reservation_read(&state));
+        if (!reservation_has_key(&state, c->key))
+                return 0;
+        r = reservation_check_registered(&state, p->name, c->key);
+        return r == -EBADE ? -ENOKEY : r;
+}
+
+int call_examine_conflict(const TestCall *c, const DiskPath *p, int r)
+{
+        if (r == -EBADE)
+                TRY(call_check_registered(c, p));
+        return r;
+}
+
 int call_check_unused(const TestCall *c, const DiskPath *p, uint64_t len, STORAGED_ERR)
 {
         const int r = disk_is_empty(&c->disk, p, 0, len);
@@ -50,6 +91,8 @@ static const char *name_status(int r)
                 return "ok";
         case -EBADE:
                 return "conflict";
+        case -ENOKEY:
+                return "unregistered";
         case -ENOLINK:
                 return "down";
         case -EOPNOTSUPP:
@@ -62,11 +105,13 @@ static const char *name_status(int r)
 json_object *call_report_path(TestCall *c, const DiskPath *p, int r)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+        const bool has_gone = r == -ENOLINK && p->state == 0; /* only a path that was down before is skipped */
+        const char *status = has_gone ? "failed" : name_status(r);
         json_object *row;
 
         if (r < 0)
                 (void) disk_explain(&c->disk, p, r, &why);
-        row = JSON_OBJECT(J_STRING("dev", p->name), J_STRING("status", name_status(r)), J_TEXT("error", why.text));
+        row = JSON_OBJECT(J_STRING("dev", p->name), J_STRING("status", status), J_TEXT("error", why.text));
         if (!json_get(c->answer, "paths"))
                 JSON_SET(c->answer, J_VALUE("paths", json_array()));
         json_array_append(json_get(c->answer, "paths"), row);

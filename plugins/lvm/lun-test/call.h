@@ -15,6 +15,7 @@ typedef struct TestCall {
         int64_t mark;
         bool is_held; /* the test was started with --hold, so multipathd knows the key */
         Disk disk;
+        char *path_set; /* the paths that answered when the action began */
         Permit permit;
         json_object *answer; /* see storaged/modules/lun-test/observation.h */
 } TestCall;
@@ -25,6 +26,17 @@ typedef struct TestCall {
 int call_open_disk(TestCall *c, STORAGED_ERR);
 /* Fails if a path leads to another LUN, or if no path works. */
 int call_check_paths(const TestCall *c, STORAGED_ERR);
+/* Opens the paths again, and fails unless they are those with which the action began. */
+int call_check_same_paths(TestCall *c, STORAGED_ERR);
+/* Whether the error `r` of a command is the array's own refusal: a reservation conflict, or an ILLEGAL REQUEST. */
+bool call_is_refused(int r);
+/* Returns -ENOKEY if the node's key is on the LUN, but this path is not registered. */
+int call_check_registered(const TestCall *c, const DiskPath *p);
+/*
+ * Returns the result `r` of a write on that path, but -ENOKEY for a conflict that is only due to the path's lost
+ * registration.
+ */
+int call_examine_conflict(const TestCall *c, const DiskPath *p, int r);
 /* Fails with -ENOTEMPTY if the first `len` bytes of the LUN have data, because then somebody has begun to use it. */
 int call_check_unused(const TestCall *c, const DiskPath *p, uint64_t len, STORAGED_ERR);
 Blocks call_get_blocks(const TestCall *c, const DiskPath *p, uint32_t first, uint32_t n);

@@ -15,7 +15,7 @@
 #include "lvm/fencing/reservation-protocol.h"
 
 #define ATTENTIONS_MAX 64
-#define IO_ERRORS_MAX 3 /* the kernel, too, repeats a command that a busy array has refused */
+#define IO_ERRORS_MAX 3 /* the kernel, too, repeats a command that has failed */
 
 static int examine_path(Disk *d, DiskPath *p)
 {
@@ -86,6 +86,20 @@ const DiskPath *disk_find_usable(const Disk *d)
         return NULL;
 }
 
+char *disk_name_paths(const Disk *d)
+{
+        AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
+        char *text;
+
+        strbuf_adds(&names, "");
+        DISK_EACH_PATH(p, d)
+        if (strlist_has(&d->reservation.paths, p->name))
+                strbuf_addf(&names, "%s%s%s", names.len > 0 ? " " : "", p->name, p->state < 0 ? "(standby)" : "");
+        text = strbuf_take(&names);
+        alloc_check(text);
+        return text;
+}
+
 /* A unit attention may say that the LUN's number now belongs to another LUN, so a repeated read is checked, too. */
 int disk_send(const Disk *d, const DiskPath *p, const DiskCommand *c)
 {
@@ -125,6 +139,12 @@ int disk_explain(const Disk *d, const DiskPath *p, int r, STORAGED_ERR)
                         MSG(LUN_TEST_OTHER_LUN,
                             "path %s no longer leads to LUN %s: map the LUN as before, or run `pvesm lun scan`"),
                         p->name, d->wwid);
+        if (r == -ENOKEY)
+                return error_set(err, r,
+                                 MSG(LUN_TEST_PATH_LOST_KEY,
+                                     "path %s to LUN %s has lost its key, as it may after a new login: check the "
+                                     "path, and run the test again"),
+                                 p->name, d->wwid);
         return error_set(err, r, MSG(LUN_TEST_COMMAND_FAILED, "a command to LUN %s has failed on path %s: %s%s"),
                          d->wwid, p->name, r == -EOPNOTSUPP ? strerror(-r) : reservation_strerror(r),
                          reservation_get_status(r));

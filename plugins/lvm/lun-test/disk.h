@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Reads and writes the LUN under test over one path at a time. Errors are those of reservation.h, and -ESTALE if a path
- * leads to another LUN.
+ * Reads and writes the LUN under test over one path at a time. Errors are those of reservation.h, -ESTALE if a path
+ * leads to another LUN, and -ENOKEY if a path lacks the key that the node has on the LUN.
  */
 #include <storaged/plugin.h>
 
@@ -60,6 +60,8 @@ int disk_open(Disk *d, const char *wwid, const char *devices, STORAGED_ERR);
 void disk_close(Disk *d);
 /* Returns a path that can be read and written, or NULL. */
 const DiskPath *disk_find_usable(const Disk *d);
+/* Returns the paths that answer, as in "sda sdb sdc(standby)". The caller frees the result. */
+char *disk_name_paths(const Disk *d);
 
 /* Sends a command. Before each command that changes data, it reads the LUN's identity through the same descriptor. */
 int disk_send(const Disk *d, const DiskPath *p, const DiskCommand *c);

@@ -17,7 +17,8 @@ static int read_reservation(const Disk *d, char **name, Reservation *ret)
         return reservation_read(ret);
 }
 
-static void add_reservation(const Disk *d, const DiskPath *p, json_object *row)
+/* Returns the error of reading the keys, which is also added to the row. */
+static int add_reservation(const Disk *d, const DiskPath *p, json_object *row)
 {
         json_object *keys;
         char *name = (char *) p->name;
@@ -25,12 +26,12 @@ static void add_reservation(const Disk *d, const DiskPath *p, json_object *row)
         const int r = read_reservation(d, &name, &state);
 
         if (r == -ENOLINK)
-                return;
+                return p->state == 0 ? r : 0;
         if (r < 0) {
                 AUTO(freep) char *reason = xasprintf("%s%s", reservation_strerror(r), reservation_get_status(r));
 
                 JSON_SET(row, J_STRING("reservation-error", reason));
-                return;
+                return r;
         }
         keys = json_array();
         for (size_t i = 0; i < state.n_keys; i++) {
@@ -40,6 +41,7 @@ static void add_reservation(const Disk *d, const DiskPath *p, json_object *row)
         }
         JSON_SET(row, J_VALUE("keys", keys), J_UINT("reservation", state.type), J_BOOL01("can-persist", state.can_last),
                  J_BOOL01("persists", state.is_lasting), J_BOOL01("lacks-type", state.lacks_type));
+        return 0;
 }
 
 /* Adds what the kernel has read from the array's pages of limits. */
@@ -58,10 +60,10 @@ static void add_limits(const DiskPath *p, json_object *row)
 
 int facts_report(TestCall *c, STORAGED_ERR)
 {
-        (void) err;
         DISK_EACH_PATH(p, &c->disk)
         {
                 json_object *row = call_report_path(c, p, p->state);
+                int r;
 
                 if (!strlist_has(&c->disk.reservation.paths, p->name))
                         continue;
@@ -69,7 +71,9 @@ int facts_report(TestCall *c, STORAGED_ERR)
                 if (p->state == 0)
                         JSON_SET(row, J_UINT("size", p->size), J_UINT("sector-size", p->sector_size));
                 add_limits(p, row);
-                add_reservation(&c->disk, p, row);
+                r = add_reservation(&c->disk, p, row);
+                if (r < 0 && *c->test && !call_is_refused(r)) /* a test would take the error for a finding */
+                        return disk_explain(&c->disk, p, r, err);
         }
         return 0;
 }

@@ -33,8 +33,8 @@ static void note_duration(WriteTally *tally, uint64_t since_ms)
                 tally->longest_ms = duration;
 }
 
-/* Returns 1 if the write was accepted, and 0 if it was refused or the path is down. An error ends the stream. */
-static int write_once(TestCall *c, const DiskPath *p, int64_t mark, WriteTally *tally, STORAGED_ERR)
+/* Writes the node's block, and sets *ret_result to the array's answer. An error ends the stream. */
+static int write_once(TestCall *c, const DiskPath *p, int64_t mark, int *ret_result, STORAGED_ERR)
 {
         const Blocks own = call_get_blocks(c, p, c->block, 1);
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -46,9 +46,8 @@ static int write_once(TestCall *c, const DiskPath *p, int64_t mark, WriteTally *
                 r = stamp_write(&own, mark);
         if (r == -ESTALE)
                 return disk_explain(&c->disk, p, r, err);
-        tally->n_written += r >= 0;
-        tally->n_refused += r < 0 && r != -ENOLINK;
-        return r >= 0;
+        *ret_result = r;
+        return 0;
 }
 
 /* --- the stream around a fence or a discard */
@@ -59,6 +58,22 @@ static bool is_signalled(TestCall *c, const DiskPath *p)
         int64_t mark;
 
         return stamp_read(&signal, &mark) >= 0 && mark == c->mark;
+}
+
+/* Any other error than a conflict is only reported, because the fence may abort a write of its victim in many ways. */
+static void count_write(TestCall *c, const DiskPath *p, int result, WriteTally *tally)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const int r = call_examine_conflict(c, p, result);
+
+        if (r >= 0) {
+                tally->n_written++;
+        } else if (r == -EBADE) {
+                tally->n_refused++;
+        } else if (!json_get(c->answer, "error")) {
+                (void) disk_explain(&c->disk, p, r, &why);
+                JSON_SET(c->answer, J_STRING("error", why.text));
+        }
 }
 
 int stream_run(TestCall *c, STORAGED_ERR)
@@ -72,11 +87,13 @@ int stream_run(TestCall *c, STORAGED_ERR)
         for (size_t i = 0; i < n_writes && now_ms() < end_ms && permit_is_valid(&c->permit); i++) {
                 const DiskPath *p = &c->disk.paths[i % c->disk.n_paths];
                 const uint64_t start_ms = now_ms();
+                int result = 0;
 
                 if (p->state < 0)
                         continue;
-                TRY(write_once(c, p, mark++, &tally, err));
+                TRY(write_once(c, p, mark++, &result, err));
                 note_duration(&tally, start_ms);
+                count_write(c, p, result, &tally);
                 if (!is_ending && is_signalled(c, p)) {
                         is_ending = true;
                         n_writes = i + 1 + WRITES_AFTER_SIGNAL * c->disk.n_paths;
@@ -130,28 +147,33 @@ void stream_signal_end(TestCall *c)
 
 /*
  * Repeats a write on the next paths until one accepts it, as multipath does. The administrator is removing and adding
- * paths meanwhile, so each failure makes us look for them again.
+ * paths meanwhile, so each failure makes us look for them again. Only a conflict counts as a refusal, also on a path
+ * that has returned without its key. Other errors just lengthen the stall.
  */
 static int write_like_guest(TestCall *c, size_t *next_path, WriteTally *tally, STORAGED_ERR)
 {
         const uint64_t start_ms = now_ms();
-        int r = 0;
+        bool is_written = false;
 
-        while (r == 0 && now_ms() - start_ms < STALL_MAX_MS && permit_is_valid(&c->permit)) {
+        while (!is_written && now_ms() - start_ms < STALL_MAX_MS && permit_is_valid(&c->permit)) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
                 const DiskPath *p = c->disk.n_paths > 0 ? &c->disk.paths[(*next_path)++ % c->disk.n_paths] : NULL;
+                int result = -ENOLINK;
 
                 if (p && p->state == 0)
-                        r = write_once(c, p, c->mark, tally, err);
+                        TRY(write_once(c, p, c->mark, &result, err));
+                is_written = result >= 0;
+                tally->n_written += is_written;
+                tally->n_refused += result == -EBADE;
 
                 const bool was_skipped = p && p->state < 0 && disk_find_usable(&c->disk);
-                if (r != 0 || was_skipped)
+                if (is_written || was_skipped)
                         continue;
                 (void) usleep(WATCH_PAUSE_USEC);
                 (void) call_open_disk(c, &ignored);
         }
         note_duration(tally, start_ms);
-        return r;
+        return 0;
 }
 
 int stream_watch(TestCall *c, STORAGED_ERR)

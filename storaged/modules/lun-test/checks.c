@@ -124,6 +124,23 @@ enum verdict checks_judge(const Checks *checks, size_t n_nodes)
         return worst;
 }
 
+/* This goes by the stored ids, so that a check of a newer release counts, too. */
+static bool is_repeated(const Check *finding, const Checks *later)
+{
+        VEC_EACH (check, later)
+                if (str_eq(check->id, finding->id))
+                        return check->result == CHECK_PASSED || check->result >= finding->result;
+        return false;
+}
+
+const Check *checks_find_unrepeated(const Checks *earlier, const Checks *later)
+{
+        VEC_EACH (check, earlier)
+                if (check->result > CHECK_PASSED && !is_repeated(check, later))
+                        return check;
+        return NULL;
+}
+
 size_t checks_explain(const Checks *checks, enum verdict verdict, StrBuf *ret)
 {
         size_t n = 0;

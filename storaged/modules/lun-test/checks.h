@@ -65,5 +65,7 @@ enum check_result checks_get(const Checks *checks, enum check_id id);
 enum verdict checks_find_worst(const Checks *checks);
 /* Returns the verdict of a finished test. */
 enum verdict checks_judge(const Checks *checks, size_t n_nodes);
+/* Returns the first check that has found something in `earlier`, and that `later` has not tested again, or NULL. */
+const Check *checks_find_unrepeated(const Checks *earlier, const Checks *later);
 /* Appends the details of the checks that have led to `verdict`, separated by semicolons. Returns their number. */
 size_t checks_explain(const Checks *checks, enum verdict verdict, StrBuf *ret);

@@ -33,10 +33,12 @@ static const JsonField fields[] = {
 
 void lun_test_deinit(LunTest *t)
 {
-        VEC_EACH (node, &t->nodes)
+        VEC_EACH (node, &t->nodes) {
                 free(node->device);
+                free(node->path_set);
+        }
         json_struct_deinit(fields, t);
-        json_object_put(TAKE(t->result));
+        json_object_put(TAKE(t->outcome));
         t->lock = cluster_lock_release(t->lock);
 }
 

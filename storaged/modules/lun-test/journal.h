@@ -12,7 +12,8 @@
 
 typedef struct TestNode {
         char *name, *key;
-        char *device; /* the LUN's map or its paths there, or NULL; not stored, because the names change at a boot */
+        char *device;   /* the LUN's map or its paths there, or NULL; not stored, because the names change at a boot */
+        char *path_set; /* the paths that each action must find there, or NULL; not stored either */
 } TestNode;
 
 typedef struct LunTest {
@@ -30,7 +31,7 @@ typedef struct LunTest {
         Checks checks;
 
         ClusterLock *lock;
-        json_object *result; /* once the test has one */
+        json_object *outcome; /* "result" and "remaining", once the test has a result */
 } LunTest;
 
 /* Also releases the lock. */

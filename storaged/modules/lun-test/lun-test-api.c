@@ -50,12 +50,15 @@ static int run_list(Job *j, Request *r, json_object **ret, struct storaged_error
         return 0;
 }
 
+/* Returns the worst of the LUN's own results. */
 static const TestResult *find_own_result(const TestResults *results, const char *wwid)
 {
+        const TestResult *worst = NULL;
+
         VEC_EACH (result, results)
-                if (str_eq(result->wwid, wwid))
-                        return result;
-        return NULL;
+                if (str_eq(result->wwid, wwid) && (!worst || result_outranks(result, worst)))
+                        worst = result;
+        return worst;
 }
 
 static int refuse_no_result(const char *wwid, struct storaged_error *err)
@@ -99,7 +102,8 @@ static int run_show(Job *j, Request *r, json_object **ret, struct storaged_error
         lun = luns_find_in(matrix, wwid);
         shown = find_own_result(&results, wwid);
         deciding = lun ? results_find_for_lun(&results, lun) : shown;
-        shown = shown ?: deciding;
+        if (!shown || (deciding && str_eq(deciding->wwid, wwid)))
+                shown = deciding;
 
         if (params_get_bool(&r->params, "public", false)) {
                 if (!shown)

@@ -4,8 +4,9 @@
 #include "wire/lun-test-area.h"
 
 static const char *const statuses[] = {
-        [PATH_FAILED] = "failed",           [PATH_OK] = "ok", [PATH_CONFLICT] = "conflict", [PATH_DOWN] = "down",
-        [PATH_UNSUPPORTED] = "unsupported",
+        [PATH_FAILED] = "failed",           [PATH_OK] = "ok",
+        [PATH_CONFLICT] = "conflict",       [PATH_DOWN] = "down",
+        [PATH_UNSUPPORTED] = "unsupported", [PATH_UNREGISTERED] = "unregistered",
 };
 
 static const JsonField path_fields[] = {
@@ -33,6 +34,8 @@ static const JsonField path_fields[] = {
 
 static const JsonField fields[] = {
         JSON_STRUCTS(Observation, paths, "paths", path_fields),
+        JSON_STRING(Observation, path_set, "path-set"),
+        JSON_STRING(Observation, error, "error"),
         JSON_STRING(Observation, refusal, "refusal"),
         JSON_UINT(Observation, n_accepted, "accepted"),
         JSON_UINT(Observation, n_refused, "refused"),

@@ -8,9 +8,10 @@
 enum path_status {
         PATH_FAILED,
         PATH_OK,
-        PATH_CONFLICT,    /* the reservation has refused the command */
-        PATH_DOWN,        /* the path is down or on standby, and so is not tested */
-        PATH_UNSUPPORTED, /* the array lacks the command */
+        PATH_CONFLICT,     /* the reservation has refused the command */
+        PATH_DOWN,         /* the path is down or on standby, and so is not tested */
+        PATH_UNSUPPORTED,  /* the array lacks the command */
+        PATH_UNREGISTERED, /* a conflict, but the path lacks the key that its node has on the LUN */
 };
 
 typedef struct PathObservation {
@@ -31,6 +32,8 @@ typedef struct PathObservation {
 typedef struct Observation {
         const char *node, *key; /* borrowed: who has answered, and its reservation key */
         VEC(PathObservation) paths;
+        char *path_set;                 /* the paths that answered when the action began */
+        char *error;                    /* the first error of a stream, other than a conflict */
         char *refusal;                  /* why the array has refused a step of fencing */
         uint64_t n_accepted, n_refused; /* writes of a stream, or paths of a trial write */
         uint64_t milliseconds;          /* the duration of a fence, or of a stream's longest write */

@@ -62,6 +62,20 @@ static int act(Job *j, const JobAction *a, json_object **ret, struct storaged_er
         return 0;
 }
 
+/* A path that comes or goes may lack its key, and its conflicts would be blamed on the array. */
+static int check_same_paths(const LunTest *t, const TestNode *node, const char *found, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (!node->path_set || !found || str_eq(node->path_set, found))
+                return 0;
+        (void) error_set(&why, -ENOLINK,
+                         MSG(LUN_TEST_PATHS_CHANGED, "the paths to LUN %s have changed from '%s' to '%s' during the "
+                                                     "test: wait until they are stable, and run the test again"),
+                         t->wwid, node->path_set, found);
+        return error_set(err, -ENOLINK, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), node->name, why.text);
+}
+
 int job_order(Job *j, const LunTest *t, size_t node, const Order *order, Observation *ret, struct storaged_error *err)
 {
         const TestNode *n = &t->nodes.items[node];
@@ -87,11 +101,19 @@ int job_order(Job *j, const LunTest *t, size_t node, const Order *order, Observa
         add_number(&a, &texts, "held", t->is_held && IS_ANY_OF(order->action, "register", "clean-up"));
         add_number(&a, &texts, "has-fences", order->has_fences);
         TRY(act(j, &a, &answer, err));
+        if (!str_eq(order->action, "clean-up"))
+                TRY(check_same_paths(t, n, json_get_string(answer, "path-set"), err));
         if (!ret)
                 return 0;
         ret->node = n->name;
         ret->key = n->key;
         return observation_parse(answer, ret, err);
+}
+
+void order_expect_paths(LunTest *t, const Observations *answers)
+{
+        for (size_t i = 0; i < t->nodes.n; i++)
+                str_assign(&t->nodes.items[i].path_set, answers->items[i].path_set);
 }
 
 void order_prepare_answers(const LunTest *t, Observations *ret)

@@ -15,11 +15,16 @@ typedef struct Order {
         bool has_fences;
 } Order;
 
-/* Runs the order on the node with that index. `ret` may be NULL. An error names the node. */
+/*
+ * Runs the order on the node with that index. `ret` may be NULL. An error names the node. The order fails if the node
+ * has other paths than order_expect_paths() has noted.
+ */
 int job_order(Job *j, const LunTest *t, size_t node, const Order *order, Observation *ret, struct storaged_error *err);
 /* Runs it on all nodes at once, apart from the node `except`, which may be NO_NODE. `ret` may be NULL. */
 int job_order_all(Job *j, const LunTest *t, size_t except, const Order *order, Observations *ret,
                   struct storaged_error *err);
+/* Notes the paths that all nodes have reported in `answers`. */
+void order_expect_paths(LunTest *t, const Observations *answers);
 /* Gives an empty list one empty entry for each node of the test. */
 void order_prepare_answers(const LunTest *t, Observations *ret);
 

@@ -13,9 +13,9 @@ static bool is_journal(json_object *record)
 
 static bool is_result(json_object *record)
 {
-        AUTO(result_deinit) TestResult result = { 0 };
+        AUTO(results_deinit) TestResults results = { 0 };
 
-        return json_struct_read(result_fields, record, &result, NULL) >= 0;
+        return results_read_record(record, &results) >= 0;
 }
 
 static int work_of_lun_test(json_object *record, Work w, WorkList *list)
@@ -46,7 +46,8 @@ const RecordKind lun_test_record_kind = {
 
 const RecordKind lun_test_result_record_kind = {
         .path = OURS "array-results/*.json",
-        ABOUT("0.6.0", "The result of a LUN's last test, which applies to the LUN's array."),
+        ABOUT("0.6.0", "The result of a LUN's last test, and earlier ones that it has not replaced. They apply to the "
+                       "LUN's array."),
         .decision = "0157",
         FATE(KEPT, REPLACED),
         .restore = RESTORE_MISSING,

@@ -188,6 +188,8 @@ int job_refusals_check_lun(Job *j, LunTest *t, struct storaged_error *err)
                         json_object_object_del(json_get(lun, "nodes"), json_get_string(row, "node"));
         array_identify(lun, &t->array);
         array_add_facts(&t->array, &facts);
+        array_add_tested_paths(&t->array, lun, &facts);
+        order_expect_paths(t, &facts);
         rules_judge_facts(&t->checks, &facts);
         return 0;
 }

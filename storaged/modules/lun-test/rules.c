@@ -18,6 +18,11 @@ static const char *plural(size_t n)
         return n == 1 ? "" : "s";
 }
 
+static Mishap make_mishap(const Observation *o, const PathObservation *path)
+{
+        return (Mishap) { o->node, path->error ?: path->dev };
+}
+
 /* --- what the paths say about the LUN */
 
 static bool is_same_lun(const PathObservation *a, const PathObservation *b)
@@ -116,13 +121,25 @@ bool rules_judge_refusal(Checks *checks, enum check_id id, const Observation *st
 
 /* --- writes that must land */
 
-void rules_judge_writes(Checks *checks, enum check_id id, const Observations *writes, const Observations *reads,
-                        int64_t mark)
+/* Nothing is reserved yet during CHECK_SAME_BLOCKS. After a hold, a path without its key is what the check looks for.
+ */
+static bool is_finding(enum check_id id, enum path_status status)
+{
+        if (status == PATH_UNREGISTERED)
+                return id == CHECK_HELD_KEYS;
+        return status == PATH_CONFLICT && id != CHECK_SAME_BLOCKS;
+}
+
+Mishap rules_judge_writes(Checks *checks, enum check_id id, const Observations *writes, const Observations *reads,
+                          int64_t mark)
 {
         const size_t n_tested = observations_count_paths(writes, PATH_OK);
         const size_t n_down = observations_count_paths(writes, PATH_DOWN);
         size_t n_nodes = 0;
 
+        EACH_PATH(writer, written, writes)
+        if (written->status != PATH_OK && written->status != PATH_DOWN && !is_finding(id, written->status))
+                return make_mishap(writer, written);
         VEC_EACH (writer, writes)
                 n_nodes += writer->paths.n > 0;
         EACH_PATH(writer, written, writes)
@@ -141,22 +158,24 @@ void rules_judge_writes(Checks *checks, enum check_id id, const Observations *wr
                                     read->dev, reader->node, writer->node, written->dev);
         }
         if (n_tested == 0 || observations_count_paths(reads, PATH_OK) == 0)
-                return;
+                return (Mishap) { 0 };
         if (n_down > 0)
                 checks_note(checks, id, CHECK_PASSED, "%zu path%s of %zu node%s; not tested: %zu on standby or down",
                             n_tested, plural(n_tested), n_nodes, plural(n_nodes), n_down);
         else
                 checks_note(checks, id, CHECK_PASSED, "%zu path%s of %zu node%s", n_tested, plural(n_tested), n_nodes,
                             plural(n_nodes));
+        return (Mishap) { 0 };
 }
 
 /* --- writes that must not land */
 
 /* An accepted command fails the check even if the data is unchanged: the array may apply it later, or to more blocks.
  */
-void rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *intrusion)
+Mishap rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *intrusion, IntrusionTally *tally)
 {
         const Observation *victim = intrusion->attempt, *witness = intrusion->read;
+        Mishap mishap = { 0 };
 
         VEC_EACH (sent, &victim->paths) {
                 bool was_read = false;
@@ -172,9 +191,37 @@ void rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *in
                 if (sent->status == PATH_OK)
                         checks_note(checks, id, CHECK_FAILED, "%s was accepted from %s", intrusion->command,
                                     victim->node);
-                else if (was_read && sent->status != PATH_DOWN && checks_get(checks, id) == CHECK_NOT_TESTED)
-                        checks_note(checks, id, CHECK_PASSED, "refused on every path");
+                else if (sent->status == PATH_CONFLICT && was_read)
+                        tally->n_refused++;
+                else if (sent->status == PATH_CONFLICT || sent->status == PATH_DOWN)
+                        tally->n_skipped++;
+                else if (sent->status == PATH_UNSUPPORTED && id == CHECK_FENCE_DISCARD)
+                        tally->unsupported = tally->unsupported ?: intrusion->command;
+                else
+                        mishap = make_mishap(victim, sent);
         }
+        return checks_get(checks, id) == CHECK_FAILED ? (Mishap) { 0 } : mishap;
+}
+
+void rules_conclude_fences(Checks *checks, const FenceTally *tally)
+{
+        const IntrusionTally *writes = &tally->writes, *discards = &tally->discards;
+        AUTO(freep) char *paths = NULL;
+
+        if (writes->n_skipped == 0)
+                paths = xstrdup("on all paths");
+        else
+                paths = xasprintf("on %zu path%s; not tested: %zu on standby or down", writes->n_refused,
+                                  plural(writes->n_refused), writes->n_skipped);
+        if (writes->n_refused > 0)
+                checks_note(checks, CHECK_FENCE, CHECK_PASSED,
+                            "%u nodes in turn, %s; a fence took up to %" PRIu64 " ms", tally->n_victims, paths,
+                            tally->longest_ms);
+        if (discards->unsupported)
+                checks_note(checks, CHECK_FENCE_DISCARD, CHECK_NOT_TESTED, "the LUN does not support %s",
+                            discards->unsupported);
+        else if (discards->n_refused > 0)
+                checks_note(checks, CHECK_FENCE_DISCARD, CHECK_PASSED, "refused %s", paths);
 }
 
 static int64_t get_newest_mark(const Observation *read, size_t block)
@@ -191,14 +238,18 @@ static int64_t get_newest_mark(const Observation *read, size_t block)
  * A stream has one write in flight. If only that write lands after the fence, the array has failed to abort it. Any
  * further write was sent after the fence.
  */
-void rules_judge_fence(Checks *checks, const FenceRound *round)
+Mishap rules_judge_fence(Checks *checks, const FenceRound *round)
 {
         const char *victim = round->streams->items[round->victim].node;
         const int64_t confirmed = get_newest_mark(round->fence, round->victim);
         const int64_t last = get_newest_mark(round->after, round->victim);
 
+        /* The fence may abort a write of its victim with any error. */
+        VEC_EACH (stream, round->streams)
+                if (stream != &round->streams->items[round->victim] && stream->error)
+                        return (Mishap) { stream->node, stream->error };
         if (rules_judge_refusal(checks, CHECK_FENCE, round->fence))
-                return;
+                return (Mishap) { 0 };
         /* A block that a write was just changing is read without a valid mark. */
         if (confirmed > 0 && last > confirmed && last - 1 > confirmed)
                 checks_note(checks, CHECK_FENCE, CHECK_FAILED, "%s went on writing after the fence was confirmed",
@@ -216,6 +267,7 @@ void rules_judge_fence(Checks *checks, const FenceRound *round)
                         checks_note(checks, CHECK_OTHERS_WRITE, CHECK_FAILED,
                                     "%" PRIu64 " write%s of %s failed while %s was fenced", stream->n_refused,
                                     plural(stream->n_refused), stream->node, victim);
+        return (Mishap) { 0 };
 }
 
 void rules_judge_trial(Checks *checks, const Observations *trials, size_t victim)
@@ -304,16 +356,21 @@ static bool judge_neighbours(Checks *checks, enum check_id id, const Hole *hole)
         return has_zeroes;
 }
 
-void rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole)
+Mishap rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole)
 {
         const PathObservation *sent = hole->command->paths.n > 0 ? hole->command->paths.items : NULL;
         const bool has_zeroes = judge_neighbours(checks, id, hole);
         const char *content = has_zeroes ? "reads as zeroes" : "does not read as zeroes";
 
-        if (!sent || sent->status != PATH_OK)
-                checks_note(checks, id, CHECK_NOT_TESTED, "%s",
-                            sent && sent->status == PATH_UNSUPPORTED ? "the LUN does not support this command"
-                                                                     : "the command has failed");
+        if (checks_get(checks, id) == CHECK_FAILED)
+                return (Mishap) { 0 };
+        if (sent && sent->status != PATH_OK && sent->status != PATH_UNSUPPORTED)
+                return make_mishap(hole->command, sent);
+        if (hole->stream && hole->stream->error)
+                return (Mishap) { hole->stream->node, hole->stream->error };
+
+        if (!sent || sent->status == PATH_UNSUPPORTED)
+                checks_note(checks, id, CHECK_NOT_TESTED, "the LUN does not support this command");
         else if (id == CHECK_ZERO && !has_zeroes)
                 checks_note(checks, id, CHECK_FAILED, "a zeroed block still has data");
         else if (id == CHECK_ZERO)
@@ -323,4 +380,5 @@ void rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole)
                             hole->stream->node, hole->stream->milliseconds);
         else
                 checks_note(checks, id, CHECK_PASSED, "the range %s", content);
+        return (Mishap) { 0 };
 }

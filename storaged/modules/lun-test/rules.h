@@ -5,11 +5,19 @@
  *
  * The data decides: a write counts as done only if every path reads it back, and as refused only if another node still
  * reads the old stamp.
+ *
+ * Only evidence against the array fails a check: a conflict on a registered path, a command that it rejects as illegal,
+ * or wrong data. A rule returns any other error as a Mishap, and the test then ends without a result.
  */
 #include "modules/lun-test/checks.h"
 #include "modules/lun-test/observation.h"
 
 #define RULES_STALL_MAX_MS 120000u /* guests wait this long for a LUN without paths */
+
+/* An error that says nothing about the array. It borrows from an observation, and is all NULL if there is none. */
+typedef struct Mishap {
+        const char *node, *error;
+} Mishap;
 
 /* --- `facts` are all nodes' answers to the action of that name */
 
@@ -24,8 +32,8 @@ void rules_judge_release(Checks *checks, const Observations *facts);
 bool rules_judge_refusal(Checks *checks, enum check_id id, const Observation *step);
 
 /* Each path in `writes` has stamped its own block with `mark`, and `reads` has all those blocks. */
-void rules_judge_writes(Checks *checks, enum check_id id, const Observations *writes, const Observations *reads,
-                        int64_t mark);
+Mishap rules_judge_writes(Checks *checks, enum check_id id, const Observations *writes, const Observations *reads,
+                          int64_t mark);
 
 /* A fenced node has sent `command` on each path, to blocks with `old_mark`. Then another node has read them. */
 typedef struct Intrusion {
@@ -34,7 +42,23 @@ typedef struct Intrusion {
         int64_t old_mark;
 } Intrusion;
 
-void rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *intrusion);
+/* The intrusions of all fenced nodes that belong to one check. */
+typedef struct IntrusionTally {
+        size_t n_refused, n_skipped; /* commands that met a conflict, and those for paths on standby or down */
+        const char *unsupported;     /* a command that the LUN lacks */
+} IntrusionTally;
+
+/* Fails the check if the array has let the command through, and otherwise adds to the tally. */
+Mishap rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *intrusion, IntrusionTally *tally);
+
+typedef struct FenceTally {
+        unsigned n_victims;
+        uint64_t longest_ms;
+        IntrusionTally writes, discards; /* for CHECK_FENCE and CHECK_FENCE_DISCARD */
+} FenceTally;
+
+/* Passes CHECK_FENCE and CHECK_FENCE_DISCARD after the last fence, as far as their commands have met conflicts. */
+void rules_conclude_fences(Checks *checks, const FenceTally *tally);
 
 /* One node was fenced while it and the others wrote continuously. */
 typedef struct FenceRound {
@@ -45,7 +69,7 @@ typedef struct FenceRound {
 } FenceRound;
 
 /* Judges CHECK_FENCE, CHECK_OTHERS_WRITE and CHECK_ABORT. */
-void rules_judge_fence(Checks *checks, const FenceRound *round);
+Mishap rules_judge_fence(Checks *checks, const FenceRound *round);
 /* Judges the trial writes of all nodes, while real writes fail on `victim` and succeed on the others. */
 void rules_judge_trial(Checks *checks, const Observations *trials, size_t victim);
 
@@ -64,4 +88,4 @@ typedef struct Hole {
 } Hole;
 
 /* `id` is CHECK_DISCARD or CHECK_ZERO. */
-void rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole);
+Mishap rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole);

@@ -13,6 +13,7 @@
 #include "modules/lun-test/order.h"
 #include "modules/lun-test/refusals.h"
 #include "modules/lun-test/steps.h"
+#include "modules/lun-test/verdicts.h"
 #include "modules/san/lun-job.h"
 #include "modules/san/lun.h"
 #include "modules/san/multipath-pve.h"
@@ -34,7 +35,7 @@ static int run_steps(Job *j, LunTest *t, const char *first, json_object **ret, s
                 job_log(j, "warning: %s; storaged tries again by itself", why.text);
         if (r < 0)
                 return r;
-        *ret = JSON_OBJECT(J_STRING("wwid", t->wwid), J_VALUE("result", json_object_get(t->result)));
+        *ret = JSON_OBJECT(J_STRING("wwid", t->wwid), J_COPY("result", t->outcome), J_COPY("remaining", t->outcome));
         return 0;
 }
 
@@ -87,6 +88,7 @@ int job_lun_test_begin(Job *j, const LunTestRequest *rq, json_object **ret, stru
         TRY(membership_check_quorum(c->members, err));
         t.wwid = xstrdup(wwid);
         TRY(job_lun_test_check_none(j, wwid, err));
+        TRY(job_verdicts_check_readable(j, wwid, err));
         TRY(job_refusals_choose_nodes(j, &t, rq->nodes, err));
         if (t.is_held && t.nodes.n < 2)
                 return error_set_param(err, -EINVAL, "hold",
@@ -147,7 +149,9 @@ static int check_all_are_back(Job *j, LunTest *t, struct storaged_error *err)
 
         TRY(job_refusals_check_nodes(j, t, err));
         TRY(job_order_find_devices(j, t, err));
-        return job_order_all(j, t, NO_NODE, &(Order) { "read", .count = 1 }, &reads, err);
+        TRY(job_order_all(j, t, NO_NODE, &(Order) { "read", .count = 1 }, &reads, err));
+        order_expect_paths(t, &reads);
+        return 0;
 }
 
 int job_lun_test_continue(Job *j, const LunTestRequest *rq, json_object **ret, struct storaged_error *err)

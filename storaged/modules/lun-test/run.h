@@ -3,6 +3,7 @@
 /*
  * The tasks of `pvesm lun test`.
  * Each makes the job a task. Its result has "wwid", and "result" if the test has ended, or "fenced" if it is held.
+ * "remaining" lists the earlier results that stay in force; see job_verdicts_store().
  */
 #include "core/job/job.h"
 

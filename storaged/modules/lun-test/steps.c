@@ -18,6 +18,7 @@
 #include "modules/lun-test/order.h"
 #include "modules/lun-test/rules.h"
 #include "modules/lun-test/verdicts.h"
+#include "wire/json-literal.h"
 #include "wire/lun-test-area.h"
 
 #define VICTIMS_MAX 4u
@@ -76,18 +77,12 @@ static int run_fencing_step(Job *j, LunTest *t, size_t node, const Order *order,
         return 0;
 }
 
-/* A write that fails for another reason than our reservation, such as a full pool, says nothing about the array. */
-static int check_carried_out(const Observations *writes, bool is_reserved, struct storaged_error *err)
+/* Ends the test if a rule has met an error that says nothing about the array, such as a full pool. */
+static int check_no_mishap(Mishap mishap, struct storaged_error *err)
 {
-        VEC_EACH (o, writes)
-                VEC_EACH (path, &o->paths) {
-                        const bool is_finding = path->status == PATH_CONFLICT && is_reserved;
-
-                        if (path->status != PATH_OK && path->status != PATH_DOWN && !is_finding)
-                                return error_set(err, -EIO, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason),
-                                                 o->node, path->error ?: path->dev);
-                }
-        return 0;
+        if (!mishap.error)
+                return 0;
+        return error_set(err, -EIO, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), mishap.node, mishap.error);
 }
 
 /* Has all nodes but `except` write on each path, and all nodes read that on each path. */
@@ -99,10 +94,8 @@ static int check_writes(Job *j, LunTest *t, size_t except, enum check_id id, str
         const Order read = { "read", LUN_TEST_PATH_BLOCKS, (uint32_t) t->nodes.n * LUN_TEST_PATHS_MAX };
 
         TRY(job_order_all(j, t, except, &write, &writes, err));
-        TRY(check_carried_out(&writes, id != CHECK_SAME_BLOCKS, err));
         TRY(job_order_all(j, t, NO_NODE, &read, &reads, err));
-        rules_judge_writes(&t->checks, id, &writes, &reads, mark);
-        return 0;
+        return check_no_mishap(rules_judge_writes(&t->checks, id, &writes, &reads, mark), err);
 }
 
 /* One node runs an order, while the other nodes among the first `n_nodes` write continuously. */
@@ -195,7 +188,7 @@ static const struct {
 };
 
 /* Has the fenced node try each kind of write on each path. */
-static int try_intrusions(Job *j, LunTest *t, struct storaged_error *err)
+static int try_intrusions(Job *j, LunTest *t, FenceTally *tally, struct storaged_error *err)
 {
         const bool is_nvme = str_eq(t->array.transport, "nvme");
 
@@ -205,17 +198,18 @@ static int try_intrusions(Job *j, LunTest *t, struct storaged_error *err)
                 const Order fill = { "fill", LUN_TEST_FENCED_BLOCKS, LUN_TEST_PATHS_MAX, .mark = old_mark };
                 const Order intrude = { intrusions[i].action, LUN_TEST_FENCED_BLOCKS, .mark = next_mark(t) };
                 const char *command = is_nvme ? intrusions[i].nvme_name : intrusions[i].scsi_name;
+                const Intrusion intrusion = { command, &attempt, &read, old_mark };
+                IntrusionTally *own = intrusions[i].id == CHECK_FENCE ? &tally->writes : &tally->discards;
 
                 TRY(job_order(j, t, get_fencer(t), &fill, NULL, err));
                 TRY(job_order(j, t, t->victim, &intrude, &attempt, err));
                 TRY(job_order(j, t, get_fencer(t), &(Order) { "read", fill.block, fill.count }, &read, err));
-                rules_judge_intrusion(&t->checks, intrusions[i].id,
-                                      &(Intrusion) { command, &attempt, &read, old_mark });
+                TRY(check_no_mishap(rules_judge_intrusion(&t->checks, intrusions[i].id, &intrusion, own), err));
         }
         return 0;
 }
 
-static int fence_victim(Job *j, LunTest *t, uint64_t *longest_ms, struct storaged_error *err)
+static int fence_victim(Job *j, LunTest *t, FenceTally *tally, struct storaged_error *err)
 {
         const uint32_t n = (uint32_t) t->nodes.n;
         const size_t fencer = get_fencer(t);
@@ -230,12 +224,14 @@ static int fence_victim(Job *j, LunTest *t, uint64_t *longest_ms, struct storage
                 t->nodes.items[t->victim].name);
         TRY(run_amid_streams(j, &u, err));
         TRY(job_order(j, t, fencer, &(Order) { "read", LUN_TEST_STREAM_BLOCKS, n }, &after, err));
-        rules_judge_fence(&t->checks, &(FenceRound) { t->victim, &u.answers, &u.answers.items[fencer], &after });
-        if (u.answers.items[fencer].milliseconds > *longest_ms)
-                *longest_ms = u.answers.items[fencer].milliseconds;
+
+        const FenceRound round = { t->victim, &u.answers, &u.answers.items[fencer], &after };
+        TRY(check_no_mishap(rules_judge_fence(&t->checks, &round), err));
+        if (round.fence->milliseconds > tally->longest_ms)
+                tally->longest_ms = round.fence->milliseconds;
         if (may_fence(t))
                 TRY(check_writes(j, t, t->victim, CHECK_OTHERS_WRITE, err));
-        return may_fence(t) ? try_intrusions(j, t, err) : 0;
+        return may_fence(t) ? try_intrusions(j, t, tally, err) : 0;
 }
 
 /*
@@ -257,17 +253,16 @@ static int step_fence(Job *j, void *data, struct storaged_error *err)
 {
         LunTest *t = data;
         const uint32_t n_victims = t->nodes.n < VICTIMS_MAX ? (uint32_t) t->nodes.n : VICTIMS_MAX;
-        uint64_t longest_ms = 0;
+        FenceTally tally = { n_victims };
 
         for (uint32_t i = 0; i < n_victims && may_fence(t); i++) {
                 t->victim = i;
-                TRY(fence_victim(j, t, &longest_ms, err));
+                TRY(fence_victim(j, t, &tally, err));
                 if (may_fence(t) && i + 1 < n_victims)
                         TRY(admit_victim(j, t, err));
         }
-        if (may_fence(t) && checks_get(&t->checks, CHECK_FENCE) == CHECK_PASSED)
-                checks_note(&t->checks, CHECK_FENCE, CHECK_PASSED,
-                            "%u nodes in turn, on all paths; a fence took up to %" PRIu64 " ms", n_victims, longest_ms);
+        if (may_fence(t))
+                rules_conclude_fences(&t->checks, &tally);
         return 0;
 }
 
@@ -298,7 +293,7 @@ static int step_after_hold(Job *j, void *data, struct storaged_error *err)
         TRY(run_fencing_step(j, t, get_fencer(t), &(Order) { "register" }, CHECK_KEYS, err));
         if (!may_fence(t))
                 return 0;
-        TRY(try_intrusions(j, t, err));
+        TRY(try_intrusions(j, t, &(FenceTally) { 0 }, err));
         if (!may_fence(t))
                 checks_note(&t->checks, CHECK_HELD_FENCE, CHECK_FAILED, "%s can write again",
                             t->nodes.items[t->victim].name);
@@ -340,23 +335,30 @@ static int step_discard(Job *j, void *data, struct storaged_error *err)
         TRY(job_order(j, t, 0, &fill, NULL, err));
         TRY(run_amid_streams(j, &u, err));
         TRY(job_order(j, t, n - 1, &read_all, &read, err));
-        rules_judge_hole(&t->checks, CHECK_DISCARD,
-                         &(Hole) { &u.answers.items[0], &read, DISCARD_FIRST, u.order.count, RANGE_SIZE, fill.mark,
-                                   n > 1 ? &u.answers.items[1] : NULL });
+
+        const Hole discarded = { &u.answers.items[0],
+                                 &read,
+                                 DISCARD_FIRST,
+                                 u.order.count,
+                                 RANGE_SIZE,
+                                 fill.mark,
+                                 n > 1 ? &u.answers.items[1] : NULL };
+        TRY(check_no_mishap(rules_judge_hole(&t->checks, CHECK_DISCARD, &discarded), err));
 
         /* This also replaces what the discard has left, which the clean-up would not recognize as ours. */
         TRY(job_order(j, t, 0, &fill, NULL, err));
         TRY(job_order(j, t, 0, &(Order) { "zero-range", LUN_TEST_RANGE_BLOCKS + ZERO_FIRST, ZERO_COUNT }, &zeroing,
                       err));
         TRY(job_order(j, t, n - 1, &read_all, &read, err));
-        rules_judge_hole(&t->checks, CHECK_ZERO,
-                         &(Hole) { &zeroing, &read, ZERO_FIRST, ZERO_COUNT, RANGE_SIZE, fill.mark });
-        return 0;
+
+        const Hole zeroed = { &zeroing, &read, ZERO_FIRST, ZERO_COUNT, RANGE_SIZE, fill.mark };
+        return check_no_mishap(rules_judge_hole(&t->checks, CHECK_ZERO, &zeroed), err);
 }
 
 static int step_result(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        json_object *remaining = NULL;
         struct utsname system = { 0 };
         LunTest *t = data;
 
@@ -365,16 +367,16 @@ static int step_result(Job *j, void *data, struct storaged_error *err)
                 strlist_append(&nodes, node->name);
 
         /* This borrows all its members. */
-        const TestResult result = { .wwid = t->wwid,
-                                    .time = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC,
-                                    .release = STORAGED_VERSION,
-                                    .kernel = system.release,
-                                    .verdict = checks_judge(&t->checks, t->nodes.n),
-                                    .array = t->array,
-                                    .nodes = nodes,
-                                    .checks = t->checks };
-        TRY(job_verdicts_store(j, &result, t->lock, err));
-        t->result = result_to_json(&result);
+        TestResult result = { .wwid = t->wwid,
+                              .time = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC,
+                              .release = STORAGED_VERSION,
+                              .kernel = system.release,
+                              .verdict = checks_judge(&t->checks, t->nodes.n),
+                              .array = t->array,
+                              .nodes = nodes,
+                              .checks = t->checks };
+        TRY(job_verdicts_store(j, &result, t->lock, &remaining, err));
+        t->outcome = JSON_OBJECT(J_VALUE("result", result_to_json(&result)), J_VALUE("remaining", remaining));
         return 0;
 }
 

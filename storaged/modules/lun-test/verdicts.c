@@ -13,35 +13,67 @@
 
 /* --- the records */
 
-int job_verdicts_load(Job *j, TestResults *ret, struct storaged_error *err)
+/* Appends the readable results. *ret_damaged gets the names of the other records. */
+static int load_readable(Job *j, TestResults *ret, StrList *ret_damaged, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
-        int r = job_record_list(j, &lun_test_result_record_kind, &records, err);
+        const int r = job_record_list(j, &lun_test_result_record_kind, &records, err);
 
-        VEC_EACH (entry, &records) {
-                TestResult result = { 0 };
-
-                if (entry->data && json_struct_read(result_fields, entry->data, &result, NULL) >= 0)
-                        VEC_APPEND(ret, result);
-                else if (r >= 0)
-                        r = record_damaged(&job_get_core(j)->paths, &lun_test_result_record_kind, entry->name, err);
-        }
+        VEC_EACH (entry, &records)
+                if (!entry->data || results_read_record(entry->data, ret) < 0)
+                        strlist_append(ret_damaged, entry->name);
         return r;
 }
 
-int job_verdicts_store(Job *j, const TestResult *result, const ClusterLock *lock, struct storaged_error *err)
+static int refuse_damaged(Job *j, const char *name, struct storaged_error *err)
 {
-        AUTO_JSON *record = result_to_json(result);
-        AUTO_JSON *earlier = NULL;
+        return record_damaged(&job_get_core(j)->paths, &lun_test_result_record_kind, name, err);
+}
 
-        if (result->verdict == VERDICT_UNTESTED)
-                TRY(job_record_read(j, &lun_test_result_record_kind, result->wwid, &earlier, err));
-        if (earlier && !str_eq(json_get_string(earlier, "verdict"), verdict_names[VERDICT_UNTESTED])) {
-                job_log(j, "this test gives no verdict, so the earlier result stays: %s",
-                        json_get_string(earlier, "verdict"));
-                return 0;
+int job_verdicts_load(Job *j, TestResults *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList damaged = STRLIST_INIT;
+
+        TRY(load_readable(j, ret, &damaged, err));
+        return damaged.n > 0 ? refuse_damaged(j, damaged.items[0], err) : 0;
+}
+
+int job_verdicts_check_readable(Job *j, const char *wwid, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+
+        return job_record_read(j, &lun_test_result_record_kind, wwid, &record, err);
+}
+
+static bool has_verdict(const TestResults *results, const char *wwid)
+{
+        VEC_EACH (result, results)
+                if (str_eq(result->wwid, wwid) && result->verdict != VERDICT_UNTESTED)
+                        return true;
+        return false;
+}
+
+int job_verdicts_store(Job *j, TestResult *result, const ClusterLock *lock, json_object **ret_remaining,
+                       struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList damaged = STRLIST_INIT;
+        AUTO(results_deinit) TestResults results = { 0 };
+        AUTO_JSON *record = NULL;
+
+        TRY(load_readable(j, &results, &damaged, err));
+        if (strlist_has(&damaged, result->wwid))
+                return refuse_damaged(j, result->wwid, err);
+        VEC_EACH (earlier, &results)
+                if (earlier->time >= result->time)
+                        result->time = earlier->time + 1;
+        if (result->verdict != VERDICT_UNTESTED || !has_verdict(&results, result->wwid)) {
+                record = results_make_record(&results, result);
+                TRY(job_record_write(j, &lun_test_result_record_kind, result->wwid, record, lock, err));
+        } else {
+                job_log(j, "this test gives no verdict, so the LUN keeps its earlier result");
         }
-        return job_record_write(j, &lun_test_result_record_kind, result->wwid, record, lock, err);
+        *ret_remaining = results_list_remaining(&results, result);
+        return 0;
 }
 
 bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node, json_object *view)
@@ -91,10 +123,12 @@ static int refuse(const TestResult *result, json_object *lun, int code, struct s
 
 int job_verdicts_check_fences(Job *j, const char *node, const char *storage, struct storaged_error *err)
 {
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(results_deinit) TestResults results = { 0 };
         AUTO_JSON *luns = NULL;
 
-        TRY(job_verdicts_load(j, &results, err));
+        /* An unreadable result may be about any array, and must not stop all fences. The doctor reports it. */
+        (void) job_verdicts_load(j, &results, &ignored);
         if (!has_failure(&results)) /* a fence then does not depend on the inventory of LUNs */
                 return 0;
         TRY(list_luns(j, node, &luns, err));
@@ -214,7 +248,8 @@ void check_arrays(Doctor *d)
                 if (!result && !matters_for_fences(d->core, lun))
                         continue;
                 array_identify(lun, &array);
-                key = result ? xstrdup(result->wwid) : make_array_key(&array);
+                key = result ? xasprintf("%s/%s", result->wwid, verdict_names[result->verdict])
+                             : make_array_key(&array);
                 if (strlist_has(&reported, key) || reported.n == DOCTOR_ROWS_MAX)
                         continue;
                 strlist_append(&reported, key);

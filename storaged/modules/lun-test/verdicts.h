@@ -6,8 +6,14 @@
 
 /* Appends all results. A damaged one is an error, because it may be a failure; the others are still appended. */
 int job_verdicts_load(Job *j, TestResults *ret, struct storaged_error *err);
-/* Stores a result. One without a verdict does not replace the LUN's earlier verdict. */
-int job_verdicts_store(Job *j, const TestResult *result, const ClusterLock *lock, struct storaged_error *err);
+/* Fails if the LUN's own record is damaged. A new result must not overwrite it, because it may be a failure. */
+int job_verdicts_check_readable(Job *j, const char *wwid, struct storaged_error *err);
+/*
+ * Stores a result beside the LUN's earlier ones that it does not replace. Its time is advanced if another node's clock
+ * has made an earlier result look newer. *ret_remaining is that of results_list_remaining().
+ */
+int job_verdicts_store(Job *j, TestResult *result, const ClusterLock *lock, json_object **ret_remaining,
+                       struct storaged_error *err);
 /* Whether the LUN's array now has another firmware than the tested one. `view` is the LUN as `node` sees it. */
 bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node, json_object *view);
 

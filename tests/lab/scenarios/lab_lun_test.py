@@ -203,6 +203,26 @@ class Arrays(HaWords, ThinCase):
             self.assertEqual((self.checksum(), self.journal(), self.reservations()), (before, None, []))
             f.write(bytes(32 * MIB))
 
+    def test_05_a_path_that_flaps_is_not_blamed_on_the_array(self):
+        before = self.ask(1, "pvesm lun-test list")
+        self.pause_at(1, "keys.before")
+        self.fault("path-down", 3, 2)
+        san.wait_paths(self.lab, 3, 2)
+        self.assertIn(f"node n3: the paths to LUN {SPARE} have changed", self.resume(1))
+        self.fault("path-up", 3, 2)
+        san.wait_paths(self.lab, 3, 4)
+        self.assert_as_found(120)
+
+        # Between two steps, no action sees the path go. But tgt does not give its key to the new session.
+        self.pause_at(1, "keys.after")
+        self.fault("path-down", 3, 2)
+        san.wait_paths(self.lab, 3, 2)
+        self.fault("path-up", 3, 2)
+        san.wait_paths(self.lab, 3, 4)
+        self.assertRegex(self.resume(1), f"node n3: path sd. to LUN {SPARE} has lost its key")
+        self.assert_as_found(120)
+        self.assertEqual(self.ask(1, "pvesm lun-test list"), before)
+
     def test_05_a_running_test_can_be_aborted(self):
         before = self.ask(1, "pvesm lun-test list")
         self.must(1, f"({command()} > /run/test.out 2>&1 < /dev/null &); "
@@ -250,6 +270,8 @@ class Arrays(HaWords, ThinCase):
         self.assertIn("the fence was lost", next(check["detail"] for check in result["checks"] if check["id"] == "held-fence"))
         self.assertEqual(result["verdict"], "weak")
         self.assert_as_found()
+        self.must(1, command(), timeout=300)
+        self.assertEqual(["held-fence" in findings(row) for row in self.ask(1, "pvesm lun-test list")], [False, True], "only a hold replaces it")
 
     def lio(self, *verbs):
         self.must(3, "set -e; export LIO_FILE=/run/lio-disk; " + "; ".join(f"/share/node/lio-array {verb}" for verb in verbs))
@@ -320,6 +342,11 @@ class Arrays(HaWords, ThinCase):
             self.assert_as_found()
         finally:
             self.remove_second_target()
+        status, text = self.on(1, f"{command()} 2>&1", timeout=300)
+        print(text[text.find("This array"):], flush=True)
+        self.assertEqual(status, 1, text)
+        self.assertRegex(text, f"(?s)'unsafe' of LUN {SPARE} stays in force.* not covered port {san.LATE}.*pvesm lun-test remove {SPARE}")
+        self.assertEqual(self.ask(2, f"pvesm lun-test show {SPARE}")["result"]["verdict"], "unsafe")
         self.assertEqual(self.finding("ARRAY_UNSAFE")["severity"], "error")
         self.refused(1, f"pvesm vg add {SPARE} --vgname other", "has failed its test", "does not show what")
         self.assertTrue(self.is_empty())
@@ -330,6 +357,7 @@ class Arrays(HaWords, ThinCase):
         for n in ALL:
             san.wait_paths(self.lab, n, 4)
         self.refused(1, f"pvesm vg add {LARGE_SECTORS} --vgname ibm", "has failed its test")
+        self.must(1, f"pvesm lun-test remove {SPARE}")
         result = self.result(command(LARGE_SECTORS))
         self.assertEqual((result["verdict"], findings(result), result["array"]["sector-size"]), ("weak", WEAKNESSES_OF_TGT, 4096))
         self.assertEqual((self.is_empty(3), self.reservations(LARGE_SECTORS)), (True, []))
@@ -337,7 +365,7 @@ class Arrays(HaWords, ThinCase):
         self.on_lun(1, ALL, f"pvesm vg add {LARGE_SECTORS} --vgname ibm")
         self.run_on(1, f"pvesm add lvm ibm --vgname ibm --thin 1 --thin-step {self.STEP}")
         self.refused(1, command(LARGE_SECTORS), 'finds volume group "ibm" on it')
-        self.must(1, f"pvesm lun-test remove {SPARE} && pvesm lun-test remove {LARGE_SECTORS}")
+        self.must(1, f"pvesm lun-test remove {LARGE_SECTORS}")
         self.assertEqual(self.finding("ARRAY_UNTESTED")["severity"], "info")
         guest = self.filler(100, 64, burst=4)
         self.assertEqual(self.run_on(1, f"blockdev --getss {guest.disk}"), "4096")
@@ -352,7 +380,10 @@ class Arrays(HaWords, ThinCase):
         def relying_nodes():
             return self.on(1, "grep -l '\"ibm\"' /etc/pve/priv/storaged/ha/nodes/*")[1].count("/nodes/")
 
+        self.must(1, "echo '{' > /etc/pve/priv/storaged/array-results/3600damaged.json")
+        self.assertIn("3600damaged", str(self.ask(1, "pvesm doctor")))
         self.must(1, "pvesm fence n3", timeout=240)
+        self.must(1, "rm /etc/pve/priv/storaged/array-results/3600damaged.json")
         self.refused(1, command(), "node 'n3' is fenced")
         self.must(1, "pvesm unfence n3 --force", timeout=240)
         san.second_head(self.lab, 1, *ALL)

@@ -42,6 +42,8 @@ class Results(DaemonTest):
         record.parent.mkdir(parents=True)
         record.write_text(f'{{"wwid": "{WWID}", "verdict": "sound"}}')
         self.assertIn(f"pvesm lun-test remove {WWID}", refusal(self.d, "lun-test", "list"))
+        self.assertIn(f"pvesm lun-test remove {WWID}", refusal(self.d, "lun", "test", WWID, "--confirm", WWID))
+        self.assertIn(f"pvesm lun-test remove {WWID}", self.d.pvesm("doctor", check=False).out)
         self.d.pvesm("lun-test", "remove", WWID)
         self.assertEqual(self.d.get("/cluster/lun-tests"), [])
         for action in ("remove", "show"):

@@ -174,19 +174,46 @@ static void a_write_counts_only_if_every_path_reads_it(void **state)
                 OBSERVE(reads, MARKS("7"), rows[i].second_read);
                 FRESH_CHECKS;
 
-                rules_judge_writes(&checks, CHECK_SAME_BLOCKS, &writes, &reads, 7);
-                assert_int_equal(checks_get(&checks, CHECK_SAME_BLOCKS), rows[i].result);
+                assert_null(rules_judge_writes(&checks, CHECK_RESERVE, &writes, &reads, 7).error);
+                assert_int_equal(checks_get(&checks, CHECK_RESERVE), rows[i].result);
         }
 }
 
-static void a_write_counts_as_refused_only_if_the_old_stamp_is_read(void **state)
+static void only_a_conflict_on_a_registered_path_fails_a_write(void **state)
+{
+        static const struct {
+                const char *write;
+                enum check_id id;
+                bool is_finding; /* otherwise the test ends without a result */
+        } rows[] = {
+                { STATUS("conflict"), CHECK_RESERVE, true },       { STATUS("unregistered"), CHECK_RESERVE, false },
+                { STATUS("unregistered"), CHECK_HELD_KEYS, true }, { STATUS("failed"), CHECK_HELD_KEYS, false },
+                { STATUS("failed"), CHECK_OTHERS_WRITE, false },   { STATUS("conflict"), CHECK_SAME_BLOCKS, false },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                OBSERVE(writes, rows[i].write);
+                OBSERVE(reads, MARKS("6"));
+                FRESH_CHECKS;
+                const Mishap mishap = rules_judge_writes(&checks, rows[i].id, &writes, &reads, 7);
+
+                assert_int_equal(mishap.error == NULL, rows[i].is_finding);
+                assert_int_equal(checks_get(&checks, rows[i].id), rows[i].is_finding ? CHECK_FAILED : CHECK_NOT_TESTED);
+        }
+}
+
+static void a_write_counts_as_refused_only_after_a_conflict_and_the_old_stamp(void **state)
 {
         static const struct {
                 const char *attempt, *read;
                 enum check_result result;
+                bool is_mishap;
         } rows[] = {
                 { STATUS("conflict"), MARKS("5"), CHECK_PASSED },
-                { STATUS("unsupported"), MARKS("5"), CHECK_PASSED },
+                { STATUS("unsupported"), MARKS("5"), CHECK_NOT_TESTED, true },
+                { STATUS("failed"), MARKS("5"), CHECK_NOT_TESTED, true },
+                { STATUS("failed"), MARKS("6"), CHECK_FAILED },
                 { STATUS("conflict"), MARKS("6"), CHECK_FAILED }, /* the status lies */
                 { STATUS("down"), MARKS("0"), CHECK_FAILED },
                 { STATUS("ok"), MARKS("5"), CHECK_FAILED },
@@ -197,11 +224,48 @@ static void a_write_counts_as_refused_only_if_the_old_stamp_is_read(void **state
         (void) state;
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 OBSERVE(o, rows[i].attempt, rows[i].read);
+                const Intrusion intrusion = { "WRITE", &o.items[0], &o.items[1], 5 };
+                FenceTally tally = { 0 };
                 FRESH_CHECKS;
 
-                rules_judge_intrusion(&checks, CHECK_FENCE, &(Intrusion) { "WRITE", &o.items[0], &o.items[1], 5 });
+                assert_int_equal(rules_judge_intrusion(&checks, CHECK_FENCE, &intrusion, &tally.writes).error != NULL,
+                                 rows[i].is_mishap);
+                rules_conclude_fences(&checks, &tally);
                 assert_int_equal(checks_get(&checks, CHECK_FENCE), rows[i].result);
         }
+}
+
+static void what_a_fenced_node_could_not_try_is_not_passed(void **state)
+{
+        OBSERVE(attempts, "{'paths':[{'dev':'sda','status':'conflict'},{'dev':'sdb','status':'down'}]}",
+                STATUS("unsupported"), MARKS("5,5"));
+        const Observation *refused = &attempts.items[0], *unsupported = &attempts.items[1], *read = &attempts.items[2];
+        FenceTally tally = { .n_victims = 2, .longest_ms = 9 };
+        FRESH_CHECKS;
+
+        (void) state;
+        (void) rules_judge_intrusion(&checks, CHECK_FENCE, &(Intrusion) { "WRITE", refused, read, 5 }, &tally.writes);
+        assert_null(rules_judge_intrusion(&checks, CHECK_FENCE_DISCARD, &(Intrusion) { "UNMAP", unsupported, read, 5 },
+                                          &tally.discards)
+                            .error);
+        (void) rules_judge_intrusion(&checks, CHECK_FENCE_DISCARD, &(Intrusion) { "WRITE SAME", refused, read, 5 },
+                                     &tally.discards);
+        rules_conclude_fences(&checks, &tally);
+        assert_string_equal(checks.items[CHECK_FENCE].detail,
+                            "2 nodes in turn, on 1 path; not tested: 1 on standby or down; a fence took up to 9 ms");
+        assert_int_equal(checks_get(&checks, CHECK_FENCE_DISCARD), CHECK_NOT_TESTED);
+        assert_string_equal(checks.items[CHECK_FENCE_DISCARD].detail, "the LUN does not support UNMAP");
+}
+
+static void an_error_of_a_stream_is_no_finding(void **state)
+{
+        OBSERVE(streams, "{'error':'aborted'}", MARKS("40"), "{'error':'lost','refused':1}");
+        const Observation *fence = &streams.items[1];
+        FRESH_CHECKS;
+
+        (void) state;
+        assert_string_equal(rules_judge_fence(&checks, &(FenceRound) { 0, &streams, fence, fence }).node, "n3");
+        assert_int_equal(checks_find_worst(&checks), VERDICT_SOUND);
 }
 
 static void writes_that_land_after_the_fence(void **state)
@@ -222,11 +286,12 @@ static void writes_that_land_after_the_fence(void **state)
 
         (void) state;
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
-                OBSERVE(streams, "{'refused':9}", rows[i].fence, rows[i].third_stream);
+                OBSERVE(streams, "{'refused':9,'error':'aborted'}", rows[i].fence, rows[i].third_stream);
                 OBSERVE(after, rows[i].after);
                 FRESH_CHECKS;
 
-                rules_judge_fence(&checks, &(FenceRound) { 0, &streams, &streams.items[1], after.items });
+                assert_null(rules_judge_fence(&checks, &(FenceRound) { 0, &streams, &streams.items[1], after.items })
+                                    .error);
                 assert_int_equal(checks_find_worst(&checks), rows[i].worst);
                 assert_int_equal(checks_get(&checks, rows[i].culprit) > CHECK_PASSED, rows[i].worst != VERDICT_SOUND);
         }
@@ -289,6 +354,7 @@ static void holes_must_spare_their_neighbours(void **state)
         static const struct {
                 const char *command, *read;
                 enum check_result discard, zero;
+                bool is_mishap;
         } rows[] = {
                 { STATUS("ok"), MARKS("3,0,0,3"), CHECK_PASSED, CHECK_PASSED },
                 { STATUS("ok"), MARKS("3,3,-1,3"), CHECK_PASSED, CHECK_FAILED },
@@ -296,6 +362,7 @@ static void holes_must_spare_their_neighbours(void **state)
                 { STATUS("ok"), MARKS("3,0,0,-1"), CHECK_FAILED, CHECK_FAILED },
                 { STATUS("unsupported"), MARKS("3,3,3,3"), CHECK_NOT_TESTED, CHECK_NOT_TESTED },
                 { STATUS("failed"), MARKS("3,3,3,0"), CHECK_FAILED, CHECK_FAILED },
+                { STATUS("failed"), MARKS("3,3,3,3"), CHECK_NOT_TESTED, CHECK_NOT_TESTED, true },
         };
 
         (void) state;
@@ -304,8 +371,8 @@ static void holes_must_spare_their_neighbours(void **state)
                 const Hole hole = { &o.items[0], &o.items[1], .first = 1, .count = 2, .range_size = 4, .mark = 3 };
                 FRESH_CHECKS;
 
-                rules_judge_hole(&checks, CHECK_DISCARD, &hole);
-                rules_judge_hole(&checks, CHECK_ZERO, &hole);
+                assert_int_equal(rules_judge_hole(&checks, CHECK_DISCARD, &hole).error != NULL, rows[i].is_mishap);
+                assert_int_equal(rules_judge_hole(&checks, CHECK_ZERO, &hole).error != NULL, rows[i].is_mishap);
                 assert_int_equal(checks_get(&checks, CHECK_DISCARD), rows[i].discard);
                 assert_int_equal(checks_get(&checks, CHECK_ZERO), rows[i].zero);
         }
@@ -316,10 +383,11 @@ static void holes_must_spare_their_neighbours(void **state)
 static void add_result(TestResults *list, const char *wwid, const char *verdict, const char *ports)
 {
         AUTO(freep)
-        char *text = xasprintf("{'wwid':'%s','time':%zu,'verdict':'%s','nodes':['secret-node'],'checks':[{'id':'fence',"
-                               "'title':'t','result':'failed','detail':'secret-node'}],"
-                               "'array':{'vendor':'V','model':'M','firmware':'10,2','ports':[%s]}}",
-                               wwid, list->n + 1, verdict, ports);
+        char *text =
+                xasprintf("{'wwid':'%s','time':%zu,'verdict':'%s','nodes':['secret-node'],'checks':[{'id':'fence',"
+                          "'title':'t','result':'%s','detail':'secret-node'}],"
+                          "'array':{'vendor':'V','model':'M','firmware':'10,2','ports':[%s]}}",
+                          wwid, list->n + 1, verdict, str_eq(verdict, "cannot-fence") ? "failed" : "passed", ports);
         AUTO_JSON *record = parse(text);
         TestResult result = { 0 };
 
@@ -351,9 +419,125 @@ static void a_failure_stays_until_a_test_of_the_same_ports_passes(void **state)
         add_result(&list, "one-node", "untested", "'a','b'");
         add_result(&list, "one-port", "sound", "'a'");
         assert_string_equal(decided_by(&list, "M", "a", "b"), "failure");
-        assert_string_equal(decided_by(&list, "M", "a", "a"), "one-port");
+        assert_string_equal(decided_by(&list, "M", "a", "a"), "failure");
         add_result(&list, "both-ports", "weak", "'a','b'");
         assert_string_equal(decided_by(&list, "M", "a", "b"), "both-ports");
+}
+
+/* The members of a result that say what was tested. Each path is that of one node to one port. */
+#define SETUP(nodes, ports, paths) \
+        "'nodes':[" nodes "],'array':{'vendor':'V','model':'M','ports':[" ports "],'tested-paths':[" paths "]}"
+#define WHOLE SETUP("'n1','n2'", "'a','b'", "'n1 a','n1 a','n2 b'")
+#define CHECK(id, result) "{'id':'" id "','title':'" id "','result':'" result "'}"
+
+/* Stores a result as the daemon does: `list` then has what the records of all LUNs have. Returns what remains. */
+static json_object *store(TestResults *list, const char *wwid, const char *verdict, const char *setup,
+                          const char *checks)
+{
+        static unsigned now;
+        AUTO(freep)
+        char *text = xasprintf("{'wwid':'%s','time':%u,'verdict':'%s',%s,'checks':[%s]}", wwid, ++now, verdict, setup,
+                               checks);
+        AUTO_JSON *stored = parse(text), *record = NULL;
+        AUTO(result_deinit) TestResult result = { 0 };
+        json_object *remaining;
+
+        assert_int_equal(json_struct_read(result_fields, stored, &result, NULL), 0);
+        record = results_make_record(list, &result);
+        remaining = results_list_remaining(list, &result);
+        for (size_t i = list->n; i-- > 0;)
+                if (str_eq(list->items[i].wwid, wwid)) {
+                        result_deinit(&list->items[i]);
+                        VEC_REMOVE(list, i);
+                }
+        assert_int_equal(results_read_record(record, list), 0);
+        return remaining;
+}
+
+static enum verdict find_verdict(const TestResults *list, bool can_discard)
+{
+        AUTO(freep)
+        char *text =
+                xasprintf("{'wwid':'x','vendor':'V','product':'M','discard':%d,'paths':[{'target':'a'}]}", can_discard);
+        AUTO_JSON *lun = parse(text);
+        const TestResult *result = results_find_for_lun(list, lun);
+
+        return result ? result->verdict : VERDICT_UNTESTED;
+}
+
+static void a_narrower_test_does_not_replace_a_failure(void **state)
+{
+#define FOUND CHECK("discard", "failed") "," CHECK("held-fence", "failed")
+#define REPAIRED CHECK("discard", "passed") "," CHECK("held-fence", "passed")
+        static const struct {
+                const char *setup, *checks, *gap;
+        } rows[] = {
+                { SETUP("'n1','n3'", "'a','b'", "'n1 a','n1 a','n3 b'"), REPAIRED, "node n2" },
+                { SETUP("'n1','n2'", "'a'", "'n1 a','n1 a','n2 a'"), REPAIRED, "port b" },
+                { SETUP("'n1','n2'", "'a','b'", "'n1 a','n1 a','n2 a'"), REPAIRED, "the path 'n2 b'" },
+                { SETUP("'n1','n2'", "'a','b'", "'n1 a','n2 b'"), REPAIRED, "the path 'n1 a'" },
+                { WHOLE, CHECK("discard", "not-tested") "," CHECK("held-fence", "passed"), "the check 'discard'" },
+                { WHOLE, CHECK("discard", "passed"), "the check 'held-fence'" },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < 2 * ELEMENTSOF(rows); i++) {
+                const char *wwid = i % 2 ? "same" : "other";
+                AUTO(results_deinit) TestResults list = { 0 };
+                AUTO_JSON *narrow = NULL, *whole = NULL;
+
+                json_object_put(store(&list, "same", "unsafe", WHOLE, FOUND));
+                narrow = store(&list, wwid, "sound", rows[i / 2].setup, rows[i / 2].checks);
+                assert_string_equal(json_get_string(json_get_row(narrow, 0), "not-covered"), rows[i / 2].gap);
+                assert_int_equal(find_verdict(&list, false), VERDICT_UNSAFE);
+
+                whole = store(&list, wwid, "sound", WHOLE, REPAIRED);
+                assert_int_equal(json_count_rows(whole), 0);
+                assert_int_equal(find_verdict(&list, false), VERDICT_SOUND);
+
+                /* Nor does a narrower test bring the failure back. */
+                json_object_put(store(&list, wwid, "sound", rows[i / 2].setup, rows[i / 2].checks));
+                assert_int_equal(find_verdict(&list, false), VERDICT_SOUND);
+        }
+}
+
+static void a_repeated_finding_is_stored_once(void **state)
+{
+        AUTO(results_deinit) TestResults list = { 0 };
+
+        (void) state;
+        for (int i = 0; i < 3; i++)
+                json_object_put(
+                        store(&list, "w", "unsafe", WHOLE, CHECK("zero", "failed") "," CHECK("abort", "lacking")));
+        assert_int_equal(list.n, 1);
+        json_object_put(store(&list, "w", "weak", WHOLE, CHECK("zero", "passed") "," CHECK("abort", "lacking")));
+        assert_int_equal(list.n, 1);
+        assert_int_equal(find_verdict(&list, true), VERDICT_WEAK);
+}
+
+static void a_thick_lun_does_not_make_thin_ones_sound(void **state)
+{
+        AUTO(results_deinit) TestResults list = { 0 };
+
+        (void) state;
+        json_object_put(store(&list, "thick", "sound", WHOLE, CHECK("discard", "not-tested")));
+        assert_int_equal(find_verdict(&list, false), VERDICT_SOUND);
+        assert_int_equal(find_verdict(&list, true), VERDICT_UNTESTED);
+        json_object_put(store(&list, "thin", "sound", WHOLE, CHECK("discard", "passed")));
+        assert_int_equal(find_verdict(&list, true), VERDICT_SOUND);
+}
+
+static void a_path_on_standby_is_not_tested(void **state)
+{
+        AUTO_JSON *lun = parse(
+                "{'nodes':{'n1':{'paths':[{'dev':'sda','target':'a','portal':'p'},{'dev':'sdb','target':'b'}]}}}");
+        OBSERVE(facts, "{'paths':[{'dev':'sda','status':'ok'},{'dev':'sdb','status':'down'}]}");
+        AUTO(array_deinit) ArrayFacts array = { 0 };
+
+        (void) state;
+        array_add_tested_paths(&array, lun, &facts);
+        assert_int_equal(array.tested_paths.n, 1);
+        assert_string_equal(array.tested_paths.items[0], "n1 a p");
 }
 
 static void another_firmware_is_noticed(void **state)
@@ -388,12 +572,19 @@ int main(void)
                 cmocka_unit_test(paths_must_agree_and_offer_reservations),
                 cmocka_unit_test(every_path_must_show_every_key),
                 cmocka_unit_test(a_write_counts_only_if_every_path_reads_it),
-                cmocka_unit_test(a_write_counts_as_refused_only_if_the_old_stamp_is_read),
+                cmocka_unit_test(only_a_conflict_on_a_registered_path_fails_a_write),
+                cmocka_unit_test(a_write_counts_as_refused_only_after_a_conflict_and_the_old_stamp),
+                cmocka_unit_test(what_a_fenced_node_could_not_try_is_not_passed),
+                cmocka_unit_test(an_error_of_a_stream_is_no_finding),
                 cmocka_unit_test(writes_that_land_after_the_fence),
                 cmocka_unit_test(the_trial_write_must_agree_with_real_writes),
                 cmocka_unit_test(what_has_happened_during_a_hold),
                 cmocka_unit_test(holes_must_spare_their_neighbours),
                 cmocka_unit_test(a_failure_stays_until_a_test_of_the_same_ports_passes),
+                cmocka_unit_test(a_narrower_test_does_not_replace_a_failure),
+                cmocka_unit_test(a_repeated_finding_is_stored_once),
+                cmocka_unit_test(a_thick_lun_does_not_make_thin_ones_sound),
+                cmocka_unit_test(a_path_on_standby_is_not_tested),
                 cmocka_unit_test(another_firmware_is_noticed),
                 cmocka_unit_test(a_public_result_has_no_names),
         };
