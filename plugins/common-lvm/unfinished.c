@@ -11,8 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define TAG "storaged-unfinished/"
-
 /* Start time of the process, in ticks since boot; 0: no such process. */
 static unsigned long long start_of(long pid)
 {
@@ -36,9 +34,9 @@ static unsigned long long start_of(long pid)
 /* Only at the start of a tag: see UNFINISHED_FOR_OLD_TAG. */
 static const char *find_tag(const VgLv *lv)
 {
-        const char *later = strstr(lv->tags, "," TAG);
+        const char *later = strstr(lv->tags, "," UNFINISHED_TAG);
 
-        return str_skip(lv->tags, TAG) ? lv->tags : later ? later + 1 : NULL;
+        return str_skip(lv->tags, UNFINISHED_TAG) ? lv->tags : later ? later + 1 : NULL;
 }
 
 bool unfinished_is(const VgLv *lv)
@@ -48,14 +46,14 @@ bool unfinished_is(const VgLv *lv)
 
 void unfinished_tag(const Lvm *l, char ret[static UNFINISHED_TAG_MAX])
 {
-        (void) snprintf(ret, UNFINISHED_TAG_MAX, TAG "%.100s/%ld/%llu", l->host->node, (long) getpid(),
+        (void) snprintf(ret, UNFINISHED_TAG_MAX, UNFINISHED_TAG "%.100s/%ld/%llu", l->host->node, (long) getpid(),
                         start_of(getpid()));
 }
 
 /* No process has started that late. */
 void unfinished_tag_as_left(const Lvm *l, char ret[static UNFINISHED_TAG_MAX])
 {
-        (void) snprintf(ret, UNFINISHED_TAG_MAX, TAG "%.100s/1/%llu", l->host->node, ULLONG_MAX);
+        (void) snprintf(ret, UNFINISHED_TAG_MAX, UNFINISHED_TAG "%.100s/1/%llu", l->host->node, ULLONG_MAX);
 }
 
 int unfinished_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of,
@@ -109,7 +107,7 @@ bool unfinished_is_left(const Lvm *l, const VgLv *lv)
 
         if (!p)
                 return false;
-        p += strlen(TAG);
+        p += strlen(UNFINISHED_TAG);
         if (strncmp(p, l->host->node, n) != 0 || p[n] != '/')
                 return false;
         pid = strtol(p + n + 1, &end, 10);

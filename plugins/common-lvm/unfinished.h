@@ -4,6 +4,7 @@
 #include "common-lvm/store.h"
 
 #define REMOVED_PREFIX "del-" /* of an LV that waits to be zeroed */
+#define UNFINISHED_TAG "storaged-unfinished/"
 #define UNFINISHED_TAG_MAX 192
 #define UNFINISHED_FREE_TAG "storaged-freeing" /* its snapshots go first, so unfinished_clean() leaves it */
 /* Releases up to 0.2.0 take an LV with this tag for another node's unfinished one: they neither use nor remove it. */

@@ -226,6 +226,26 @@ static int ask(LvmCmd *c, const char *name, const char *options, json_object **r
                 name, options);
 }
 
+int vg_read_copy(Vg *ret, LvmCmd *c, const char *name, struct storaged_error *err)
+{
+        int r = ask(c, name, UNLOCKED " --readonly", &ret->report, err);
+
+        if (r < 0)
+                return r;
+        r = read_report(ret, ret->report);
+        if (r < 0)
+                return error_set(
+                        err, r,
+                        "%s: " MSG(CANNOT_READ_LVM_REPORT_VG, "cannot read LVM's report on volume group \"%s\": %s"),
+                        c->what, name, strerror(-r));
+        if (ret->n_missing > 0)
+                return error_set(err, -ENODEV,
+                                 MSG(COPY_LACKS_LUNS, "the copy of volume group '%s' is incomplete: give the copies of "
+                                                      "all its %zu LUNs, separated by commas"),
+                                 name, ret->n_pvs);
+        return 0;
+}
+
 /* The group as a record, without the devices that are missing. */
 static int describe(const Vg *v, const char *name, VgRecord *ret)
 {

@@ -65,6 +65,11 @@ void vg_deinit(Vg *v);
 int vg_refresh(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err);
 /* The same, but first reads the record again, which another node may have changed. */
 int vg_reload(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err);
+/*
+ * Reads the group from the devices to which `c` is limited, without a search and whatever its record says. This is for
+ * a copy of the LUNs. LVM does not look at the kernel's devices, which belong to the original. Deinit *ret in any case.
+ */
+int vg_read_copy(Vg *ret, LvmCmd *c, const char *name, struct storaged_error *err);
 /* Makes the next vg_refresh() read the VG in any case. */
 void vg_forget(Vg *v);
 const VgLv *vg_find(const Vg *v, const char *lv);

@@ -182,6 +182,20 @@ uint64_t mda_count_free(const char *text)
         return all - MIN(all, used);
 }
 
+/* The text is not indented. Each logical volume has a creation time, too, but the metadata's own comes last. */
+MdaSummary mda_summarize(const char *text)
+{
+        static const char seqno[] = "\nseqno = ", time[] = "\ncreation_time = ", pv[] = "\npe_start = ";
+        const char *first = strstr(text, seqno);
+        MdaSummary s = { .seqno = first ? strtoull(first + strlen(seqno), NULL, 10) : 0 };
+
+        for (const char *at = text; (at = strstr(at, time)); at++)
+                s.time = strtoull(at + strlen(time), NULL, 10);
+        for (const char *at = text; (at = strstr(at, pv)); at++)
+                s.n_pvs++;
+        return s;
+}
+
 static int read_part(int fd, char *to, size_t n, uint64_t offset)
 {
         size_t bytes = roundup(offset % ALIGNMENT + n, ALIGNMENT);

@@ -47,6 +47,15 @@ bool mda_state_equal(const MdaState *a, const MdaState *b);
 /* Reads the text of the metadata that `state` points to. The caller frees *ret. */
 int mda_read_text(const char *device, const MdaState *state, char **ret);
 
+/* What the text of the metadata says about itself. A number that the text lacks is 0. */
+typedef struct MdaSummary {
+        uint64_t seqno;
+        uint64_t time; /* when it was committed, in seconds since 1970 */
+        size_t n_pvs;
+} MdaSummary;
+
+MdaSummary mda_summarize(const char *text);
+
 /* The group's free extents by the text of its metadata; too few if it has volumes that are built on others. */
 uint64_t mda_count_free(const char *text);
 /* The same for the text that is committed on the device now. */

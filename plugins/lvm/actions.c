@@ -31,6 +31,7 @@
 #include "lvm/grow.h"
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
+#include "lvm/incomplete.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/inflate.h"
 #include "lvm/layers/layer-links.h"
@@ -39,6 +40,7 @@
 #include "lvm/locks/dlm.h"
 #include "lvm/locks/lock-daemons.h"
 #include "lvm/locks/locks.h"
+#include "lvm/lun-copy/lun-copy.h"
 #include "lvm/lun-test/actions.h"
 #include "lvm/reach.h"
 #include "lvm/free-space.h"
@@ -692,6 +694,16 @@ static int bypass_top(Act *a)
         return chain_bypass_top(a->l, arg(a, "volume"), arg(a, "paused-at"), a->err);
 }
 
+static int mark_incomplete(Act *a)
+{
+        return incomplete_mark(a->l, arg(a, "volume"), a->err);
+}
+
+static int mark_complete(Act *a)
+{
+        return incomplete_unmark(a->l, arg(a, "volume"), a->err);
+}
+
 static int empty_merged(Act *a)
 {
         return chain_empty_merged(a->l, arg(a, "volume"), arg(a, "snapshot"), a->err);
@@ -922,6 +934,8 @@ static const struct {
         { "await-luns", await_luns },
         { "link-layers", link_layers },
         { "bypass-top", bypass_top },
+        { "mark-incomplete", mark_incomplete },
+        { "mark-complete", mark_complete },
         { "empty-merged", empty_merged },
         { "protect-layers", protect_layers },
         { "check-merge", check_merge },
@@ -999,6 +1013,9 @@ const struct storaged_action lvm_actions[] = {
         { "empty-merged", "Empty the layer that a guest had merged before it died.", STORAGE, p_snapshot },
         { "protect-layers", "Make the snapshots of an active volume read-only.", STORAGE, p_volume },
         { "check-merge", "Check that a running guest could merge a snapshot.", STORAGE, p_snapshot },
+        { "mark-incomplete", "Note on the LUN that a move is filling a volume.", STORAGE, p_volume },
+        { "mark-complete", "Remove that note.", STORAGE, p_volume },
+        LUN_COPY_ACTIONS,
         GROUP_ACTIONS,
         LUN_TEST_ACTIONS,
         FENCING_ACTIONS,
@@ -1025,6 +1042,8 @@ int lvm_act(const struct storaged_host *host, void *self, const char *action, co
         if (guard_act(host, action, args, fn, userdata, &r, err) ||
             group_act(host, self, action, args, fn, userdata, &r, err))
                 return r;
+        if (str_skip(action, "copy-"))
+                r = lun_copy_act(host, action, args, &a.answer, err);
         a.vg = arg(&a, "vgname");
         if (a.vg)
                 a.cmd.what = a.cmd.group = a.vg;

@@ -77,16 +77,21 @@ int places_read(Lvm *l, bool only_first, Places *ret, struct storaged_error *err
         return 0;
 }
 
+const char *places_find(const Places *p, const char *lv, uint64_t offset, uint64_t *ret_offset, uint64_t *ret_bytes)
+{
+        const Place key = { .lv = lv, .offset = offset, .bytes = 1 };
+        const Place *segment = bsearch(&key, p->items, p->n, sizeof(key), compare_places);
+
+        if (!segment)
+                return NULL;
+        *ret_offset = segment->at;
+        *ret_bytes = segment->bytes;
+        return segment->device;
+}
+
 const char *places_find_start(const Places *p, const char *lv, uint64_t *ret_offset, uint64_t *ret_bytes)
 {
-        const Place key = { .lv = lv, .bytes = 1 };
-        const Place *first = bsearch(&key, p->items, p->n, sizeof(key), compare_places);
-
-        if (!first)
-                return NULL;
-        *ret_offset = first->at;
-        *ret_bytes = first->bytes;
-        return first->device;
+        return places_find(p, lv, 0, ret_offset, ret_bytes);
 }
 
 static ssize_t read_direct(const char *device, void *buf, size_t n, uint64_t at)

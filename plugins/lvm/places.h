@@ -19,6 +19,8 @@ int places_read(Lvm *l, bool only_first, Places *ret, STORAGED_ERR);
 void places_deinit(Places *p);
 /* The device on which the LV begins, with the offset and size of that segment. NULL if the LV is not linear. */
 const char *places_find_start(const Places *p, const char *lv, uint64_t *ret_offset, uint64_t *ret_bytes);
+/* The same for the segment that contains `offset`. */
+const char *places_find(const Places *p, const char *lv, uint64_t offset, uint64_t *ret_offset, uint64_t *ret_bytes);
 
 /*
  * These functions read a qcow2 image's header, its used space, or the offset at which it ends. They return -ENXIO if

@@ -17,7 +17,8 @@ use Storaged::GuestConfig;
 use Storaged::Node qw(read_text root warn_in_task_log);
 
 # storaged's tags that a logical volume has at rest. Any other one stands for a change that storaged has to finish.
-my %IS_TAG_AT_REST = map { ("storaged-$_" => 1) } qw(clone-of loose size snapshot snapshot-of template thin);
+# The tag "incomplete" can outlast its move, so check_marks() decides about moves.
+my %IS_TAG_AT_REST = map { ("storaged-$_" => 1) } qw(clone-of incomplete loose size snapshot snapshot-of template thin);
 
 sub folder { return root() . '/run/storaged-pve' }
 

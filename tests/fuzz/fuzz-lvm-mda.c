@@ -17,5 +17,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 __builtin_trap();
         (void) mda_parse_header(data, size, &location);
         (void) mda_count_free(text ?: "");
+        (void) mda_summarize(text ?: "");
         return 0;
 }

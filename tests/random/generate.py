@@ -103,7 +103,7 @@ def year(seed, weeks, is_lab):
             steps += ["stop", f"{scope}rollback {rng.choice(kept) if is_lab else kept[-1]}", "start"]
         steps += ["increment"]
     steps += [*change(*(f"{scope}merge {name}" for name in kept)), "increment", *["trim a", "trim b", "stop", "reclaim a", "reclaim b"] * is_lab]
-    steps += ["start", "inflate a there"] * is_lab
+    steps += ["start", "array-restore b", "inflate a there"] * is_lab
     return History.parse(f"{'qemu qcow2' if is_lab else 'libvirt chain'}: {'; '.join(steps)}")
 
 

@@ -21,6 +21,7 @@ from tests.random.namespaces import NODES
 from tests.random.timeouts import Timeouts
 
 LUNS = {"one": 1, "two": 2}
+SNAPSHOT_LUN = 9
 LOCKING = os.environ.get("LOCKING", "none")
 LUN_MIB = 4096
 SPARE = "vm-200-disk-0"
@@ -176,6 +177,17 @@ class LabSite:
         self.command("fault", "lun-add", lun, lun, LUN_MIB // 2)
         self.luns[storage].append(lun)
         return san.wwid(lun)
+
+    @contextlib.contextmanager
+    def array_snapshot(self, storage):
+        """The array maps a read-only snapshot of the storage's only LUN meanwhile. Gives its WWID."""
+        san.snapshot_lun(self.lab, LUNS[storage], san.backing(self.lab, SNAPSHOT_LUN))
+        self.command("fault", "lun-add", SNAPSHOT_LUN)
+        san.protect_lun(self.lab, SNAPSHOT_LUN, True)
+        try:
+            yield san.wwid(SNAPSHOT_LUN)
+        finally:
+            self.command("fault", "lun-remove", SNAPSHOT_LUN)
 
     def free_mib_of_first_lun(self, storage):
         used = sum(size for segments in self.volumes(storage).values() for lun, _, size in segments if lun == LUNS[storage])

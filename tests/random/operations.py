@@ -491,6 +491,25 @@ def reclaim(w, step, hold):
     checks.space_is_back(w, step.disk)
 
 
+def on_one_lun(w, step):
+    return w.site.is_lab and len(w.site.luns[storage_of(w.guest.volumes[step.disk])]) == 1
+
+
+@verb(has_disk, quiet, on_one_lun, words="disk to", weight=0, routes=("POST /lun-copies/{luns}/restore",))
+def array_restore(w, step, hold):
+    """Restores the disk beside the guest, from a snapshot that the array takes now."""
+    n, volume, check = w.guest.home, w.guest.volumes[step.disk], checks.watch_source(w, step)
+    with w.site.array_snapshot(storage_of(volume)) as wwid:
+        w.sh(n, f"pvesm lun scan --on n{n}")
+        w.eventually(w.sh, n, f"pvesm lun-copy show {wwid}")
+        log = w.sh(n, f"pvesm lun-copy restore {wwid} --volume {volume} --storage {w.id_of(target_of(w, step))} --vmid 800")
+        w.eventually(w.sh, n, f"pvesm lun remove {wwid} --force")
+    w.sh(n, f"pvesm lun remove {wwid} --force")
+    restored = re.search(r"restored .* to '(.*)'", log)[1]
+    check(w.site.host_path(n, w.path_of(restored)))
+    w.sh(n, f"pvesm free {restored}")
+
+
 @verb(has_disk, quiet, lambda w, step: w.site.is_lab, words="disk there", weight=0, routes=("POST /inflate",))
 def inflate(w, step, hold):
     w.inflated.add(w.guest.volumes[step.disk])

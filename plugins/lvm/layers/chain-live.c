@@ -25,10 +25,6 @@
 #include "lvm/places.h"
 #include "lvm/space.h"
 
-/* the prefix of the tag on a snapshot that an overlay was merged into; the overlay's UUID follows */
-#define MERGED_TAG "storaged-merged/"
-#define RENAMED_TAG "storaged-renamed/" /* the prefix of the tag on a renamed snapshot; its old name follows */
-
 /* --- finding and changing the LV tags that mark an unfinished step */
 
 typedef struct Tagged {

@@ -26,7 +26,6 @@
 #include "lvm/space.h"
 #include "lvm/layers/template.h"
 
-#define NEW_PREFIX "new-"
 #define SUFFIX ".qcow2"
 
 /* The volume's name without its extension, which is part of the snapshots' names. */
@@ -199,7 +198,7 @@ void chain_drop_unused(Lvm *l, const char *volume)
 {
         char fresh[LVM_NAME_MAX];
 
-        (void) snprintf(fresh, sizeof(fresh), NEW_PREFIX "%.100s", volume);
+        (void) snprintf(fresh, sizeof(fresh), LAYER_NEW_PREFIX "%.100s", volume);
         if (vg_find(&l->state, fresh) && judge_overlay(l, fresh, volume) == OVERLAY_UNUSED)
                 (void) lvm_remove(l, fresh, NULL); /* if this fails, the space is lost until it is removed later */
 }
@@ -237,7 +236,7 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, bool i
                                  l->storage, vol->name, all->n);
         if (all->has_inner && layer_is_thin(l, vol->name))
                 return links_refuse_inner(l, vol->name, err);
-        (void) snprintf(fresh, sizeof(fresh), NEW_PREFIX "%.100s", vol->name);
+        (void) snprintf(fresh, sizeof(fresh), LAYER_NEW_PREFIX "%.100s", vol->name);
         r = lvm_forget(l, lv, err) ?: clear_way(l, vol, fresh, err);
         r = r ?: lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
         if (r == 0)
@@ -436,7 +435,7 @@ int lvm_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *
 
 static int repair_one(Lvm *l, const char *name, bool is_rollback, struct storaged_error *err)
 {
-        const char *volume = is_rollback ? name : name + strlen(NEW_PREFIX);
+        const char *volume = is_rollback ? name : name + strlen(LAYER_NEW_PREFIX);
         struct storaged_volname vol = { .size = sizeof(vol) };
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) Links *all = NULL;
@@ -473,7 +472,7 @@ int chain_repair(Lvm *l, struct storaged_error *err)
                 int r;
 
                 if (unfinished_is(lv) || !lvm_is_ours(l, lv) ||
-                    (!is_rollback && strncmp(lv->name, NEW_PREFIX "vm-", 6) != 0))
+                    (!is_rollback && strncmp(lv->name, LAYER_NEW_PREFIX "vm-", 6) != 0))
                         continue;
                 (void) snprintf(name, sizeof(name), "%s", lv->name);
                 r = repair_one(l, name, is_rollback, err);
@@ -492,7 +491,7 @@ static int settle_overlay(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_
         char name[LVM_NAME_MAX];
         int r;
 
-        (void) snprintf(name, sizeof(name), "%s%.100s", is_rollback ? "" : NEW_PREFIX, vol->name);
+        (void) snprintf(name, sizeof(name), "%s%.100s", is_rollback ? "" : LAYER_NEW_PREFIX, vol->name);
         fresh = vg_find(&l->state, name);
         if (strcmp(vol->format, "qcow2") != 0 || (lv && !is_rollback) || !fresh || unfinished_is(fresh))
                 return 0;

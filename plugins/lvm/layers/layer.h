@@ -12,6 +12,10 @@
 /* Marks a snapshot that is being deleted by committing its child into it. Its original content is lost. */
 #define DELETING_TAG "storaged-deleting"
 #define LOOSE_TAG "storaged-loose" /* a snapshot that QEMU had open, so it could not be trimmed yet */
+/* the prefix of the tag on a snapshot that an overlay was merged into; the overlay's UUID follows */
+#define MERGED_TAG "storaged-merged/"
+#define RENAMED_TAG "storaged-renamed/" /* the prefix of the tag on a renamed snapshot; its old name follows */
+#define LAYER_NEW_PREFIX "new-" /* + a volume's name: the overlay that becomes the volume at the end of a snapshot */
 
 /* Whether there is a tag that begins with `prefix`; `ret` gets its rest, or "". `lv` may be NULL. */
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX]);

@@ -16,16 +16,13 @@
 #include "base/try.h"
 #include "lvm/layers/links.h"
 
-/* the prefix of a replacement's tag; the name that the LV will get follows */
-#define REPLACEMENT_TAG "storaged-becomes/"
-
 typedef struct Replacement {
         char lv[LVM_NAME_MAX], name[LVM_NAME_MAX];
 } Replacement;
 
 void replace_name_copy(STORAGED_VOL, char ret[static LVM_NAME_MAX])
 {
-        (void) snprintf(ret, LVM_NAME_MAX, "storaged-copy-%.110s", vol->name);
+        (void) snprintf(ret, LVM_NAME_MAX, REPLACEMENT_PREFIX "%.110s", vol->name);
 }
 
 static void name_old(STORAGED_VOL, char ret[static LVM_NAME_MAX])

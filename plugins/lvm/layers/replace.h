@@ -3,6 +3,10 @@
 /* Replaces a thin layer by another LV with the same content. Nobody may have either open. */
 #include "lvm/layers/layer.h"
 
+/* the prefix of a replacement's tag; the name that the LV will get follows */
+#define REPLACEMENT_TAG "storaged-becomes/"
+#define REPLACEMENT_PREFIX "storaged-copy-" /* + a volume's name: a new LV that will replace one of its layers */
+
 /*
  * Builds the name for a new LV that will replace a layer of the volume. If the replacement never happens,
  * replace_reconcile() removes that LV.

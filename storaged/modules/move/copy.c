@@ -23,6 +23,7 @@
 #include "modules/guest/agent.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
+#include "wire/volname.h"
 
 /* One call to a worker of the target storage. If `from` is set, an export of that volume feeds the call. */
 typedef struct Pass {
@@ -316,11 +317,15 @@ static void choose_source(const MoveDisk *d, Pass *write)
 
 static int write_and_verify(Job *j, MoveDisk *d, Pass *write, Pass *read, uint64_t share, struct storaged_error *err)
 {
+        MoveImage *image = move_images_find(write->move->spec->images, d->from);
         int r = pass_run(j, write, err);
 
         (void) snprintf(d->copied_layers, sizeof(d->copied_layers), "%s",
                         json_get_string(write->answer, "layers") ?: "");
         TRY(r);
+        if (image)
+                (void) snprintf(image->checksum, sizeof(image->checksum), "%s",
+                                json_get_string(write->answer, "checksum") ?: "");
         TRY(move_check_fault(fault_point("move.copied"), err));
         if (write->move->spec->skip_verify)
                 return 0;
@@ -374,6 +379,34 @@ static int copy_blocks(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
                 TRY(grant_to_libvirt(j, d, err));
         TRY(copy_snapshots(j, m, d, err));
         return copy_state(j, m, d, count_snapshots(d), err);
+}
+
+/* --- checking that an image has not changed */
+
+static int read_again(Job *j, Move *m, const MoveImage *image, struct storaged_error *err)
+{
+        AUTO(pass_deinit) Pass read = { .move = m, .op = "copy" };
+
+        read.args = JSON_OBJECT(J_VALUE("source", describe_image(image->qemu_name, image->format)));
+        move_begin_pass(j, m, PHASE_VERIFY, 0);
+        TRY(pass_run(j, &read, err));
+        if (!str_eq(json_get_string(read.answer, "checksum"), image->checksum))
+                return error_set(err, -ESTALE,
+                                 MSG(IMAGE_CHANGED_WHILE_COPIED, "'%s' has changed while it was being copied: keep the "
+                                                                 "array from refreshing it, and try again"),
+                                 volid_get_file_name(image->path));
+        return 0;
+}
+
+int copy_check_image(Job *j, Move *m, const MoveDisk *d, struct storaged_error *err)
+{
+        const MoveImages *images = m->spec->images;
+        const MoveImage *own = move_images_find(images, d->from), *last = images->list.items + images->list.n - 1;
+
+        VEC_EACH (image, &images->list)
+                if (!m->spec->skip_verify && (image == own || own == last))
+                        TRY(read_again(j, m, image, err));
+        return images->check(j, images->data, err);
 }
 
 /* --- copying what a mirror leaves out */

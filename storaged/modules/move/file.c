@@ -323,6 +323,8 @@ int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err)
 
 int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged_error *err)
 {
+        if (spec->images)
+                return 0;
         TRY(list_sources(j, spec, sources, err));
         spec->volumes = (const char *const *) sources->items;
         VEC_EACH (source, sources)

@@ -112,6 +112,7 @@ static int finish_move(Job *j, LostMove *l, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         TRY(move_states_set(j, &l->move, &l->disk, SIDE_TO, MOVE_PHASE_NONE, err));
+        target_untag_later(job_get_core(j), l->disk.to);
         if (end_lease(j, l, l->disk.from, &why) < 0)
                 log_info("%s", why.text);
         return move_states_set(j, &l->move, &l->disk, SIDE_FROM, MOVE_PHASE_MOVED, err);

@@ -257,5 +257,8 @@ int job_move_unmark(Job *j, const char *volid, struct storaged_error *err)
                 TRY(job_volume_require_proof(j, volid, f.move_state.node, WORD_NAMED, err));
                 TRY(refuse_outdated(j, &f.move_state, err));
         }
-        return file_remove(j, &f, err);
+        TRY(file_remove(j, &f, err));
+        if (f.move_state.state == MOVE_PHASE_INCOMPLETE)
+                target_untag_later(job_get_core(j), volid);
+        return 0;
 }

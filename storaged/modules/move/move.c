@@ -119,7 +119,7 @@ static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk *
 
         TRY(await_storages(j, spec, volid, err));
         TRY(wait_for_recovery(j, volid, err));
-        TRY(source_read(j, spec->guests, volid, &d->source, err));
+        TRY(source_read_requested(j, spec, volid, &d->source, err));
         source_give_vmid(&d->source, spec->vmid);
         TRY(plan_make(j, spec, &d->source, &d->plan, err));
         d->from = xstrdup(d->source.volid);
@@ -177,6 +177,11 @@ static void warn_of_settings(Job *j, const char *volid)
 
 static void log_plan(Job *j, const Move *m, const MoveDisk *d)
 {
+        if (m->spec->images) {
+                job_log(j, "copying '%s' to storage '%s' as %s", volid_get_file_name(d->from), m->storage,
+                        d->plan.format);
+                return;
+        }
         job_log(j, "moving '%s' to storage '%s' as %s%s", d->from, m->storage, d->plan.format,
                 m->method == METHOD_MIRROR ? " while its guest runs" : "");
         warn_of_settings(j, d->from);
@@ -399,12 +404,13 @@ static void delete_sources(Job *j, const Batch *b)
 }
 
 /* Logs that the disk has moved, and returns its row of the task's result. */
-static json_object *report_disk(Job *j, const MoveDisk *d)
+static json_object *report_disk(Job *j, const MoveSpec *spec, const MoveDisk *d)
 {
         const char *fate = d->is_deleted ? "deleted" : "kept";
         AUTO(freep) char *todo = NULL;
 
-        job_log(j, "moved '%s' to '%s'; the old volume is %s", d->from, d->to, fate);
+        if (!spec->images)
+                job_log(j, "moved '%s' to '%s'; the old volume is %s", d->from, d->to, fate);
         if (d->plan.method == METHOD_MIRROR && !guest_has_config(&d->source.use.guest)) {
                 todo = xasprintf(
                         MSG(GUEST_HAS_NO_CONFIG, "the guest has no configuration: from now on, start it with %s as %s"),
@@ -430,7 +436,7 @@ int job_move(Job *j, const MoveSpec *given, json_object **ret, struct storaged_e
         if (spec.delete_source)
                 delete_sources(j, &b);
         VEC_EACH (disk, &b.disks)
-                json_array_append(rows, report_disk(j, *disk));
+                json_array_append(rows, report_disk(j, &spec, *disk));
         if (ret)
                 *ret = TAKE(rows);
         return 0;

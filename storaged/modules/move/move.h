@@ -4,6 +4,7 @@
 #include "core/job/background-task.h"
 #include "core/volume/settle.h"
 #include "modules/guest/inventory.h"
+#include "modules/move/image.h"
 
 /* One scan of the guests and overlays, shared by the plans of all volumes of a storage. Initialize it with zeroes. */
 typedef struct MoveScan {
@@ -15,6 +16,7 @@ typedef struct MoveScan {
 typedef struct MoveSpec {
         /* A NULL-terminated list of volume ids or paths (file.h). The disks of one running guest switch together. */
         const char *const *volumes;
+        MoveImages *images;  /* if set, `volumes` has the paths of these images */
         const char *storage; /* the target storage */
         /* The target format. NULL keeps the source's format if possible, or picks one that keeps the snapshots. */
         const char *format;

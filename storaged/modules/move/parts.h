@@ -39,6 +39,10 @@ void move_report_progress(const Job *j, const Move *m, uint64_t done, uint64_t t
 /* Counts the current pass as finished. Without this call, the next pass covers the same bytes of the progress again. */
 void move_finish_pass(const Move *m);
 
+/* --- source.c: collecting the facts about a source */
+/* Like source_read(), for one of spec->volumes, which may be one of spec->images. */
+int source_read_requested(Job *j, const MoveSpec *spec, const char *volid, Source *ret, struct storaged_error *err);
+
 /* --- guests.c: moving all disks of a guest */
 /*
  * Moves the disks of one guest or all guests, and returns the rows of job_move(). A dry run returns the rows of
@@ -92,6 +96,12 @@ int target_remove(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Deletes the volume d->to if its move state proves that this move created it. */
 int target_remove_if_ours(Job *j, const Move *m, const MoveDisk *d, struct storaged_error *err);
 
+/* --- target-tag.c: noting on the storage itself that the target is incomplete */
+int target_tag(Job *j, const char *volid, struct storaged_error *err);
+/* Removes the note, once the target has lost its move state. If that fails, it is repeated in the background. */
+void target_untag(Job *j, const char *volid);
+void target_untag_later(Core *c, const char *volid);
+
 /* --- copy.c: copying data and snapshots to the target */
 /* Returns how many bytes of the task's progress remain for the disk's current data after its snapshots were copied. */
 uint64_t copy_get_last_share(const MoveDisk *d);
@@ -99,6 +109,8 @@ uint64_t copy_get_last_share(const MoveDisk *d);
 int copy_prepare_mirror(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Copies the non-zero data of a raw source to its empty target, while a paused mirror tracks the guest's writes. */
 int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
+/* Fails unless the image, which has just been copied, has stayed as it was. See MoveImages. */
+int copy_check_image(Job *j, Move *m, const MoveDisk *d, struct storaged_error *err);
 /* Creates the target of a volume that nobody writes to, fills it and verifies it. */
 int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 

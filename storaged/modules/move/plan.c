@@ -1037,7 +1037,7 @@ int job_move_plan(Job *j, const MoveSpec *given, json_object **ret, struct stora
         MoveSpec spec = *given;
 
         TRY(move_file_complete(j, &spec, &sources, err));
-        TRY(source_read(j, spec.guests, spec.volumes[0], &source, err));
+        TRY(source_read_requested(j, &spec, spec.volumes[0], &source, err));
         source_give_vmid(&source, spec.vmid);
         TRY(read_status(j, spec.storage, &statuses, err));
         JSON_EACH (status, statuses) {

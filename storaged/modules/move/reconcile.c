@@ -103,7 +103,8 @@ static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error
         pair.with_snapshots = d->plan.snapshots.fate != SNAPSHOTS_LOST;
         TRY(split_cluster_check_switch(job_get_core(j), err)); /* the cluster may have split during the copy */
         TRY(move_announce_switch(j, m, err));
-        TRY(check_untouched(j, d, err));
+        if (!m->spec->images)
+                TRY(check_untouched(j, d, err));
 
         job_undo(j);
         /*
@@ -153,6 +154,8 @@ int move_run_stopped(Job *j, Move *m, struct storaged_error *err)
         assert(m->n_disks == 1);
         TRY(lock_guest(j, d, &lock, err));
         TRY(copy_volume(j, m, d, err));
+        if (m->spec->images)
+                TRY(copy_check_image(j, m, d, err));
         return switch_stopped(j, m, lock >= 0, err);
 }
 
@@ -350,6 +353,9 @@ int move_reconcile(Job *j, Move *m, struct storaged_error *err)
         MOVE_EACH_DISK (d, m)
                 if (d->live == SIDE_FROM)
                         TRY(drop_target(j, m, d, err));
+        MOVE_EACH_DISK (d, m)
+                if (d->live == SIDE_TO && d->to)
+                        target_untag(j, d->to);
         return move_remove_journal(j, m, err);
 }
 

@@ -317,3 +317,21 @@ void source_give_vmid(Source *s, uint32_t vmid)
         /* Store the VMID in the JSON too, because the move's journal and the permission check read it from there. */
         JSON_SET(s->name.json, J_UINT("vmid", vmid));
 }
+
+int source_read_requested(Job *j, const MoveSpec *spec, const char *volid, Source *ret, struct storaged_error *err)
+{
+        const MoveImage *image = move_images_find(spec->images, volid);
+        AUTO_JSON *name = NULL, *stat = NULL;
+
+        if (!image)
+                return source_read(j, spec->guests, volid, ret, err);
+        name = JSON_OBJECT(J_STRING("storage", ""), J_STRING("vtype", "images"), J_UINT("vmid", image->vmid));
+        stat = JSON_OBJECT(J_STRING("path", image->qemu_name), J_STRING("format", image->format),
+                           J_UINT("size", image->size), J_UINT("used", image->used));
+        *ret = (Source) { .volid = xstrdup(volid), .use.guest.owner = GUEST_NONE };
+        /* A raw disk stays raw, also on a thin storage, because nobody knows whether its guest can use a thin disk. */
+        ret->use.has_formats = !spec->format && str_eq(image->format, "raw");
+        volume_name_read(name, &ret->name);
+        volume_stat_read(stat, &ret->stat);
+        return 0;
+}

@@ -121,7 +121,7 @@ static int list_awaited(Job *j, const Move *m, const MoveDisk *d, StrList *volid
 {
         if (!path_is_local(d->from))
                 TRY(list_siblings(j, d, d->source.name.storage, volids, err));
-        for (const char *const *volid = m->spec->volumes; *volid; volid++)
+        for (const char *const *volid = m->spec->volumes; *volid && !m->spec->images; volid++)
                 if (!volid_is_same(*volid, d->from))
                         strlist_append(volids, *volid);
         return 0;
@@ -163,6 +163,9 @@ static int try_rename(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         TRY(list_awaited(j, m, d, &awaited, err));
         TRY(list_siblings(j, d, storage, &taken, err));
         TRY(list_claimed(j, d, &taken, err));
+        if (m->spec->images)
+                VEC_EACH (volid, &m->spec->images->avoided)
+                        strlist_append(&taken, *volid);
         TRY(describe_name(j, d, &spec, err));
         spec.taken = &taken;
         spec.awaited = &awaited;
@@ -213,10 +216,12 @@ static int set_target_state(Job *j, Move *m, MoveDisk *d, struct storaged_error 
 int target_name(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         TRY(move_check_fault(fault_point("move.allocated"), err));
-        if (source_is_image(&d->source))
+        if (source_is_image(&d->source)) {
+                TRY(target_tag(j, d->temporary, err));
                 TRY(rename_disk(j, m, d, err));
-        else
+        } else {
                 TRY(rename_file(j, m, d, err));
+        }
         return set_target_state(j, m, d, err);
 }
 

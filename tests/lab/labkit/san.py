@@ -10,9 +10,10 @@ give the number to another serial. The data are in share/luns/lunSERIAL and outl
 import json
 import os
 import re
+import signal
 
 from . import net, node, server
-from .state import LabError, wait_for
+from .state import LabError, run, wait_for
 
 TARGET = "iqn.2026-01.lab:array"
 LATE = "iqn.2026-01.lab:late"  # late_port()
@@ -127,6 +128,15 @@ def set_model(lab, number, vendor, product):
 
 def set_firmware(lab, number, revision):
     _lun(lab, "update", number, "--params", f"product_rev={revision}")
+
+
+def snapshot_lun(lab, serial, path):
+    """The array stands still while it copies a LUN into that file, which may be the backing file of another LUN."""
+    lab.signal_main(SERVER, signal.SIGSTOP)
+    try:
+        run(["cp", "--sparse=always", backing(lab, serial), path])
+    finally:
+        lab.signal_main(SERVER, signal.SIGCONT)
 
 
 def protect_lun(lab, number, is_protected):

@@ -161,8 +161,11 @@ static void add_lookalike(Problems *list, const StorageConfig *s, const char *ww
         if (is_copy) {
                 p.remedy = problem_text(
                         list,
-                        PUBLIC_MSG(DO_REMOVE_COPY,
-                                   "when the copy is no longer needed here, run `pvesm lun remove %s --force`", wwid),
+                        PUBLIC_MSG(
+                                DO_REMOVE_COPY,
+                                "map it to one node only, and restore from it with `pvesm lun-copy`; when the copy is "
+                                "no longer needed here, run `pvesm lun remove %s --force`",
+                                wwid),
                         wwid);
                 problem_add(list, &p,
                             PUBLIC_MSG(VG_COPY,

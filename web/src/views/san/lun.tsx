@@ -13,6 +13,7 @@ import { useTasks } from '../tasks/queries';
 import { TaskPanel } from '../tasks/task-panel';
 import { ArrayTest } from './array-test';
 import { startJob, useLunActions } from './lun-actions';
+import { copiedGroup, LunCopy } from './lun-copy';
 import { LunIo } from './lun-io';
 import { LunPaths } from './lun-paths';
 import { arrayName, isFree, lunName } from './model';
@@ -95,6 +96,7 @@ export function LunPage() {
               <div className="stack">
                 <SanIssues san={san} wwid={wwid} />
                 {removal && !running && <Removal wwid={wwid} name={name} step={removal.step} />}
+                {lun && !removal && copiedGroup(lun) && <LunCopy lun={lun} all={san.luns} />}
                 {lun && !removal && <LunPaths lun={lun} nodes={san.nodes} />}
                 {lun && !removal && <ArrayTest lun={lun} />}
                 {!lun && !removal && <Empty title={t('gone')}>{wwid}</Empty>}

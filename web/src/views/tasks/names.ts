@@ -67,6 +67,12 @@ export const taskName = catalogue({
   import: ['Import volume', 'Volume importieren', '导入卷', 'Імпорт тому'],
   prunebackups: ['Prune backups', 'Backups ausdünnen', '清理备份', 'Очищення резервних копій'],
   lunscan: ['Rescan SAN', 'SAN neu durchsuchen', '重新扫描 SAN', 'Пошук у SAN'],
+  lunrestore: [
+    'Restore from a LUN copy',
+    'Aus LUN-Kopie wiederherstellen',
+    '从 LUN 副本恢复',
+    'Відновлення з копії LUN',
+  ],
   lunresize: ['Resize LUN', 'LUN-Größe ändern', '调整 LUN 大小', 'Зміна розміру LUN'],
   lunremove: ['Remove LUN', 'LUN entfernen', '移除 LUN', 'Вилучення LUN'],
   luntest: ['Test array', 'Array testen', '测试阵列', 'Тест масиву'],

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lvm/incomplete.h"
+
+#include "base/str.h"
+#include "base/try.h"
+#include "lvm/layers/layer.h"
+
+static int find_volume(Lvm *l, const char *volname, struct storaged_volname *ret, struct storaged_error *err)
+{
+        const VgLv *lv;
+
+        TRY(l->host->parse_volname(l->host->handle, volname ?: "", ret, err));
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        return lvm_find(l, ret->name, &lv, err);
+}
+
+int incomplete_mark(Lvm *l, const char *volname, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+
+        TRY(find_volume(l, volname, &vol, err));
+        return layer_change(l, vol.name, err, "--addtag " INCOMPLETE_TAG);
+}
+
+static int find_tagged(void *name, const VgLv *lv, const char *snapshot)
+{
+        (void) snapshot;
+        if (!vg_has_tag(lv->tags, INCOMPLETE_TAG))
+                return 0;
+        (void) snprintf(name, LVM_NAME_MAX, "%s", lv->name);
+        return 1;
+}
+
+int incomplete_unmark(Lvm *l, const char *volname, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        char snapshot[LVM_NAME_MAX];
+
+        TRY(find_volume(l, volname, &vol, err));
+        if (layer_has_tag(l, vol.name, INCOMPLETE_TAG))
+                TRY(layer_change(l, vol.name, err, "--deltag " INCOMPLETE_TAG));
+        while (lvm_each_snapshot(l, &vol, find_tagged, snapshot) > 0)
+                TRY(layer_change(l, snapshot, err, "--deltag " INCOMPLETE_TAG));
+        return 0;
+}
