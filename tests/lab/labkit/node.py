@@ -48,7 +48,7 @@ def prepare(lab):
     for program in PROGRAMS:
         run(["gcc", "-D_GNU_SOURCE", "-O2", "-Wall", "-static", "-o", os.path.join(programs, program),
              os.path.join(HERE, program + ".c")])
-    for guest in ("counter", "filler", "witness"):
+    for guest in ("counter", "filler", "ledger", "witness"):
         image = os.path.join(lab.share, guest + ".img")
         run(["as", "--32", "-o", image + ".o", os.path.join(HERE, guest + ".S")])
         run(["ld", "-m", "elf_i386", "--oformat", "binary", "-Ttext", "0x7c00", "-o", image, image + ".o"])
