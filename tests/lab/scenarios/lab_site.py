@@ -1,14 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Stories on Debian as it is shipped: a new site, upgrades from the previous release and from Debian 12, and leaving (docs/internals/lab.md)."""
+"""Stories on Debian as it is shipped: a new site, upgrades of storaged and of Debian, a restore, and leaving (docs/internals/lab.md)."""
 import json
 import os
+import re
 import subprocess
 import sys
 
 from tests.lab.labkit import cluster, san, systemd  # sitecase has added its folder to the path
-from tests.lib.base.harness import REPO, main
-from tests.lib.lab.labdomain import format_of
+from tests.lib.base.harness import REPO, main, wait_until
+from tests.lib.lab.labdomain import PATIENCE, format_of
 from tests.lib.lab.sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
 from tests.lib.project.manual import Manual
 from tests.lib.releases import debs
@@ -363,9 +364,56 @@ class Leave(Steps):
         self.assertEqual([len(self.witness.of(name)) for name in self.DOMAINS], [2, 2, 2])
 
 
+class Restore(Steps):
+    """Follows docs/backup.md on one node. The guest has a thin disk with a snapshot, and the backups go to a directory."""
+    UP = ("--systemd", "site", "--nodes", "1", *SiteCase.UP[4:])
+    NODES = (1,)
+
+    def test_a_lost_guest_comes_back(self):
+        self.play(self.install_packages, self.create_cluster, self.add_san_storage, self.create_guest, self.take_snapshot,
+                  self.back_up_guest, self.verify_backup, self.lose_guest, self.restore_guest, self.back_up_on_a_schedule,
+                  self.doctor_finds_nothing, self.configuration_is_still_debians)
+
+    def last_copy(self):
+        return self.witness.of("web")[-1]
+
+    def back_up_guest(self):
+        self.sh(1, "pvesm add dir nas --path /srv/nas --content backup")
+        before = self.last_copy().acknowledged
+        backup = re.search(r"'(nas:backup/\S+)'", self.follow(1, "backup.md", "guest backup"))[1]
+        self.VALUES = self.VALUES | {r"nas:backup/\S+": backup}
+        after = self.last_copy().acknowledged
+        self.sh(1, "qemu-img dd -f qcow2 bs=512 count=2 if=$(echo /srv/nas/dump/*.vda.qcow2) of=/run/saved")
+        self.saved = int(self.sh(1, "od -An -tu4 -j512 -N4 /run/saved"))
+        self.assertIn(self.saved, range(before, after + 2))
+        wait_until(lambda: self.last_copy().acknowledged > self.saved + 2, "the guest writes on", PATIENCE, 0.2)
+        self.domain_writes(1)
+
+    def verify_backup(self):
+        self.assertIn("verified vda", self.follow(1, "backup.md", "guest verify"))
+
+    def lose_guest(self):
+        self.sh(1, f"pvesm guest stop web; pvesm guest snapshot remove web monday; virsh undefine web; pvesm free {VOLUME}")
+        self.last_copy().acknowledged = self.saved  # the later numbers are lost with the disk
+
+    def restore_guest(self):
+        self.follow(1, "backup.md", "guest restore")
+        self.follow(1, "guests.md", "guest start")
+        self.domain_writes(1)
+        self.assertEqual([copy.found for copy in self.witness.of("web")], [0, self.saved])
+
+    def back_up_on_a_schedule(self):
+        """Without any backup, the new job begins at once."""
+        self.sh(1, "pvesm free nas:backup/BACKUP")
+        self.follow(1, "backup.md", "backup-job add")
+        self.eventually(1, "pvesm list nas | grep backup-web")
+        self.follow(1, "backup.md", "backup-job check")
+        self.domain_writes(1)
+
+
 def run_in_debian_13():
     """Runs this file again in the root of Debian 13, which has that release's kernel and our packages for it."""
-    needs_debian_12 = "-FromDebian12" not in sys.argv and not {"NewSite", "Upgrade", "Leave"} & set(sys.argv)
+    needs_debian_12 = "-FromDebian12" not in sys.argv and not {"NewSite", "Upgrade", "Leave", "Restore"} & set(sys.argv)
     status = subprocess.run([f"{REPO}/tests/lab/site-prepare", *["12"] * needs_debian_12], check=False).returncode
     if status == 77:
         print("skip  lab_site: no root of Debian 13\n0 passed, 0 failed, 1 skipped")
