@@ -10,7 +10,9 @@
 #define GUEST_PREFIX "backup-"
 #define GUEST_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
 /* What follows the guest's name. 'd' stands for a decimal digit, and 'x' for a hexadecimal one. */
-#define GUEST_TAIL "-ddddddddTddddddZ-xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx" GUEST_BACKUP_EXTENSION
+#define GUEST_TAIL "-ddddddddTddddddZ-xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
+#define WITHOUT "-without-"
+#define EXCLUDED_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define TIME_FORMAT "%Y%m%dT%H%M%SZ"
 #define TIME_LENGTH 16
 
@@ -45,7 +47,7 @@ static bool is_tail(const char *text)
                         allowed = "0123456789";
                 else if (*form == 'x')
                         allowed = "0123456789abcdef";
-                if (!strchr(allowed, *text))
+                if (!*text || !strchr(allowed, *text))
                         return false;
         }
         return true;
@@ -73,20 +75,41 @@ static bool parse_time(const char *text, int64_t *ret)
         return strncmp(again, text, TIME_LENGTH) == 0;
 }
 
+/* Parses what follows the UUID. */
+static bool parse_ending(const char *text, char ret_excluded[static GUEST_BACKUP_EXCLUDED_SIZE])
+{
+        if (strncmp(text, WITHOUT, strlen(WITHOUT)) == 0) {
+                const char *excluded = text + strlen(WITHOUT);
+                const size_t len = strspn(excluded, EXCLUDED_CHARACTERS);
+
+                if (len == 0 || len >= GUEST_BACKUP_EXCLUDED_SIZE)
+                        return false;
+                memcpy(ret_excluded, excluded, len);
+                ret_excluded[len] = '\0';
+                text = excluded + len;
+        }
+        return strcmp(text, GUEST_BACKUP_EXTENSION) == 0;
+}
+
 bool guest_backup_name_parse(const char *path, GuestBackupName *ret)
 {
         const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path, *guest, *tail;
+        const char *end_of_time = strrchr(file, 'Z'); /* no capital letter follows the time */
         GuestBackupName name = { 0 };
         size_t len;
 
-        if (strlen(file) <= strlen(GUEST_PREFIX GUEST_TAIL) || strncmp(file, GUEST_PREFIX, strlen(GUEST_PREFIX)) != 0)
+        if (strncmp(file, GUEST_PREFIX, strlen(GUEST_PREFIX)) != 0)
                 return false;
         guest = file + strlen(GUEST_PREFIX);
-        len = strlen(guest) - strlen(GUEST_TAIL);
-        tail = guest + len;
+        if (!end_of_time || end_of_time - guest <= TIME_LENGTH)
+                return false;
+        tail = end_of_time - TIME_LENGTH;
+        len = (size_t) (tail - guest);
         if (len >= sizeof(name.guest) || strspn(guest, GUEST_CHARACTERS) < len)
                 return false;
         if (!is_tail(tail) || !parse_time(tail + 1, &name.time))
+                return false;
+        if (!parse_ending(tail + strlen(GUEST_TAIL), name.excluded))
                 return false;
         memcpy(name.guest, guest, len);
         memcpy(name.uuid, tail + TIME_LENGTH + 2, sizeof(name.uuid) - 1);
@@ -95,7 +118,7 @@ bool guest_backup_name_parse(const char *path, GuestBackupName *ret)
         return true;
 }
 
-void guest_backup_name_format(const char *guest, const char *uuid, int64_t time,
+void guest_backup_name_format(const char *guest, const char *uuid, int64_t time, const char *excluded,
                               char ret[static GUEST_BACKUP_NAME_SIZE])
 {
         GuestBackupName name = { 0 };
@@ -104,8 +127,8 @@ void guest_backup_name_format(const char *guest, const char *uuid, int64_t time,
         for (size_t i = 0; i < sizeof(name.guest) - 1 && guest[i]; i++)
                 name.guest[i] = (char) (strchr(GUEST_CHARACTERS, guest[i]) ? guest[i] : '_');
         format_time(time, stamp);
-        (void) snprintf(ret, GUEST_BACKUP_NAME_SIZE, GUEST_PREFIX "%s-%s-%.36s" GUEST_BACKUP_EXTENSION, name.guest,
-                        stamp, uuid);
+        (void) snprintf(ret, GUEST_BACKUP_NAME_SIZE, GUEST_PREFIX "%s-%s-%.36s%s%.*s" GUEST_BACKUP_EXTENSION,
+                        name.guest, stamp, uuid, *excluded ? WITHOUT : "", GUEST_BACKUP_EXCLUDED_SIZE - 1, excluded);
 }
 
 bool guest_backup_has_file(const char *manifest, const char *file)

@@ -20,7 +20,8 @@ int backup_name_log(const char *archive, char *ret, size_t size);
  * --- backups of libvirt guests
  *
  * Such a backup is a set of files whose names have the same stem, which has no dot. Its volume is the manifest,
- * backup-NAME-TIME-UUID.json. The time is in UTC, because a local time repeats when summer time ends.
+ * backup-NAME-TIME-UUID.json. The time is in UTC, because a local time repeats when summer time ends. If disks were
+ * left out, the UUID is followed by -without-EXCLUDED.
  */
 
 #define GUEST_BACKUP_FORMAT "libvirt"
@@ -28,7 +29,8 @@ int backup_name_log(const char *archive, char *ret, size_t size);
 /* Follows the manifest's name in that of an empty file, which says that the backup is damaged or half removed. */
 #define GUEST_BACKUP_DAMAGED ".damaged"
 #define GUEST_BACKUP_DAMAGED_FORMAT "invalid" /* the format that a listing then shows */
-#define GUEST_BACKUP_NAME_SIZE 136
+#define GUEST_BACKUP_NAME_SIZE 200
+#define GUEST_BACKUP_EXCLUDED_SIZE 48
 /* A backup that is dated further into the future than this was made with a wrong clock. */
 #define GUEST_BACKUP_CLOCK_SLACK_S 300
 
@@ -36,12 +38,14 @@ typedef struct GuestBackupName {
         char guest[65]; /* the guest's name, as far as a file name can have it */
         char uuid[37];
         int64_t time;
+        /* Stands for the set of disks that were left out, such as "vdb-vdc". It is empty for a full backup. */
+        char excluded[GUEST_BACKUP_EXCLUDED_SIZE];
 } GuestBackupName;
 
 /* Returns whether `path`, which may also be a volume id, ends in the name of a manifest. `ret` may be NULL. */
 bool guest_backup_name_parse(const char *path, GuestBackupName *ret);
 /* Builds a manifest's file name. Characters of `guest` that are not safe in a file name are replaced. */
-void guest_backup_name_format(const char *guest, const char *uuid, int64_t time,
+void guest_backup_name_format(const char *guest, const char *uuid, int64_t time, const char *excluded,
                               char ret[static GUEST_BACKUP_NAME_SIZE]);
 /* Returns whether `file` belongs to the backup of that manifest. Both are names without a directory. */
 bool guest_backup_has_file(const char *manifest, const char *file);

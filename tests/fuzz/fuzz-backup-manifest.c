@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         GuestBackupName name;
 
         if (text && guest_backup_name_parse(text, &name)) {
-                guest_backup_name_format(name.guest, name.uuid, name.time, again);
+                guest_backup_name_format(name.guest, name.uuid, name.time, name.excluded, again);
                 assert(str_ends_with(text, again));
         }
         if (json_parse((const char *) data, size, &parsed) < 0 || manifest_from_json(parsed, &manifest) < 0)

@@ -29,7 +29,7 @@
 
 typedef struct Candidate {
         char *volid;
-        char group[48]; /* qemu/100, libvirt/UUID */
+        char group[56 + GUEST_BACKUP_EXCLUDED_SIZE]; /* qemu/100, libvirt/UUID/EXCLUDED */
         BackupName name;
         bool is_protected;
         bool is_of_libvirt, is_doubtful;
@@ -57,7 +57,7 @@ static void describe_guest_backup(Candidate *c, const GuestBackupName *name, jso
         const int64_t now = (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC);
 
         c->name = (BackupName) { .type = GUEST_BACKUP_FORMAT, .ctime = name->time, .is_standard = true };
-        (void) snprintf(c->group, sizeof(c->group), "%s/%s", c->name.type, name->uuid);
+        (void) snprintf(c->group, sizeof(c->group), "%s/%s/%s", GUEST_BACKUP_FORMAT, name->uuid, name->excluded);
         c->is_doubtful = !str_eq(json_get_string(row, "format"), GUEST_BACKUP_FORMAT) ||
                          name->time > now + GUEST_BACKUP_CLOCK_SLACK_S;
 }
@@ -84,6 +84,8 @@ static int add_candidate(Prune *p, json_object *row)
         if (c.is_of_libvirt)
                 describe_guest_backup(&c, &guest, row);
         if (p->call->uuid && !str_eq(p->call->uuid, guest.uuid))
+                return 0;
+        if (p->call->excluded && !str_eq(p->call->excluded, guest.excluded))
                 return 0;
         if ((p->call->type && strcmp(p->call->type, c.name.type) != 0) ||
             (p->call->vmid && p->call->vmid != c.name.vmid))
@@ -167,7 +169,10 @@ static int find_newest_whole(Job *j, Prune *p, json_object *newest, struct stora
         return 0;
 }
 
-/* Marks the backups. A libvirt guest keeps its newest good backup, and loses none at all while it has no good one. */
+/*
+ * Marks the backups. Those of a libvirt guest form one group for each set of excluded disks. Such a group keeps its
+ * newest good backup, and loses none at all while it has no good one.
+ */
 static int decide(Job *j, Prune *p, struct storaged_error *err)
 {
         AUTO_JSON *newest = json_empty_object();

@@ -30,8 +30,9 @@ typedef struct PruneCall {
         uint32_t vmid;    /* 0: all */
         bool is_dry_run;
         const char *user;
-        const char *uuid; /* only the backups of this libvirt guest; or NULL */
-        bool is_part;     /* of the job's task, so the job does not become one */
+        const char *uuid;     /* only the backups of this libvirt guest; or NULL */
+        const char *excluded; /* only the backups with this GuestBackupName.excluded; or NULL */
+        bool is_part;         /* of the job's task, so the job does not become one */
 } PruneCall;
 
 /*

@@ -13,6 +13,7 @@
 #include "core/nodes/nodes.h"
 #include "core/volume/access.h"
 #include "modules/guest-backup/active.h"
+#include "modules/guest-backup/exclusion.h"
 #include "modules/guest-backup/leftovers.h"
 #include "modules/guest-backup/module-state.h"
 #include "modules/guest-backup/stopped.h"
@@ -27,6 +28,7 @@
 
 typedef struct Backup {
         const BackupSpec *spec;
+        Exclusion exclusion;
         Inventory guests;
         const Guest *guest; /* in `guests` */
         ActiveBackup active;
@@ -47,6 +49,7 @@ static void let_go_of_guest(Backup *b)
 static void backup_deinit(Backup *b)
 {
         let_go_of_guest(b);
+        exclusion_deinit(&b->exclusion);
         inventory_deinit(&b->guests);
         json_object_put(b->description);
         (void) limit_free(b->limit);
@@ -56,8 +59,10 @@ static void backup_deinit(Backup *b)
 
 int guest_backup_check(Core *c, const BackupSpec *spec, struct storaged_error *err)
 {
+        AUTO(exclusion_deinit) Exclusion exclusion = { 0 };
         const StorageConfig *s;
 
+        TRY(exclusion_parse(spec->excluded, &exclusion, err));
         TRY(backup_check_storage(c, spec->storage, err));
         s = core_find_usable(c, spec->storage, err);
         if (!s)
@@ -89,11 +94,9 @@ static int find_guest(Job *j, Backup *b, struct storaged_error *err)
 static int describe(Job *j, const Backup *b, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = json_checked(places_make_args(job_get_core(j)));
-        AUTO(strlist_deinit) StrList excluded = STRLIST_INIT;
 
-        alloc_check(strlist_split(&excluded, b->spec->excluded ?: "", ", ") >= 0);
         JSON_SET(args, J_VALUE("exclude", json_array()));
-        VEC_EACH (slot, &excluded)
+        VEC_EACH (slot, &b->exclusion.slots)
                 json_array_append(json_get(args, "exclude"), json_string(*slot));
         return job_guest_agent(j, b->guest, NULL, "backup-describe", TAKE(args), ret, err);
 }
@@ -150,7 +153,7 @@ static int choose_name(Job *j, Backup *b, struct storaged_error *err)
         m->node = xstrdup(job_get_core(j)->node);
         m->was_running = b->guest->is_running;
         (void) snprintf(m->uuid, sizeof(m->uuid), "%s", b->guest->uuid);
-        guest_backup_name_format(m->name, m->uuid, m->time, file);
+        guest_backup_name_format(m->name, m->uuid, m->time, b->exclusion.label, file);
         b->volid = xasprintf("%s:backup/%s", b->spec->storage, file);
         return 0;
 }
@@ -293,6 +296,7 @@ int job_guest_backup(Job *j, const BackupSpec *spec, json_object **ret, struct s
         int r;
 
         TRY(guest_backup_check(c, spec, err));
+        TRY(exclusion_parse(spec->excluded, &b.exclusion, err));
         TRY(find_guest(j, &b, err));
         if (spec->is_scheduled && backup_get_postponement(c, b.guest->name, b.guest->uuid) > now_usec())
                 return fail_yielded(&b, err);

@@ -12,6 +12,7 @@
 #include "core/volume/prune.h"
 #include "modules/guest-backup/active.h"
 #include "modules/guest-backup/backup.h"
+#include "modules/guest-backup/exclusion.h"
 #include "modules/guest-backup/module-state.h"
 #include "modules/migration/migration.h"
 
@@ -32,11 +33,15 @@ typedef struct Attempt {
 static int prune(Job *j, const Attempt *a, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(a->core->config, a->duty.storage);
-        const PruneCall call = {
-                .storage = a->duty.storage, .rule = a->retention, .uuid = a->duty.uuid, .is_part = true
-        };
+        AUTO(exclusion_deinit) Exclusion exclusion = { 0 };
+        const PruneCall call = { .storage = a->duty.storage,
+                                 .rule = a->retention,
+                                 .uuid = a->duty.uuid,
+                                 .excluded = exclusion.label,
+                                 .is_part = true };
         const bool has_rule = a->retention || (s && storage_config_get(s, "prune-backups"));
 
+        TRY(exclusion_parse(a->excluded, &exclusion, err));
         return has_rule ? job_prune(j, &call, err) : 0;
 }
 

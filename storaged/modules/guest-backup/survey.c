@@ -6,6 +6,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/volume/volume.h"
+#include "modules/guest-backup/exclusion.h"
 #include "modules/guest/domain/definitions.h"
 #include "wire/backup-name.h"
 #include "wire/json-literal.h"
@@ -54,7 +55,10 @@ int job_survey_list_guests(Job *j, Inventory *ret, struct storaged_error *err)
         return 0;
 }
 
-/* Returns {UUID: the time of its newest good backup}, or NULL if this node can't list the storage. */
+/*
+ * Returns {UUID: {the label of the excluded disks: the time of the newest good backup}}, or NULL if this node can't
+ * list the storage.
+ */
 static json_object *list_newest(Job *j, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next attempt of a backup reports the cause */
@@ -68,13 +72,16 @@ static json_object *list_newest(Job *j, const char *storage)
         newest = json_empty_object();
         JSON_EACH (row, rows) {
                 GuestBackupName name;
+                json_object *times;
 
                 if (!str_eq(json_get_string(row, "format"), GUEST_BACKUP_FORMAT) ||
                     !guest_backup_name_parse(json_get_string(row, "volid") ?: "", &name))
                         continue;
-                if (name.time <= get_time() + GUEST_BACKUP_CLOCK_SLACK_S &&
-                    name.time > json_get_int(newest, name.uuid, 0))
-                        JSON_SET(newest, J_INT(name.uuid, name.time));
+                if (name.time > get_time() + GUEST_BACKUP_CLOCK_SLACK_S)
+                        continue;
+                times = json_checked(json_ensure(newest, name.uuid, json_object_new_object));
+                if (name.time > json_get_int(times, name.excluded, 0))
+                        JSON_SET(times, J_INT(name.excluded, name.time));
         }
         return newest;
 }
@@ -91,7 +98,9 @@ static void remember(Duty *d, const BackupJob *job, const Survey *earlier)
                 return;
         d->watched_since = old->watched_since;
         d->is_listed = old->is_listed;
-        d->newest = old->newest;
+        if (old_job &&
+            json_object_equal(json_get(old_job->pairs, "exclude-disks"), json_get(job->pairs, "exclude-disks")))
+                d->newest = old->newest;
         if (!str_eq(old->node, d->node))
                 return;
         d->n_failures = old->n_failures;
@@ -100,7 +109,23 @@ static void remember(Duty *d, const BackupJob *job, const Survey *earlier)
                 d->not_before_usec = old->not_before_usec;
 }
 
-static void apply_listing(const Core *c, Duty *d, json_object *newest)
+/* Returns the time of the guest's newest backup that leaves out no more disks than the job does, or 0. */
+static int64_t find_newest(const BackupJob *job, const Duty *d, json_object *newest)
+{
+        AUTO(freep) char *slots = backup_job_list_excluded_disks(job, d->name, d->uuid);
+        AUTO(exclusion_deinit) Exclusion exclusion = { 0 };
+        json_object *times = json_get(newest, d->uuid);
+        int64_t found = 0;
+
+        if (!times || exclusion_parse(slots, &exclusion, NULL) < 0)
+                return 0;
+        json_object_object_foreach (times, label, time)
+                if (json_object_get_int64(time) > found && exclusion_covers(&exclusion, label))
+                        found = json_object_get_int64(time);
+        return found;
+}
+
+static void apply_listing(const Core *c, const BackupJob *job, Duty *d, json_object *newest)
 {
         const StorageConfig *s = config_find(c->config, d->storage);
         const Member *member = membership_find(c->members, d->node);
@@ -108,7 +133,7 @@ static void apply_listing(const Core *c, Duty *d, json_object *newest)
 
         if (newest && sees_its_backups) {
                 d->is_listed = true;
-                d->newest = json_get_int(newest, d->uuid, 0);
+                d->newest = find_newest(job, d, newest);
         } else if (!is_ours && member && member->is_online) {
                 /* That node makes backups that we can't see, and watches them itself. */
                 d->is_listed = false;
@@ -136,7 +161,7 @@ static void add_duties(const Core *c, const BackupJob *job, const Inventory *gue
                                 .node = xstrdup(g->node),
                                 .watched_since = get_time() };
                 remember(&duty, job, earlier);
-                apply_listing(c, &duty, newest);
+                apply_listing(c, job, &duty, newest);
                 VEC_APPEND(duties, duty);
         }
 }

@@ -70,6 +70,37 @@ class Jobs(WithBackups, DaemonTest):
         self.wait_clean()
         self.d.pvesm("guest", "verify", self.backups()[-1])
 
+    def test_a_backup_without_a_disk_does_not_replace_one_that_has_it(self):
+        def add(name, *options):
+            self.d.pvesm("backup-job", "add", name, "--schedule", "yearly", "--storage", "nas", "--all", "1", *options)
+            wait_until(lambda: (name, "current") in [(d["job"], d["state"]) for d in self.d.get("/cluster/backup-info/guests")],
+                       f"{name} is current", PATIENCE, 0.1)
+        many = ",".join(f"web:vd{letter}" for letter in "bcdefghijklmnopq")  # too many to be listed in a name
+        add("many", "--exclude-disks", many)
+        add("system", "--exclude-disks", "web:vdc,web:vdb,web:vdb")
+        add("fewer-disks", "--exclude-disks", "web:vdb,web:vdc,web:vdd")
+        add("full")
+        hashed, partial, full = self.backups()
+        self.assertRegex(hashed, r"-without-[0-9a-f]{40}.json$")
+        self.assertRegex(partial, r"-without-vdb-vdc.json$")
+        self.assertTrue(self.file_of(full, "vdb.qcow2").exists())
+
+        newer = self.back_up(**{"exclude-disks": "vdb,vdc"})
+        self.d.pvesm("prune-backups", "nas", "--keep-daily", "1")
+        self.assertEqual(self.backups(), [hashed, full, newer])
+        self.assertIn("invalid disk '../x'", self.d.pvesm("guest", "backup", "web", "--storage", "nas", "--exclude-disks", "../x", check=False).err)
+
+    def test_a_job_prunes_only_backups_with_its_own_disks(self):
+        made = self.back_up()
+        full = [self.copy_to_year(made, year) for year in (2001, 2002)]
+        self.d.pvesm("free", made)
+        made = self.back_up(**{"exclude-disks": "vdb"})
+        partial = self.copy_to_year(made, 2003)
+        self.d.pvesm("free", made)
+        self.add_job("--all", "1", "--exclude-disks", "web:vdb", "--prune-backups", "keep-last=1")
+        wait_until(lambda: partial not in self.backups(), "the job has pruned", PATIENCE, 0.1)
+        self.assertEqual(self.backups()[:-1], full)
+
     def test_a_wrong_job_is_refused(self):
         for options, schedule, text in ((("--all", "1"), "25:00", "invalid schedule"), ((), "daily", "either a list of guests"),
                                         (("--all", "1", "--node", "n9"), "daily", "not a member"),

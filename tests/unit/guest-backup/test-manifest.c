@@ -21,18 +21,25 @@ static void a_name_has_the_guest_and_the_time(void **state)
         GuestBackupName name;
 
         (void) state;
-        guest_backup_name_format("web", UUID, 1798941600, file);
+        guest_backup_name_format("web", UUID, 1798941600, "", file);
         assert_string_equal(file, STEM ".json");
         assert_true(guest_backup_name_parse("nas:backup/" STEM ".json", &name));
         assert_string_equal(name.guest, "web");
         assert_string_equal(name.uuid, UUID);
         assert_int_equal(name.time, 1798941600);
+        assert_string_equal(name.excluded, "");
 
-        guest_backup_name_format("../a b.c", UUID, 1798941600, file);
+        guest_backup_name_format("Z-without-vda", UUID, 1798941600, "vdb-vdc", file);
+        assert_string_equal(file, "backup-Z-without-vda-20270103T020000Z-" UUID "-without-vdb-vdc.json");
+        assert_true(guest_backup_name_parse(file, &name));
+        assert_string_equal(name.guest, "Z-without-vda");
+        assert_string_equal(name.excluded, "vdb-vdc");
+
+        guest_backup_name_format("../a b.c", UUID, 1798941600, "", file);
         assert_true(guest_backup_name_parse(file, &name));
         assert_string_equal(name.guest, "___a_b_c");
         memset(long_name, 'x', sizeof(long_name) - 1);
-        guest_backup_name_format(long_name, UUID, 1798941600, file);
+        guest_backup_name_format(long_name, UUID, 1798941600, "", file);
         assert_true(guest_backup_name_parse(file, NULL));
 }
 
@@ -41,6 +48,9 @@ static void other_files_are_no_backups(void **state)
         static const char *const names[] = { "settings.json",
                                              STEM ".json.partial",
                                              STEM ".xml",
+                                             STEM "-without-.json",
+                                             STEM "-copy.json",
+                                             "backup-web-20270103T020000Z-9f",
                                              "backup--20270103T020000Z-" UUID ".json",
                                              "backup-a.b-20270103T020000Z-" UUID ".json",
                                              "backup-web-20270231T020000Z-" UUID ".json" };

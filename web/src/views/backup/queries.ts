@@ -18,7 +18,7 @@ export function useStorages(content: string) {
 
 export const useStorageNames = (content: string) => useStorages(content).map(({ storage }) => storage);
 
-const NAME = /\/backup-(.*)-\d{8}T\d{6}Z-[\da-f-]{36}\.json$/;
+const NAME = /\/backup-(.*)-\d{8}T\d{6}Z-[\da-f-]{36}(?:-without-[\da-z-]+)?\.json$/;
 
 /** A shared storage is listed once, and a local one on each node. A slow storage delays only its own backups. */
 export function useBackups() {
