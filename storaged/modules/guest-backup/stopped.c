@@ -3,7 +3,9 @@
 
 #include "base/alloc.h"
 #include "base/try.h"
+#include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/nodes/everywhere.h"
 #include "core/volume/access.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
@@ -37,16 +39,92 @@ static bool is_shared(Core *c, const char *volid)
         return s && s->is_shared;
 }
 
+static bool has_local_disk(Core *c, json_object *disks)
+{
+        JSON_EACH (disk, disks)
+                if (!is_shared(c, json_get_string(disk, "volume")))
+                        return true;
+        return false;
+}
+
+static int fail_runs_elsewhere(Job *j, const Guest *g, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList defining = STRLIST_INIT;
+
+        strlist_append(&defining, node);
+        TRY(job_keep_nodes_that_define(j, g->uuid, &defining, err));
+        if (defining.n > 0) /* that node's scheduler backs the guest up, so this is no reason for an alarm yet */
+                return error_set(err, -EBUSY,
+                                 MSG(GUEST_RUNS_ON_ITS_OTHER_NODE, "guest %s runs on node '%s': back it up there"),
+                                 g->id, node);
+        return error_set(err, -ENOTUNIQ,
+                         MSG(GUEST_RUNS_WHERE_NOT_DEFINED,
+                             "guest %s runs on node '%s', but is defined on '%s': where it runs, give the output of "
+                             "`virsh dumpxml --migratable --security-info` to `virsh define`, and then undefine it on "
+                             "the other node"),
+                         g->id, node, job_get_core(j)->node);
+}
+
+/* Asks the other members for their guests with this UUID. The answer of a member that fails has its error. */
+static int ask_other_members(Job *j, const char *uuid, Answers *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *path = xasprintf("/guests?depth=visible&layers=0&name=%s", uuid);
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        EverywhereCall ask = { .method = "GET", .path = path };
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r;
+
+        for (size_t i = 0; i < n; i++)
+                if (!members[i].is_local)
+                        strlist_append(&nodes, members[i].name);
+        if (nodes.n == 0)
+                return 0;
+        ask.nodes = (const char *const *) nodes.items;
+        r = job_ask(j, &ask, ret, err);
+        return ret->n > 0 ? 0 : r;
+}
+
+/*
+ * Refuses a guest that runs on another node, as it does after a plain `virsh migrate`. A node that does not answer
+ * matters only for local disks, because a shared volume has a lease that tells where it is in use.
+ */
+static int check_runs_nowhere(Job *j, const Guest *g, json_object *disks, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const NodeAnswer *failed = NULL;
+
+        TRY(ask_other_members(j, g->uuid, &answers, err));
+        VEC_EACH (answer, &answers) {
+                AUTO(inventory_deinit) Inventory guests = { 0 };
+                const Guest *there;
+
+                if (answer->err.code < 0) {
+                        failed = answer;
+                        continue;
+                }
+                TRY(inventory_add_json(&guests, answer->data));
+                there = inventory_find_named(&guests, g->uuid);
+                if (there && there->is_running)
+                        return fail_runs_elsewhere(j, g, answer->node, err);
+        }
+        if (failed && has_local_disk(job_get_core(j), disks))
+                return error_set(
+                        err, -EHOSTDOWN,
+                        MSG(GUEST_MAY_RUN_ON_SILENT_NODE,
+                            "guest %s may run on node '%s', which can't be asked (%s), so its local disks may be "
+                            "outdated: bring that node back, or start the guest, also with `virsh start --paused`"),
+                        g->id, failed->node, failed->err.text);
+        return 0;
+}
+
 /* Refuses local disks if another node has the same guest, because nothing tells which node's disks are the newer. */
 static int check_only_copy(Job *j, const Guest *g, json_object *disks, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory others = { 0 };
-        bool has_local_disk = false;
         const Guest *twin;
 
-        JSON_EACH (disk, disks)
-                has_local_disk |= !is_shared(job_get_core(j), json_get_string(disk, "volume"));
-        if (!has_local_disk)
+        if (!has_local_disk(job_get_core(j), disks))
                 return 0;
         TRY(job_add_members_domains(j, false, &others, err));
         twin = inventory_find_named(&others, g->uuid);
@@ -110,6 +188,7 @@ int job_stopped_lock_disks(Job *j, const Guest *g, json_object *disks, DiskLocks
 {
         AUTO(domain_deinit) Domain domain = { 0 };
 
+        TRY(check_runs_nowhere(j, g, disks, err));
         TRY(job_outdated_read_checked(j, g->name, &domain, err));
         TRY(check_only_copy(j, g, disks, err));
         JSON_EACH (disk, disks)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Backup jobs: when they run, what they keep, their alarms, and how they give way to the guest."""
 import os
+import pathlib
 import re
 import shutil
 import unittest
@@ -164,11 +165,44 @@ class Jobs(WithBackups, DaemonTest):
 
 
 class TwoNodes(Migrating):
-    def test_the_job_follows_its_guest_and_a_dead_node_raises_the_alarm(self):
+    def setUp(self):
+        super().setUp()
         for node in self.nodes:
             os.makedirs(self.libvirtds[node].top + "/lib/libvirt/images")
+        self.n1.d.put("/storage/pool", content="images,backup")
+
+    def refusal(self, name):
+        upid = self.n1.d.post(f"/nodes/localhost/qemu/{name}/backup", storage="pool")
+        self.n1.d.wait_task(upid, PATIENCE)
+        return self.n1.d.get(self.n1.d.task(upid) + "/status")["exitstatus"]
+
+    def test_a_guest_that_runs_elsewhere_is_not_backed_up_as_stopped(self):
+        one = self.n1.d
+        self.start_guest()
+        self.add_guest("local")
+        xml, disk = pathlib.Path(self.tmp, "local.xml"), pathlib.Path(self.tmp, "local.img")  # on no storage
+        disk.write_bytes(bytes(1 << 20))
+        xml.write_text(self.virsh(self.n1, "dumpxml", "local").out.replace(one.path(self.volids["local"]), str(disk)))
+        self.virsh(self.n1, "define", str(xml))
+        self.assertEqual(self.refusal("local"), "OK")
+        self.virsh(self.n1, "start", "local")
+        for name in "web", "local":
+            self.virsh(self.n1, "migrate", "--live", "--unsafe", name, self.libvirtds[self.n2].uri, f"unix://{self.tmp}/{name}.socket")
+        text = f"runs on node '{self.n2.name}', but is defined on '{self.n1.name}'"
+        self.assertIn(text, self.refusal("local"))
+        one.post("/cluster/backup", id="night", schedule="yearly", storage="pool", vmid="web")
+        self.assertIn(text, wait_until(lambda: wait_state(one, "overdue").get("reason"), "the attempt has failed", PATIENCE, 0.1))
+        self.assertEqual(len(one.get(one.at("pool", "/content"), content="backup")), 1)
+
+        xml.write_text(self.virsh(self.n2, "dumpxml", "--migratable", "--security-info", "web").out)
+        self.virsh(self.n2, "define", str(xml))
+        self.virsh(self.n1, "undefine", "web")
+        self.assertEqual(wait_state(self.n2.d, "current")["node"], self.n2.name)
+        self.n2.d.kill()
+        self.assertIn(f"may run on node '{self.n2.name}'", self.refusal("local"))
+
+    def test_the_job_follows_its_guest_and_a_dead_node_raises_the_alarm(self):
         one, two = self.n1.d, self.n2.d
-        one.put("/storage/pool", content="images,backup")
         self.start_guest()
         with open(one.path(self.volids["web"]), "r+b") as disk:
             disk.write(os.urandom(8 << 20))
