@@ -109,9 +109,14 @@ int job_pull_backup_lock(Job *j, const Guest *g, ClusterLock **ret, struct stora
 {
         char name[64];
 
-        if (str_eq(g->pinned, GUEST_IN_BACKUP) ||
-            background_task_has(job_get_core(j), &pull_backup_background_task, g->uuid))
+        if (str_eq(g->pinned, GUEST_IN_BACKUP))
                 return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), g->id, GUEST_IN_BACKUP);
+        if (background_task_has(job_get_core(j), &pull_backup_background_task, g->uuid))
+                return error_set(err, -EBUSY,
+                                 MSG(LAST_BACKUP_NOT_ENDED,
+                                     "guest %s: storaged is still ending its last backup or export: try again when "
+                                     "libvirt and the guest's agent answer"),
+                                 g->id);
         (void) snprintf(name, sizeof(name), "export-%s", g->uuid);
         return job_lock(j, name, true, LOCK_WAIT_BRIEF_USEC, ret, err);
 }

@@ -79,13 +79,50 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
         return str_eq(op, "resume") && str_eq(status, json_get_string(args, "from")) ? domain_resume(domain, err) : 0;
 }
 
-bool control_freeze(virDomain *domain)
+/* --- freezing and thawing the file systems */
+
+/* VIR_ERR_AGENT_COMMAND_FAILED, which the headers of older releases of libvirt lack. Those report an internal error. */
+#define AGENT_COMMAND_FAILED 113
+
+/*
+ * Returns whether the last error is the agent's own answer to a command. libvirt uses the same codes when it gets no
+ * answer, but then does not name the command.
+ */
+static bool has_agent_refused(void)
 {
+        const int code = virGetLastErrorCode();
+
+        return (code == VIR_ERR_INTERNAL_ERROR || code == AGENT_COMMAND_FAILED) &&
+               strstr(virGetLastErrorMessage(), "guest-");
+}
+
+/* Sends the agent a command that changes nothing. */
+static bool does_agent_answer(virDomain *domain)
+{
+        long long seconds;
+        unsigned nanoseconds;
+
+        return virDomainGetTime(domain, &seconds, &nanoseconds, 0) >= 0 || has_agent_refused();
+}
+
+int control_freeze(virDomain *domain, struct storaged_error *err)
+{
+        int r;
+
+        /* An agent that is missing or hangs is not asked to freeze, so that its guest is known not to be frozen. */
+        if (!does_agent_answer(domain))
+                return CONTROL_NOT_FROZEN;
         if (virDomainFSFreeze(domain, NULL, 0, 0) >= 0)
-                return true;
-        if (virGetLastErrorCode() == VIR_ERR_AGENT_UNRESPONSIVE) /* the agent may still freeze the file systems later */
-                (void) virDomainFSThaw(domain, NULL, 0, 0);
-        return false;
+                return CONTROL_FROZEN;
+        if (has_agent_refused())
+                return CONTROL_NOT_FROZEN;
+        r = error_set(
+                err, -EIO,
+                MSG(FREEZE_NOT_CONFIRMED,
+                    "its agent has not confirmed the freeze (%s): storaged thaws it as soon as the agent answers; "
+                    "try again then"),
+                virGetLastErrorMessage());
+        return virDomainFSThaw(domain, NULL, 0, 0) >= 0 ? CONTROL_NOT_FROZEN : r;
 }
 
 static bool may_have_agent(virDomain *domain)
@@ -102,7 +139,7 @@ int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err)
 
         if (virDomainFSThaw(domain, NULL, 0, 0) >= 0)
                 return 0;
-        has_refused = virGetLastErrorCode() == VIR_ERR_INTERNAL_ERROR; /* the error comes from the agent itself */
+        has_refused = has_agent_refused();
         r = domain_fail("thaw it", err);
         return is_frozen || (!has_refused && may_have_agent(domain)) ? r : 0;
 }

@@ -8,7 +8,13 @@
 
 int control_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                           struct storaged_error *err);
-/* Asks the guest's agent to freeze the file systems, and returns whether it has done so. */
-bool control_freeze(virDomain *domain);
+
+enum { CONTROL_NOT_FROZEN, CONTROL_FROZEN };
+
+/*
+ * Asks the guest's agent to freeze the file systems. Returns one of the values above if the outcome is certain. After
+ * an error the guest may be frozen, now or later, so the caller must repeat control_thaw() until that succeeds.
+ */
+int control_freeze(virDomain *domain, struct storaged_error *err);
 /* Thaws the file systems. A failure is returned only if `is_frozen` is set, or the agent may still be freezing them. */
 int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err);

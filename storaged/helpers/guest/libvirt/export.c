@@ -310,7 +310,7 @@ static int op_begin(const Export *x)
                         return -ENOMEM;
         if (!xml_set(xml_child(backup, "server"), "socket", socket + strlen(x->root)) || !(text = xml_to_text(doc)))
                 return -ENOMEM;
-        is_frozen = control_freeze(x->domain);
+        is_frozen = TRY(control_freeze(x->domain, x->err)) == CONTROL_FROZEN;
         r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0
                     ? domain_fail(ACTION_MSG(TO_START_COPY, "start the copy"), x->err)
                     : 0;

@@ -397,7 +397,10 @@ static int op_push(Stack *s)
 
 static int op_freeze(Stack *s)
 {
-        return (*s->ret = TEXTS("frozen", control_freeze(s->domain) ? "1" : NULL)) ? 0 : -ENOMEM;
+        const bool is_frozen = TRY(control_freeze(s->domain, s->err)) == CONTROL_FROZEN;
+
+        *s->ret = TEXTS("frozen", is_frozen ? "1" : NULL);
+        return *s->ret ? 0 : -ENOMEM;
 }
 
 static int op_thaw(Stack *s)
