@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Implements operation locks, which protect a volume during a long task. A lock is published to the other nodes as the
- * record {"volume", "node", "kind", "operation"}. The record's name begins with a digest of the volume's name.
+ * record {"volume", "node", "kind", "operation", "upid"?}. The record's name begins with a digest of the volume's name.
  */
 #include "core/volume/operation-lock.h"
 
@@ -14,6 +14,7 @@
 #include "cluster/membership.h"
 #include "core/record-kinds.h"
 #include "core/storage/storage-aliases.h"
+#include "core/volume/voided-task.h"
 #include "wire/json-build.h"
 
 static const char *const kind_names[OP_LOCK_KIND_MAX] = { "read", "read-constant", "rewrite", "snapshots" };
@@ -23,6 +24,7 @@ struct OpLock {
         Core *core;
         char *volid;
         char *record; /* the name of the lock's record; NULL while it is not published */
+        char *upid;   /* the task that another node may stop; or NULL */
         const char *operation;
         enum op_lock_kind kind;
         bool is_void;
@@ -147,6 +149,17 @@ int job_op_locks_find(Job *j, const char *volid, OpLocks *ret, struct storaged_e
         return op_locks_find_here(job_get_core(j), volid, ret) < 0 ? error_oom(err) : 0;
 }
 
+static int void_record(Job *j, const char *volid, const RecordEntry *e, const ClusterLock *lock,
+                       struct storaged_error *err)
+{
+        const char *upid = json_get_string(e->data, "upid");
+
+        TRY(job_record_remove(j, &op_lock_record_kind, e->name, lock, err));
+        if (upid && !is_abandoned(job_get_core(j), e->data))
+                voided_task_stop(job_get_core(j), volid, json_get_string(e->data, "node"), upid);
+        return 0;
+}
+
 int job_op_locks_void(Job *j, const char *volid, unsigned kinds, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO(search_deinit) Search s = { 0 };
@@ -155,7 +168,7 @@ int job_op_locks_void(Job *j, const char *volid, unsigned kinds, const ClusterLo
 
         VEC_EACH (e, &s.records)
                 if (r >= 0 && ((kinds & 1u << get_kind(e->data)) || is_abandoned(c, e->data)))
-                        r = job_record_remove(j, &op_lock_record_kind, e->name, lock, err);
+                        r = void_record(j, volid, e, lock, err);
         for (OpLock *h = c->holds; r >= 0 && h; h = h->next)
                 h->is_void |= (kinds & 1u << h->kind) && search_matches(&s, h->volid);
         return r;
@@ -173,6 +186,11 @@ int op_lock_new(Core *c, const char *volid, enum op_lock_kind kind, const char *
         return 0;
 }
 
+void op_lock_set_task(OpLock *h, const char *upid)
+{
+        str_assign(&h->upid, upid);
+}
+
 OpLock *op_lock_free(OpLock *h)
 {
         OpLock **link;
@@ -185,6 +203,7 @@ OpLock *op_lock_free(OpLock *h)
         if (h->record && !h->core->is_stopping)
                 background_task_schedule(h->core, &op_lock_background_task, 0);
         free(h->record);
+        free(h->upid);
         free(h->volid);
         free(h);
         return NULL;
@@ -193,7 +212,7 @@ OpLock *op_lock_free(OpLock *h)
 int job_op_lock_publish(Job *j, OpLock *h, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO_JSON *o = TEXTS("volume", h->volid, "node", h->core->node, "kind", kind_names[h->kind], "operation",
-                             h->operation);
+                             h->operation, "upid", h->upid);
         AUTO(search_deinit) Search s = { 0 };
         int r;
 

@@ -28,6 +28,8 @@ typedef struct OpLocks {
 
 /* Creates an operation lock in this daemon's memory. `operation` must be a string literal. */
 int op_lock_new(Core *c, const char *volid, enum op_lock_kind kind, const char *operation, OpLock **ret);
+/* Lets another node that invalidates the lock stop this task (voided-task.h). Call this before publishing the lock. */
+void op_lock_set_task(OpLock *h, const char *upid);
 /* Frees a lock, which may be NULL, and returns NULL. A record that is left is removed in the background. */
 OpLock *op_lock_free(OpLock *h);
 /* Shows the operation lock to the other nodes. Call this under the volume's lock, when the task begins. */

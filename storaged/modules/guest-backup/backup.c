@@ -217,9 +217,13 @@ static int copy_running(Job *j, Backup *b, struct storaged_error *err)
 static int copy_stopped(Job *j, Backup *b, struct storaged_error *err)
 {
         AUTO(disk_locks_deinit) DiskLocks locks = { 0 };
+        int r = job_stopped_lock_disks(j, b->guest, json_get(b->description, "disks"), &locks, err);
 
-        TRY(job_stopped_lock_disks(j, b->guest, json_get(b->description, "disks"), &locks, err));
-        TRY(copy_disks(j, b, err));
+        if (r >= 0)
+                r = copy_disks(j, b, err);
+        if (r < 0 && !b->active.has_yielded)
+                b->active.has_yielded = job_stopped_has_lost_disk(j, &locks);
+        TRY(r);
         return job_stopped_unlock_disks(j, b->guest, &locks, err);
 }
 

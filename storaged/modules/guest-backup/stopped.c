@@ -158,6 +158,7 @@ static int lock_volume(Job *j, const char *volid, DiskLocks *locks, struct stora
         TRY(job_read_records(j, volid, &records, err));
         TRY(check_idle(j, records, err));
         TRY(op_lock_new(job_get_core(j), volid, OP_LOCK_READ, "backup", &hold));
+        op_lock_set_task(hold, job_get_upid(j));
         VEC_APPEND(locks, hold);
         return job_op_lock_publish(j, hold, lock, err);
 }
@@ -229,6 +230,17 @@ int job_stopped_copy_disk(Job *j, json_object *disk, BackupCall *write, struct s
                                  json_get_string(disk, "slot"));
         JSON_SET(write->args, J_VALUE("source", JSON_OBJECT(J_COPY("path", disk), J_COPY("format", disk))));
         return job_backup_copy(j, write, err);
+}
+
+bool job_stopped_has_lost_disk(Job *j, DiskLocks *locks)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        job_undo(j);
+        VEC_EACH (lock, locks)
+                if (job_op_lock_finish(j, *lock, &ignored) == -ESTALE)
+                        return true;
+        return false;
 }
 
 int job_stopped_unlock_disks(Job *j, const Guest *g, DiskLocks *locks, struct storaged_error *err)

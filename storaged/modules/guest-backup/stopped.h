@@ -17,3 +17,5 @@ int job_stopped_lock_disks(Job *j, const Guest *g, json_object *disks, DiskLocks
 int job_stopped_copy_disk(Job *j, json_object *disk, BackupCall *write, struct storaged_error *err);
 /* Releases the locks. Fails if a disk may have changed since they were taken. */
 int job_stopped_unlock_disks(Job *j, const Guest *g, DiskLocks *locks, struct storaged_error *err);
+/* Call this instead after a failed copy. Returns whether a start or a change, on any node, has taken a disk away. */
+bool job_stopped_has_lost_disk(Job *j, DiskLocks *locks);

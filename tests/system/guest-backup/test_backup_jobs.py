@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import unittest
 
 from tests.lib.api.monitoring import Inbox
@@ -200,6 +201,30 @@ class TwoNodes(Migrating):
         self.assertEqual(wait_state(self.n2.d, "current")["node"], self.n2.name)
         self.n2.d.kill()
         self.assertIn(f"may run on node '{self.n2.name}'", self.refusal("local"))
+
+    def begin_backup_of_twin(self):
+        """Defines the guest on both nodes, and lets the first one back it up slowly."""
+        self.add_guest()
+        xml = pathlib.Path(self.tmp, "twin.xml")
+        xml.write_text(self.virsh(self.n1, "dumpxml", "web").out)
+        self.virsh(self.n2, "define", str(xml))
+        with open(self.n1.d.path(self.volids["web"]), "r+b") as disk:
+            disk.write(os.urandom(16 << 20))
+        self.n1.d.post("/nodes/localhost/qemu/web/backup", storage="pool", bwlimit=1)
+        return wait_backup_copying(self.n1.d)
+
+    def test_a_start_cancels_the_backup_on_another_node(self):
+        upid = self.begin_backup_of_twin()
+        self.virsh(self.n2, "start", "web")
+        self.assertIn("given way", self.n1.d.get(self.n1.d.task(upid) + "/status")["exitstatus"])
+        self.assertIn(f"runs on node '{self.n2.name}': back it up there", self.refusal("web"))
+
+    def test_a_start_does_not_need_the_answer_of_the_node_with_the_backup(self):
+        self.begin_backup_of_twin()
+        os.kill(self.n1.d.pid, signal.SIGSTOP)
+        self.addCleanup(os.kill, self.n1.d.pid, signal.SIGCONT)
+        # storaged admits the start. Only QEMU refuses, because the silent node still has the file open.
+        self.assertIn('Failed to get "write" lock', self.virsh(self.n2, "start", "web", check=False).err)
 
     def test_the_job_follows_its_guest_and_a_dead_node_raises_the_alarm(self):
         one, two = self.n1.d, self.n2.d

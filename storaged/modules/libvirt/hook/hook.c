@@ -19,6 +19,7 @@
 #include "core/nodes/node-call.h"
 #include "core/volume/migrate.h"
 #include "core/volume/state.h"
+#include "core/volume/voided-task.h"
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/domain/ceph-login.h"
 #include "modules/guest/domain/domain.h"
@@ -484,12 +485,23 @@ static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
         return r;
 }
 
+/* Waits for the other nodes' backups that the activation has cancelled, which may still have the images open. */
+static int await_readers(Job *j, const Hook *h, struct storaged_error *err)
+{
+        const uint64_t since_usec = now_usec();
+
+        VEC_EACH (v, &h->volumes)
+                TRY(job_voided_tasks_wait(j, v->volid, since_usec, err));
+        return 0;
+}
+
 static int admit_start(Job *j, Hook *h, struct storaged_error *err)
 {
         TRY(check_start(j, h, err));
         MODULES_NOTIFY(yield_backup, j, h->event.uuid, GUEST_WILL_START);
         TRY(ask_for_tickets(j, h, err));
         TRY(activate_or_undo(j, h, err));
+        TRY(await_readers(j, h, err));
         return job_definition_check_headers(j, &h->definition, err);
 }
 
