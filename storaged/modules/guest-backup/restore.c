@@ -142,6 +142,15 @@ static int check_no_such_guest(Job *j, const Restore *x, struct storaged_error *
         return 0;
 }
 
+static void warn_of_host_resources(Job *j, json_object *answer)
+{
+        JSON_EACH (text, json_get(answer, "dropped"))
+                job_log(j, "the guest does not get the original's %s", json_object_get_string(text));
+        JSON_EACH (text, json_get(answer, "shared"))
+                job_log(j, "warning: the guest has the same %s as the original: check that before you start it",
+                        json_object_get_string(text));
+}
+
 /* Defines the guest, or with `is_dry_run` only checks that this would work. */
 static int define(Job *j, const Restore *x, bool is_dry_run, struct storaged_error *err)
 {
@@ -149,11 +158,15 @@ static int define(Job *j, const Restore *x, bool is_dry_run, struct storaged_err
                                       J_VALUE("files", json_object_get(x->backup.files)),
                                       J_VALUE("disks", json_object_get(x->targets)), J_VALUE("excluded", json_array()),
                                       J_BOOLEAN("dry-run", is_dry_run));
+        AUTO_JSON *answer = NULL;
 
         VEC_EACH (slot, &x->backup.manifest.excluded)
                 json_array_append(json_get(args, "excluded"), json_string(*slot));
         TRY(check_no_such_guest(j, x, err));
-        return job_agent(j, AGENT_LIBVIRT, "backup-define", NULL, args, NULL, err);
+        TRY(job_agent(j, AGENT_LIBVIRT, "backup-define", NULL, args, &answer, err));
+        if (!is_dry_run)
+                warn_of_host_resources(j, answer);
+        return 0;
 }
 
 /* Lets QEMU's user open the new files. The guest exists by now, so a failure is only a warning. */

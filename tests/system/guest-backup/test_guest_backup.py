@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import unittest
@@ -112,6 +113,31 @@ class Restores(BackupTest):
         self.guest.writes()
         self.assertEqual(len(self.restore(backup, "two", **{"disks-only": 1})), 1)
         self.assertEqual(len(self.virsh("list", "--all", "--name").splitlines()), 2)
+
+    def test_a_copy_does_not_write_to_the_files_of_its_original(self):
+        self.virsh("destroy", "web")
+        files = console, log, bound = [pathlib.Path(self.tmp, name) for name in ("console", "console.log", "serial.socket")]
+        self.redefine("</devices>", f"""<serial type='file'><source path='{console}'/><log file='{log}'/></serial>
+            <serial type='unix'><source mode='bind' path='{bound}'/></serial>
+            <channel type='unix'><source mode='bind' path='{self.tmp}/channel'/><target type='virtio' name='a'/></channel>
+            <filesystem type='mount'><source dir='{self.tmp}/pool'/><target dir='data'/></filesystem>
+            <hostdev mode='subsystem' type='mdev' model='vfio-pci'><source><address uuid='{UUID}'/></source></hostdev></devices>""")
+        backup = self.back_up()
+        for file in files:
+            file.write_text("the original's")
+        out = self.d.pvesm("guest", "restore", backup, "--storage", "one", "--name", "copy").out
+        self.assertIn(f"does not get the original's <serial> {console}", out)
+        self.assertEqual(re.findall("has the same (.*) as the original", out), [f"<filesystem> {self.tmp}/pool", "<hostdev>", "<commandline>"])
+        self.assertEqual([(c.get("type"), c.find("source")) for c in self.definition("copy").findall("devices/channel")], [("unix", None)])
+        xml = pathlib.Path(self.tmp, "copy.xml")
+        xml.write_text(re.sub(r"(?s)<(filesystem|hostdev) .*?</\1>", "", self.virsh("dumpxml", "copy")))
+        self.virsh("define", xml)
+        self.virsh("start", "copy")
+        self.assertEqual([file.read_text() for file in files], ["the original's"] * 3)
+
+        self.virsh("undefine", "web")
+        self.assertNotIn("original", self.d.pvesm("guest", "restore", backup, "--storage", "one").out)
+        self.assertEqual(self.definition().find("devices/serial/source").get("path"), str(console))
 
     def test_uefi_variables_and_tpm_state_come_back_and_replace_nothing(self):
         def variables(name):

@@ -9,6 +9,7 @@
 #include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/export.h"
 #include "helpers/guest/libvirt/firmware.h"
+#include "helpers/guest/libvirt/host-resources.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/packed.h"
@@ -144,20 +145,19 @@ static void separate_from_original(xmlNode *domain, const char *uuid)
                 (void) xmlUnsetProp(xml_child(xml_child(interface, "virtualport"), "parameters"),
                                     BAD_CAST "interfaceid");
         }
-        CHILD_EACH(channel, devices, "channel")
-        if (str_eq(xml_get(channel, "type"), "unix") && str_eq(xml_get(xml_child(channel, "source"), "mode"), "bind"))
-                xml_remove(xml_child(channel, "source"));
         CHILD_EACH(graphics, devices, "graphics")
         free_ports(graphics);
 }
 
-static void set_identity(xmlNode *domain, json_object *args)
+static void set_identity(xmlNode *domain, json_object *args, json_object **ret)
 {
         AUTO(freep) char *old = (char *) xmlNodeGetContent(xml_child(domain, "uuid"));
         const char *uuid = json_get_string(args, "uuid") ?: "";
 
-        if (!str_eq(old, uuid))
+        if (!str_eq(old, uuid)) {
                 separate_from_original(domain, uuid);
+                *ret = host_resources_separate(domain->doc);
+        }
         set_text(xml_child(domain, "name"), json_get_string(args, "name") ?: "");
         set_text(xml_child(domain, "uuid"), uuid);
 }
@@ -202,7 +202,8 @@ static int check_absent(virDomain *found, struct storaged_error *err)
         return virGetLastErrorCode() == VIR_ERR_NO_DOMAIN ? 0 : domain_fail(ACTION_MSG(TO_FIND_IT, "find it"), err);
 }
 
-int backup_define(virConnect *connection, const char *root, json_object *args, struct storaged_error *err)
+int backup_define(virConnect *connection, const char *root, json_object *args, json_object **ret,
+                  struct storaged_error *err)
 {
         const bool is_dry_run = json_get_bool(args, "dry-run", false);
         json_object *files = json_get(args, "files");
@@ -213,7 +214,7 @@ int backup_define(virConnect *connection, const char *root, json_object *args, s
         TRY(packed_decode(json_get_string(files, "xml") ?: "", &packed, &len));
         text = xstrndup(packed, len);
         TRY(domain_parse(text, &doc, err));
-        set_identity(xmlDocGetRootElement(doc), args);
+        set_identity(xmlDocGetRootElement(doc), args, ret);
         TRY(set_disks(connection, doc, args, err));
         TRY(check_absent(virDomainLookupByName(connection, json_get_string(args, "name") ?: ""), err));
         TRY(check_absent(virDomainLookupByUUIDString(connection, json_get_string(args, "uuid") ?: ""), err));

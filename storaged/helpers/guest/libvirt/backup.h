@@ -19,5 +19,8 @@ int backup_describe(virDomain *domain, const char *root, json_object *args, json
  *   disks        {SLOT: a target for disk_xml_set_source()}
  *   excluded     the slots of the disks that the backup lacks, which are removed from the definition
  *   dry-run      only checks that nothing is in the way
+ *
+ * If the UUID is new, the answer is that of host_resources_separate().
  */
-int backup_define(virConnect *connection, const char *root, json_object *args, struct storaged_error *err);
+int backup_define(virConnect *connection, const char *root, json_object *args, json_object **ret,
+                  struct storaged_error *err);

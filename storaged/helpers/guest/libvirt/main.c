@@ -169,7 +169,7 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         if (str_eq(op, "fit"))
                 return fit_check_definition(connection, json_get_string(call, "root") ?: "", args, ret, err);
         if (str_eq(op, "backup-define"))
-                return backup_define(connection, json_get_string(call, "root") ?: "", args, err);
+                return backup_define(connection, json_get_string(call, "root") ?: "", args, ret, err);
         if (str_eq(op, "pool-disks"))
                 return pools_list_disks(connection, args, ret, err);
         if (str_skip(op, "migrate-"))
