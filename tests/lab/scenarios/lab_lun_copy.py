@@ -218,7 +218,10 @@ class Restore(CopyCase):
         self.restart_storaged("lun-copy.mapped=stop")
         self.in_background(f"pvesm lun-copy restore {WWID} --volume {volume} --storage files")
         stopped = self.await_stop()
-        self.assertEqual(["lun-copy" in self.run_on(1, "pvs " + SEES % ("lun-copy", scans_volumes)) for scans_volumes in (0, 1)], [False, True])
+        self.run_on(1, f"dmsetup table {self.devices().split()[0]} | dmsetup create --readonly plain-lun-copy")
+        seen = self.run_on(1, f"pvs --noheadings -o pv_name {SEES % ('lun-copy', 0)} 2>&1")
+        self.run_on(1, "dmsetup remove --retry plain-lun-copy")
+        self.assertEqual(seen, "/dev/mapper/plain-lun-copy", "an ordinary device with the same content is seen, but not ours")
         self.run_on(1, f"kill -CONT {stopped}")
         self.await_stop()
 
