@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/macro.h"
 #include "cli/codes.h"
 #include "cli/overview.h"
 #include "wire/json-rows.h"
@@ -90,17 +91,43 @@ static bool group_has_commands(const char *group)
         return false;
 }
 
+/* Groups that get a single line in the help of their parent, which would otherwise not fit a screen. */
+static const struct {
+        const char *name, *text;
+} folded_groups[] = {
+        { "guest disk", "Add, remove and enlarge a libvirt guest's disks" },
+        { "guest policy", "Show and set how guests resume after an I/O error" },
+        { "guest snapshot", "Take, list, remove and roll back snapshots" },
+        { "ha crm-command", "Move or stop a resource; maintenance; disarming" },
+};
+
+static bool is_folded(const Verb *v, const char *parent)
+{
+        for (size_t i = 0; i < ELEMENTSOF(folded_groups); i++)
+                if (verb_is_in_group(folded_groups[i].name, parent) && verb_is_in_group(v->name, folded_groups[i].name))
+                        return true;
+        return false;
+}
+
+static void print_folded_groups(FILE *f, const char *parent)
+{
+        for (size_t i = 0; i < ELEMENTSOF(folded_groups); i++) {
+                char left[WIDTH];
+
+                if (!verb_is_in_group(folded_groups[i].name, parent))
+                        continue;
+                (void) snprintf(left, sizeof(left), "%s ...", folded_groups[i].name);
+                print_row(f, left, folded_groups[i].text, strlen(folded_groups[i].text));
+        }
+}
+
 /* The commands whose names begin with the words of `group`. A group of aliases shows even the hidden ones. */
 static void print_members(FILE *f, const char *group)
 {
-        static const char folded[] = "Move or stop a resource; maintenance; disarming";
-        bool is_folding = str_eq(group, "ha"); /* all of it would not fit a screen */
-
         VERB_EACH (v)
-                if (verb_is_in_group(v->name, group) && !(is_folding && verb_is_in_group(v->name, "ha crm-command")))
+                if (verb_is_in_group(v->name, group) && !is_folded(v, group))
                         print_summary(f, v);
-        if (is_folding)
-                print_row(f, "ha crm-command ...", folded, strlen(folded));
+        print_folded_groups(f, group);
         ALIAS_EACH(a)
         {
                 char text[WIDTH];
@@ -151,8 +178,11 @@ static void print_param(FILE *f, const Param *p)
 static void print_command(FILE *f, const Verb *v, bool has_types)
 {
         AUTO(freep) char *usage = verb_usage(v);
+        const char *line = usage ?: v->name;
 
-        (void) fprintf(f, "USAGE: %s\n\n  ", usage ? usage : v->name);
+        (void) fputs("USAGE: ", f);
+        print_wrapped(f, line, strlen(line), strlen("USAGE: "));
+        (void) fputs("\n  ", f);
         print_wrapped(f, v->text, strlen(v->text), 2);
         if (verb_get_params(v)->name || verb_prints_data(v))
                 (void) fputc('\n', f);
