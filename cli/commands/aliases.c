@@ -67,6 +67,7 @@ static const Alias storage_aliases[] = {
         { "u", "upload", VERB_EXACT },
         { "cluster lock", "cluster lock list", VERB_EXACT },
         { "lun port", "lun port list", VERB_EXACT },
+        { "guest disk", "guest disk-xml", VERB_EXACT },
         { "guest s add", "guest snapshot add", VERB_EXACT },
         { "guest s list", "guest snapshot list", VERB_EXACT },
         { "guest s remove", "guest snapshot remove", VERB_EXACT },

@@ -36,6 +36,10 @@ static const ParamSpec path_params[] = {
           .description = "Volume id: STORAGE:NAME. The API also takes the name alone, and slashes that are not "
                          "percent-encoded." },
         { .name = "guest", .flags = PARAM_REQUIRED, .max_length = 255, .description = "VMID or name of a guest." },
+        { .name = "disk",
+          .flags = PARAM_REQUIRED,
+          .max_length = 1024,
+          .description = "A guest's disk: its name, such as vdb, or its volume id." },
         { .name = "snapname", .flags = PARAM_REQUIRED, .max_length = 40, .description = "Name of a snapshot." },
         { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
         { .name = "tokenid", .flags = PARAM_REQUIRED, .max_length = 64, .description = "Name of an API token." },
@@ -186,7 +190,7 @@ static int check_part(const char *name, const char *value, struct storaged_error
                         PUBLIC_MSG(STORAGE_ID_INVALID, "invalid storage id '%s': " STORAGE_ID_RULE, value, reason),
                         value);
         /* A LUN may be given by its path in /dev/disk/by-id; core converts it. */
-        if (!str_eq(name, "volume") && !str_eq(name, "wwid") && strchr(value, '/'))
+        if (!str_eq(name, "volume") && !str_eq(name, "disk") && !str_eq(name, "wwid") && strchr(value, '/'))
                 return error_set_param(err, -EINVAL, name, MSG(CONTAINS_SLASH, "'%s' contains a slash"), value);
         return 0;
 }

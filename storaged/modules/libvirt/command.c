@@ -5,7 +5,6 @@
 #include "base/try.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/start.h"
-#include "modules/guest/inventory.h"
 #include "modules/ha-state/store.h"
 #include "modules/libvirt/export.h"
 
@@ -42,14 +41,13 @@ static int check_not_managed(Job *j, const Guest *g, const char *state, struct s
                          g->id, store.policy.resources[resource].section->id, state);
 }
 
-int job_guest_command(Job *j, enum guest_command command, const char *name, const char *directory,
-                      struct storaged_error *err)
+int job_find_libvirt_guest(Job *j, const char *name, enum inventory_depth depth, Inventory *guests, const Guest **ret,
+                           struct storaged_error *err)
 {
-        AUTO(inventory_deinit) Inventory guests = { 0 };
         const Guest *g;
 
-        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name }, &guests, err));
-        g = inventory_find_named(&guests, name);
+        TRY(job_inventory_here(j, &(InventoryQuery) { depth, .name = name }, guests, err));
+        g = inventory_find_named(guests, name);
         if (!g)
                 return error_set(err, -ENOENT,
                                  MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
@@ -59,6 +57,17 @@ int job_guest_command(Job *j, enum guest_command command, const char *name, cons
                                  MSG(GUEST_NOT_BELONG_LIBVIRT,
                                      "guest %s does not belong to libvirt: use the tools of its own manager"),
                                  g->id);
+        *ret = g;
+        return 0;
+}
+
+int job_guest_command(Job *j, enum guest_command command, const char *name, const char *directory,
+                      struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        const Guest *g = NULL;
+
+        TRY(job_find_libvirt_guest(j, name, INVENTORY_VISIBLE, &guests, &g, err));
         if (command == GUEST_EXPORT)
                 return job_guest_export(j, g, directory, err);
         TRY(check_not_managed(j, g, command == GUEST_START ? "started" : "stopped", err));

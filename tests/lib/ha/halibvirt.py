@@ -2,13 +2,14 @@
 """The cluster of hacase.py with a real libvirtd on each node. n1 has the guest `web`, which counts on a shared disk."""
 import contextlib
 import html
+import json
 import os
 import shutil
 import signal
 import unittest
 from pathlib import Path
 
-from tests.lib.base.harness import wait_until
+from tests.lib.base.harness import run, wait_until
 from tests.lib.guests.libvirtd import Libvirtd, has_libvirt
 from tests.lib.guests.qemuguest import QEMU, counter_image
 from tests.lib.ha.hacase import HaCase, HaNode, process_state
@@ -38,6 +39,12 @@ class LibvirtNode(HaNode):
 
     def virsh(self, *words, check=True):
         return self.libvirtd.virsh(*words, check=check)
+
+    def call_with_token(self, token, method, path, *form):
+        """Calls the API as a token's user. The node must listen on 127.0.0.1:8006."""
+        return json.loads(run(*self.in_network(), "curl", "-sk", "--noproxy", "*", "-X", method, *(f"-d{pair}" for pair in form), "-H",
+                              f"Authorization: PVEAPIToken={token['full-tokenid']}={token['value']}",
+                              "https://127.0.0.1:8006/api2/json" + path).out)
 
     def has(self, name):
         return Path(self.root, f"etc/libvirt/qemu/{name}.xml").exists()

@@ -1,10 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The rights on a libvirt guest and on its disks belong to its UUID."""
-import json
 from pathlib import Path
 
-from tests.lib.base.harness import main, run
+from tests.lib.base.harness import main
 from tests.lib.ha.halibvirt import LibvirtCase
 
 
@@ -12,9 +11,7 @@ class Rights(LibvirtCase):
     n_nodes, fencing, arguments = 2, "manual", ("--https-listen", "127.0.0.1:8006")
 
     def ann(self, method, path, *form):
-        return json.loads(run(*self.n1.in_network(), "curl", "-sk", "--noproxy", "*", "-X", method, *(f"-d{pair}" for pair in form), "-H",
-                              f"Authorization: PVEAPIToken={self.token['full-tokenid']}={self.token['value']}",
-                              "https://127.0.0.1:8006/api2/json" + path).out)
+        return self.n1.call_with_token(self.token, method, path, *form)
 
     def seen(self):
         return ([f"{g['id']}@{n.name}" for n in self.nodes for g in self.ann("GET", f"/nodes/{n.name}/guests")["data"]],

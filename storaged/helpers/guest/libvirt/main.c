@@ -22,6 +22,7 @@
 #include "helpers/guest/libvirt/grant.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/migrate.h"
+#include "helpers/guest/libvirt/plug.h"
 #include "helpers/guest/libvirt/pools.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/libvirt/stack.h"
@@ -185,6 +186,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         if (str_skip(op, "export-"))
                 return export_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "export-"), args,
                                             ret, err);
+        if (str_skip(op, "plug-"))
+                return plug_run_in_domain(domain, str_skip(op, "plug-"), args, ret, err);
         if (str_eq(op, "backup-describe"))
                 return backup_describe(domain, json_get_string(call, "root") ?: "", args, ret, err);
         if (str_eq(op, "copy-nvram"))

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Adds a disk to a running or stopped libvirt guest. */
+#include "modules/guest-disk/edit.h"
+
+/* Has either `volid`, or `storage` and `size`. The texts are borrowed. */
+typedef struct AddSpec {
+        const char *volid;
+        const char *storage, *format; /* without a format, the disk gets the storage's default */
+        uint64_t size;
+        const char *user;
+} AddSpec;
+
+/* Returns {"disk", "volid"}. */
+int job_disk_add(Job *j, DiskEdit *e, const AddSpec *spec, json_object **ret, struct storaged_error *err);

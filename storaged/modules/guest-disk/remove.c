@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Unplugging is only a request to the guest's operating system. So the disk leaves the definition, and the volume is
+ * released, only once libvirt no longer lists the disk in the running guest.
+ */
+#include "modules/guest-disk/remove.h"
+
+#include "base/alloc.h"
+#include "base/fault.h"
+#include "base/macro.h"
+#include "base/try.h"
+#include "core/volume/operation-lock.h"
+#include "core/volume/volume.h"
+#include "modules/guest/volumes.h"
+#include "wire/json-literal.h"
+
+#define POLL_USEC (USEC_PER_SEC / 2)
+
+DEFINE_CLEANUP(OpLock *, op_lock_free)
+
+/* A copy of what identifies the disk, which outlives job_edit_refresh(). */
+typedef struct Removal {
+        char *slot, *path;
+        char *volid; /* NULL if the disk is not a volume */
+} Removal;
+
+static void removal_deinit(Removal *x)
+{
+        free(x->slot);
+        free(x->path);
+        free(x->volid);
+}
+
+/* Finds the disk by its source, because the definition may have it under another name than the running guest. */
+static const DiskRef *find_disk(const DiskEdit *e, const Removal *x)
+{
+        return guest_find_drive(e->guest, x->volid ?: x->path);
+}
+
+static bool is_attached(const DiskEdit *e, const Removal *x)
+{
+        const DiskRef *disk = find_disk(e, x);
+
+        return disk && disk->is_attached;
+}
+
+/* Keeps snapshots and other changes away from the volume, and fails if a move or a migration is in charge of it. */
+static int lock_volume(Job *j, const char *volid, OpLock **ret, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        GuestVolumeState state;
+        const char *volname;
+
+        TRY(volid_split(volid, storage, &volname, err));
+        TRY(volume_lock_snapshots(job_get_core(j), storage, volname, ret, err));
+        TRY(job_guest_volume_state(j, volid, &state, err));
+        if (state.is_moving || state.is_migrating)
+                return error_set(err, -EBUSY,
+                                 MSG(DISK_IS_MOVING, "volume '%s' is being moved or migrated: see `pvesm work list`"),
+                                 volid);
+        return 0;
+}
+
+static int unplug(Job *j, DiskEdit *e, const Removal *x, unsigned timeout_s, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + timeout_s * USEC_PER_SEC;
+
+        if (!str_eq(e->guest->state, "running"))
+                return error_set(err, -EBUSY,
+                                 MSG(PAUSED_GUEST_KEEPS_DISK,
+                                     "guest %s is paused, and can't give a disk up: resume or stop it first"),
+                                 e->guest->id);
+        TRY(job_edit_call(j, e, "plug-detach", JSON_OBJECT(J_STRING("disk", x->slot), J_BOOLEAN("running", true)), NULL,
+                          err));
+        for (;;) {
+                TRY(job_edit_refresh(j, e, err));
+                if (!is_attached(e, x))
+                        return 0;
+                if (now_usec() >= end_usec)
+                        return error_set(err, -ETIMEDOUT,
+                                         MSG(GUEST_KEEPS_DISK,
+                                             "guest %s has not given disk %s up, but may still do so: unmount the "
+                                             "disk in the guest or stop the guest, and repeat the command"),
+                                         e->guest->id, x->slot);
+                TRY(job_sleep(j, POLL_USEC, err));
+        }
+}
+
+static int detach(Job *j, DiskEdit *e, const Removal *x, unsigned timeout_s, struct storaged_error *err)
+{
+        AUTO(op_lock_freep) OpLock *lock = NULL;
+        const DiskRef *disk;
+
+        if (x->volid && !volid_is_overlay(x->volid))
+                TRY(lock_volume(j, x->volid, &lock, err));
+        if (is_attached(e, x))
+                TRY(unplug(j, e, x, timeout_s, err));
+        job_undo(j);
+        (void) fault_point("guest-disk.unplugged");
+        disk = find_disk(e, x);
+        if (!disk)
+                return 0;
+        TRY(job_edit_call(j, e, "plug-detach", JSON_OBJECT(J_STRING("disk", disk->slot)), NULL, err));
+        TRY(job_edit_refresh(j, e, err));
+        if (find_disk(e, x))
+                return error_set(err, -EBUSY,
+                                 MSG(GUEST_STILL_HAS_DISK,
+                                     "guest %s has started meanwhile, or has disk %s twice: repeat the command"),
+                                 e->guest->id, x->slot);
+        return 0;
+}
+
+static int free_volume(Job *j, const char *volid, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_edit_free(j, volid, &why);
+
+        if (r < 0)
+                return error_set(err, r, MSG(DETACHED_VOLUME_STAYS, "the disk is detached, but its volume stays: %s"),
+                                 why.text);
+        return 0;
+}
+
+int job_disk_remove(Job *j, DiskEdit *e, const DiskRef *disk, const RemoveSpec *spec, struct storaged_error *err)
+{
+        AUTO(removal_deinit) Removal x = { xstrdup(disk->slot), xstrdup(disk->path ?: "") };
+
+        if (disk->volid)
+                x.volid = xstrdup(disk->volid);
+        TRY(detach(j, e, &x, spec->timeout_s, err));
+        job_log(j, "detached disk %s from guest %s", x.slot, e->guest->id);
+        TRY(job_edit_publish(j, e, err));
+        if (!x.volid || volid_is_overlay(x.volid))
+                return 0;
+        job_edit_release(j, x.volid);
+        if (spec->frees)
+                return free_volume(j, x.volid, err);
+        job_log(j, "kept volume '%s'", x.volid);
+        return 0;
+}
