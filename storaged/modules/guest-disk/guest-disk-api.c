@@ -65,7 +65,9 @@ static int read_add_spec(Request *r, AddSpec *ret, struct storaged_error *err)
         const bool has_size = request_get(r, "size");
 
         PARAMS_DECODE(&r->params, r->route->params, AddSpec, ret);
-        if (ret->volid && !ret->storage && !has_size && !ret->format)
+        const bool describes_new_disk = ret->storage || has_size || ret->format;
+
+        if (ret->volid && !describes_new_disk)
                 return 0;
         if (!ret->volid && ret->storage && has_size)
                 return read_size(r, &ret->size, err);
