@@ -1,6 +1,7 @@
 import { path, request, useObstacle, useUser } from '../../api';
 import { dateTime, size } from '../../i18n/format';
 import { word } from '../../i18n/words';
+import type { Action } from '../../parts/actions';
 import { Issues } from '../../parts/issues';
 import {
   type Field,
@@ -13,6 +14,7 @@ import {
   removeAction,
 } from '../../parts/manage';
 import { Named, StateText } from '../../parts/state';
+import type { Guest } from '../guests/queries';
 import { type Backup, useBackups, useStorageNames } from './queries';
 import { t } from './texts';
 
@@ -46,11 +48,13 @@ function restoreForm({ volid, nodes }: Backup, storages: string[], isRoot: boole
   };
 }
 
-export function Backups() {
+/** Without `guest`, it lists the backups of all libvirt guests. Proxmox VE verifies and restores its own. */
+export function Backups({ guest, buttons }: { guest?: Guest; buttons?: Action[] }) {
+  const isOfPve = guest?.owner === 'pve';
   const obstacle = useObstacle();
   const isRoot = useUser() === 'root@pam';
   const targets = useStorageNames('images');
-  const { backups, unlisted } = useBackups();
+  const { backups, unlisted } = useBackups(guest);
 
   function actionsOf(backup: Backup) {
     const {
@@ -85,11 +89,14 @@ export function Backups() {
           { title: t('time'), cell: ({ ctime }) => ctime && dateTime(ctime) },
           {
             title: word('state'),
-            cell: ({ format }) => (
-              <StateText state={format === 'libvirt' ? 'ok' : 'failed'}>
-                {t(format === 'libvirt' ? 'complete' : 'damaged')}
-              </StateText>
-            ),
+            cell: ({ format }) =>
+              isOfPve ? (
+                '–'
+              ) : (
+                <StateText state={format === 'libvirt' ? 'ok' : 'failed'}>
+                  {t(format === 'libvirt' ? 'complete' : 'damaged')}
+                </StateText>
+              ),
           },
           {
             title: word('storage'),
@@ -100,7 +107,9 @@ export function Backups() {
           },
           { title: word('size'), wideOnly: true, cell: (backup) => size(backup.size ?? 0) },
         ]}
-        actions={actionsOf}
+        actions={isOfPve ? undefined : actionsOf}
+        buttons={buttons}
+        isMinor
       />
       <Issues
         issues={unlisted.map(({ storage, nodes, error }) => ({

@@ -41,7 +41,7 @@ const BackupState = ({ row: { state, reason } }: { row: Row }) =>
     <StateText state="off">{t('noJob')}</StateText>
   );
 
-const backupForm = ({ guest, node, storage }: Row, storages: string[]): FormSpec => ({
+export const backupForm = ({ guest, node, storage }: Omit<Row, 'uuid'>, storages: string[]): FormSpec => ({
   title: t('backUp'),
   intro: t('backUpHelp', { name: guest }),
   fields: [

@@ -1,5 +1,6 @@
 import { path, useApi, useApiEach, useCluster } from '../../api';
 import type { Definition, Volume } from '../../api/types';
+import { type Guest, labelOf } from '../guests/queries';
 
 /** No event tells that a backup has become due. */
 export const POLLED = { refetchInterval: 5000 };
@@ -20,8 +21,16 @@ export const useStorageNames = (content: string) => useStorages(content).map(({ 
 
 const NAME = /\/backup-(.*)-\d{8}T\d{6}Z-[\da-f-]{36}(?:-without-[\da-z-]+)?\.json$/;
 
+/** The name of the guest that the backup belongs to, or undefined if the backup is not wanted. */
+function nameOf({ volid, vmid }: Volume, guest?: Guest) {
+  const name = NAME.exec(volid)?.[1];
+  if (!guest) return name;
+  if (guest.owner === 'pve') return name === undefined && vmid === guest.vmid ? labelOf(guest) : undefined;
+  return guest.uuid && volid.includes(guest.uuid) ? name : undefined;
+}
+
 /** A shared storage is listed once, and a local one on each node. A slow storage delays only its own backups. */
-export function useBackups() {
+export function useBackups(guest?: Guest) {
   const online = useCluster()
     .nodes.filter(({ online }) => online)
     .map(({ name }) => name);
@@ -37,7 +46,7 @@ export function useBackups() {
   );
   const backups = places.flatMap((place, index) =>
     (answers[index]?.data ?? []).flatMap((volume): Backup[] => {
-      const name = NAME.exec(volume.volid)?.[1];
+      const name = nameOf(volume, guest);
       return name === undefined ? [] : [{ ...volume, ...place, name }];
     }),
   );

@@ -9,7 +9,7 @@ import { t } from './texts';
 
 export const storageOf = (volid: string) => volid.slice(0, volid.indexOf(':'));
 
-const volumePage = (volid: string, node: string) =>
+export const volumePage = (volid: string, node: string) =>
   storageAddress(storageOf(volid), node) + path`/volumes/${volid.slice(volid.indexOf(':') + 1)}`;
 
 /** Its drives, and the disks that it keeps without using them. */

@@ -19,14 +19,17 @@ import { Named, StateText } from '../../parts/state';
 import { PageSection } from '../../pf';
 import { CONSOLE, resourceOf, useResources } from '../ha/queries';
 import { useAddResource } from '../ha/resource-form';
+import { topPage } from '../top/page';
 import { Disks, disksOf, storageOf } from './disks';
 import { importForm, moveForm, powerForms, recoverForm } from './forms';
 import { Migrate } from './migrate';
-import { aclPathOf, type Guest, labelOf, POLL_MS, useGuests } from './queries';
+import { aclPathOf, type Guest, guestAddress, labelOf, POLL_MS, useGuests } from './queries';
 import { snapshotForm, snapshotNeed, Snapshots } from './snapshots';
 import { t } from './texts';
 
-function GuestState({ guest: { running, state = 'running', problem } }: { guest: Guest }) {
+export const OWNERS = { pve: 'Proxmox VE', libvirt: 'libvirt', qemu: 'QEMU', none: '' };
+
+export function GuestState({ guest: { running, state = 'running', problem } }: { guest: Guest }) {
   if (!running)
     return (
       <StateText state="off" why={reasonText(problem)}>
@@ -52,12 +55,7 @@ const columns = (isUnderHa: (guest: Guest) => boolean): Column<Guest>[] => [
   {
     title: m('guest'),
     sortBy: labelOf,
-    cell: (guest) => (
-      <Named
-        name={labelOf(guest)}
-        what={{ pve: 'Proxmox VE', libvirt: 'libvirt', qemu: 'QEMU', none: '' }[guest.owner]}
-      />
-    ),
+    cell: (guest) => <Named name={labelOf(guest)} to={guestAddress(guest)} what={OWNERS[guest.owner]} />,
   },
   { title: word('state'), sortBy: ({ running }) => running, cell: (guest) => <GuestState guest={guest} /> },
   {
@@ -112,17 +110,16 @@ function useTargets() {
     .map(({ storage }) => storage);
 }
 
-function GuestTable({ guests }: { guests?: Guest[] }) {
+/** Returns the entries of a guest's menu. */
+export function useGuestActions() {
   const obstacle = useObstacle();
   const alone = useCluster().nodes.length < 2 ? t('alone') : undefined;
   const { data: resources } = useResources();
   const addResource = useAddResource();
   const targets = useTargets();
-  const [text] = useQueryParam('q');
-  const [open, setOpen] = useQueryParam('open');
   const isUnderHa = (guest: Guest) => !!resourceOf(guest, resources);
 
-  const actions = (guest: Guest): Action[] => [
+  return (guest: Guest): Action[] => [
     {
       label: `${t('migrate')}…`,
       obstacle: alone ?? obstacle({ privilege: 'VM.Migrate', path: aclPathOf(guest) }),
@@ -149,6 +146,15 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
       ? [formAction(obstacle({ privilege: 'Sys.Modify' }), resumeForm(guest))]
       : []),
   ];
+}
+
+function GuestTable({ guests }: { guests?: Guest[] }) {
+  const { data: resources } = useResources();
+  const actions = useGuestActions();
+  const [text] = useQueryParam('q');
+  const [open, setOpen] = useQueryParam('open');
+  const isUnderHa = (guest: Guest) => !!resourceOf(guest, resources);
+
   if (guests?.length === 0) return <Empty title={t('none')}>{t('noneHelp')}</Empty>;
   return (
     <>
@@ -218,7 +224,15 @@ export function GuestsPage() {
   ];
   return (
     <>
-      <Head title={m('guests')} actions={actions.length > 0 && <ActionButtons of={actions} isMinor />}>
+      <Head
+        title={m('guests')}
+        actions={
+          <>
+            <Link href="/top">{topPage.label()}</Link>
+            <ActionButtons of={actions} isMinor />
+          </>
+        }
+      >
         {!!guests?.length &&
           t(uncounted ? 'partialSummary' : 'summary', {
             nodes: uncounted,

@@ -8,3 +8,9 @@ export const guestsPage = {
   sidebar: { position: 40 },
   manual: 'guests.html',
 } satisfies Page;
+
+export const guestPage = {
+  address: '/guests/:id',
+  View: lazyView(() => import('./guest'), 'GuestPage'),
+  manual: 'web.html#guests',
+} satisfies Page;

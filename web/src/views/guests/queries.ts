@@ -36,3 +36,5 @@ export function useGuests() {
 
 /** Where its privileges are given. */
 export const aclPathOf = ({ id }: Guest) => (/^[\w.-]+$/.test(id) ? `/vms/${id}` : '/vms');
+
+export const guestAddress = ({ id, node }: Pick<Guest, 'id' | 'node'>) => path`/guests/${id}?node=${node}`;

@@ -1,9 +1,20 @@
+import type { ReactNode } from 'react';
 import { path, request, useApi, useObstacle } from '../../api';
 import type { Schema, Snapshot } from '../../api/types';
 import { dateTime } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { QueryError } from '../../parts/feedback';
-import { bandwidthField, formAction, type FormSpec, inKibibytes, nameField } from '../../parts/manage';
+import {
+  ActionButtons,
+  bandwidthField,
+  formAction,
+  type FormSpec,
+  inKibibytes,
+  ItemList,
+  m,
+  nameField,
+} from '../../parts/manage';
+import { Named } from '../../parts/state';
 import { SnapshotTree } from '../storage/snapshot-tree';
 import { t as storageText } from '../storage/texts';
 import { aclPathOf, type Guest, labelOf } from './queries';
@@ -39,8 +50,9 @@ const removeForm = (guest: Guest, { name }: Snapshot): FormSpec => ({
   run: (params) => request('DELETE', snapshotsRoute(guest) + path`/${name}`, params),
 });
 
-export function Snapshots({ guest }: { guest: Guest }) {
-  const { data = [], error } = useApi<Schema<'GuestSnapshot'>[]>(snapshotsRoute(guest));
+/** `empty` stands in for a tree without snapshots. */
+export function Snapshots({ guest, empty }: { guest: Guest; empty?: ReactNode }) {
+  const { data = [], error, isSuccess } = useApi<Schema<'GuestSnapshot'>[]>(snapshotsRoute(guest));
   const denied = useObstacle()(snapshotNeed(guest));
   const flawOf = (snapshot: Snapshot) => {
     if (snapshot.deleting) return storageText('halfRemoved');
@@ -56,6 +68,7 @@ export function Snapshots({ guest }: { guest: Guest }) {
     },
     { ...formAction(denied, removeForm(guest, snapshot)), label: word('remove') },
   ];
+  if (empty && isSuccess && data.length === 0) return empty;
   return (
     <>
       <QueryError error={error} />
@@ -67,5 +80,41 @@ export function Snapshots({ guest }: { guest: Guest }) {
         note={flawOf}
       />
     </>
+  );
+}
+
+/** Only Proxmox VE lists these in full. The guest's configuration tells their names and disks. */
+export function PveSnapshots({ guest }: { guest: Guest }) {
+  const disks = guest.needs.filter(({ snapshot }) => snapshot);
+  const rows = [...new Set(disks.map(({ section = '' }) => section))].map((name) => ({
+    name,
+    keys: disks.filter(({ section }) => section === name).map(({ key }) => key),
+  }));
+  return (
+    <ItemList
+      title={storageText('snapshots')}
+      query={{ data: rows, error: null }}
+      rowKey={({ name }) => name}
+      columns={[
+        { title: word('name'), cell: ({ name }) => <Named name={name} /> },
+        { title: t('disks'), cell: ({ keys }) => keys.join(', ') },
+      ]}
+    />
+  );
+}
+
+/** The section of a guest's page. */
+export function GuestSnapshots({ guest }: { guest: Guest }) {
+  const take = formAction(useObstacle()(snapshotNeed(guest)), snapshotForm(guest));
+  return (
+    <section className="titled" aria-label={storageText('snapshots')}>
+      <div className="list-head">
+        <div>
+          <h2>{storageText('snapshots')}</h2>
+        </div>
+        <ActionButtons of={[take]} isMinor />
+      </div>
+      <Snapshots guest={guest} empty={<p className="no-items">{m('noneYet')}</p>} />
+    </section>
   );
 }

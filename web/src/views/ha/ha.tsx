@@ -63,7 +63,7 @@ function Switches({ rows, mode }: { rows: Status[]; mode?: string }) {
   );
 }
 
-const issueOf = ({ code, object: name, summary, action }: Schema<'HaProblem'>): Issue => ({
+export const issueOf = ({ code, object: name, summary, action }: Schema<'HaProblem'>): Issue => ({
   key: `${code} ${name}`,
   state: UNAVAILABLE.includes(code) ? 'off' : 'warning',
   title: hazards.has(code) ? hazards(code, { name }) : reasonText(summary),

@@ -1,0 +1,51 @@
+import { catalogue } from '../../i18n';
+
+export const t = catalogue({
+  about: [
+    'The slowest rows come first.',
+    'Die langsamsten Zeilen stehen oben.',
+    '最慢的行排在最前。',
+    'Найповільніші рядки йдуть першими.',
+  ],
+  disks: ['Disks', 'Disks', '磁盘', 'Диски'],
+  disk: ['Disk', 'Disk', '磁盘', 'Диск'],
+  luns: ['LUNs', 'LUNs', 'LUN', 'LUN'],
+  paths: ['Paths', 'Pfade', '路径', 'Шляхи'],
+  path: ['Path', 'Pfad', '路径', 'Шлях'],
+  read: ['Read', 'Lesen', '读取', 'Читання'],
+  write: ['Write', 'Schreiben', '写入', 'Запис'],
+  latency: ['Latency', 'Latenz', '延迟', 'Затримка'],
+  queue: ['Queue', 'Wartend', '队列', 'Черга'],
+  perSecond: ['{size}/s', '{size}/s', '{size}/秒', '{size}/с'],
+  stalled: ['Stalled', 'Hängt', '已停滞', 'Завис'],
+  noCounters: ['No counters', 'Keine Zähler', '无计数器', 'Без лічильників'],
+  ok: ['OK', 'OK', '正常', 'Гаразд'],
+  slow: ['Slow', 'Langsam', '缓慢', 'Повільний'],
+  standby: ['Standby', 'Standby', '备用', 'Резервний'],
+  failed: ['Failed', 'Ausgefallen', '故障', 'Збій'],
+  measuring: ['Measuring…', 'Wird gemessen…', '正在测量…', 'Вимірювання…'],
+  missing: [
+    'Figures from {node} are missing',
+    'Messwerte von {node} fehlen',
+    '缺少 {node} 的数据',
+    'Бракує даних від {node}',
+  ],
+  uncounted: [
+    'The kernel has no I/O counters for the disks on {storages}.',
+    'Der Kernel hat keine E/A-Zähler für die Disks auf {storages}.',
+    '内核没有 {storages} 上磁盘的 I/O 计数器。',
+    'Ядро не має лічильників вводу-виводу для дисків на {storages}.',
+  ],
+  noDisks: [
+    'There are no figures for running guests.',
+    'Es gibt keine Messwerte laufender Gäste.',
+    '没有运行中客户机的数据。',
+    'Немає даних про запущені машини.',
+  ],
+  noLuns: [
+    'There are no figures for LUNs.',
+    'Es gibt keine Messwerte von LUNs.',
+    '没有 LUN 的数据。',
+    'Немає даних про LUN.',
+  ],
+});

@@ -1,0 +1,19 @@
+// The scene is in tests/web/test_guest_failover.py.
+import { act } from './forms';
+import { checkThemes, control, test } from './harness';
+import { region, see } from './locate';
+
+test('the page says where the guest would restart, or why it would not', async ({ page }) => {
+  const failover = region(page, 'Failover');
+  await page.goto('/guests/web');
+  await see(failover, 'It is not under HA');
+  await act(page, 'web', 'Put under HA');
+  await see(failover, /If n1 fails, the guest restarts on n[23] in about \d+ s/);
+  await checkThemes(page, 'guest-fails-over');
+
+  const rule = { rule: 'licence', type: 'node-affinity', resources: 'vm:web', nodes: 'n1', strict: 1 };
+  await control('api', 'POST', '/cluster/ha/rules', rule);
+  await see(failover, 'If n1 fails, the guest does not restart');
+  await see(failover, "'licence' restricts it");
+  await checkThemes(page, 'guest-cannot-fail-over');
+});
