@@ -35,6 +35,11 @@ class GuestPage(WithBackups, Scene, DaemonTest):
         for vmid, size in (300, "2M"), (301, "3M"):
             fill(f"{self.dump}/vzdump-qemu-{vmid}-2026_01_05-02_00_00.vma.zst", size)
 
+    def do_allow_hotplug(self):
+        xml = Path(self.tmp, "web.xml")
+        xml.write_text(xml.read_text("utf-8").replace("</os>", "</os><features><acpi/></features>"), "utf-8")
+        self.virsh("define", xml)
+
     def do_add_san(self):
         os.unlink(self.root + "/proc/diskstats")
         Traffic(self, self.root, {"dm-1": 30, "sdg": 90})

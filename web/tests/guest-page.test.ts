@@ -1,6 +1,6 @@
 // Each test builds on those before. The scene is in tests/web/test_guest_page.py.
 import type { Page } from 'playwright-core';
-import { act, add } from './forms';
+import { act, add, dialog, fill, open, submit } from './forms';
 import { checkThemes, control, expect, logIn, test } from './harness';
 import { press, type } from './keyboard';
 import { button, gone, link, region, rowWith, see } from './locate';
@@ -28,6 +28,35 @@ test('a libvirt guest has its disks, snapshots and backups on one page', async (
   await see(region(page, 'Snapshots'), 'None yet');
 });
 
+test('a disk is added, enlarged, detached, attached again and destroyed', async ({ page }) => {
+  const disk = rowWith(region(page, 'Disks'), 'vdc');
+  await page.goto('/guests/web');
+  await control('allow_hotplug');
+  await act(page, 'web', 'Start');
+  await add(page, 'Add a disk', { Storage: 'two', 'Size (GiB)': '0.5' });
+  await see(disk, '512 MiB');
+  const volume = await link(disk, /^two:/).innerText();
+  await act(page, 'vdc', 'Resize', { 'Grow by (GiB)': '1' });
+  await see(disk, '1.5 GiB');
+  expect(await control('virsh', 'domblkinfo', 'web', 'vdc')).toContain(String(1536 << 20));
+
+  // This guest has no operating system that could give up a disk.
+  await act(page, 'web', 'Switch off');
+  await act(page, 'vdc', 'Detach…');
+  await gone(disk);
+  expect(await control('pvesm', 'list', 'two')).toContain(volume);
+  await add(page, 'Attach a volume', { 'Volume ID': volume });
+  await open(page, 'vdc', 'Detach and destroy');
+  await fill(page, { 'Type vdc to confirm': 'vd' });
+  await see(dialog(page), `${volume} is destroyed`);
+  expect(await button(page, 'Detach and destroy vdc').isDisabled()).toBe(true);
+  await checkThemes(page, 'destroy-disk');
+  await submit(page, { 'Type vdc to confirm': 'vdc' });
+  await gone(disk);
+  expect(await control('pvesm', 'list', 'two')).not.toContain(volume);
+  expect(await control('virsh', 'domblklist', 'web')).not.toContain('vdc');
+});
+
 test('a guest of Proxmox VE has live figures, and no actions', async ({ page }) => {
   await control('start_pve_guest');
   await page.setViewportSize({ width: 1280, height: 1200 });
@@ -52,7 +81,8 @@ test('a user sees only the guests that they may see', async ({ page }) => {
   await logIn(page, 'nobody@pve');
   await page.goto('/guests/web');
   await see(region(page, 'Failover'), 'Needs Sys.Audit');
-  expect(await button(page, 'Take snapshot').isDisabled()).toBe(true);
+  for (const name of ['Take snapshot', 'Add a disk'])
+    expect(await button(page, name).isDisabled()).toBe(true);
   await page.goto('/guests/300');
   await see(page, 'The guest 300 was not found');
 });

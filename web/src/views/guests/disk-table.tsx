@@ -8,6 +8,7 @@ import { Named, StateText } from '../../parts/state';
 import { t as storageText } from '../storage/texts';
 import { storageAddress } from '../storages/names';
 import { t as topText } from '../top/texts';
+import { useDiskActions } from './disk-forms';
 import { disksOf, storageOf, volumePage } from './disks';
 import type { Guest } from './queries';
 import { t } from './texts';
@@ -24,6 +25,7 @@ const bytes = (value?: number) => (value === undefined ? '–' : size(value));
 
 export function DiskTable({ guest }: { guest: Guest }) {
   const volumes = useVolumes(guest);
+  const { buttons, actions } = useDiskActions(guest);
   const rows = disksOf(guest).map((disk) => {
     const listed = volumes.find(({ volid }) => volid === disk.volume);
     return { ...disk, size: listed?.size ?? disk.size, used: listed?.space?.used ?? listed?.used };
@@ -33,6 +35,8 @@ export function DiskTable({ guest }: { guest: Guest }) {
       title={t('disks')}
       query={{ data: rows, error: null }}
       rowKey={({ key }) => key}
+      buttons={buttons}
+      actions={actions}
       columns={[
         {
           title: topText('disk'),

@@ -34,6 +34,13 @@ export const taskName = catalogue({
   qmstart: ['Start guest', 'Gast starten', '启动客户机', 'Запуск гостя'],
   qmshutdown: ['Shut guest down', 'Gast herunterfahren', '关闭客户机', 'Завершення роботи гостя'],
   qmstop: ['Switch guest off', 'Gast ausschalten', '强制关闭客户机', 'Вимкнення гостя'],
+  qmadddisk: ['Add disk to guest', 'Disk zum Gast hinzufügen', '为客户机添加磁盘', 'Додавання диска гостю'],
+  qmremovedisk: [
+    'Detach disk from guest',
+    'Disk vom Gast trennen',
+    '从客户机分离磁盘',
+    'Від’єднання диска від гостя',
+  ],
   qmexport: ['Export guest', 'Gast exportieren', '导出客户机', 'Експорт гостя'],
   qmbackup: ['Back up guest', 'Gast sichern', '备份客户机', 'Резервне копіювання гостя'],
   qmrestore: ['Restore guest', 'Gast wiederherstellen', '恢复客户机', 'Відновлення гостя'],
