@@ -1,6 +1,6 @@
 // An administrator's week without a terminal, by keyboard; each day builds on those before. The scene is in
 // tests/web/test_week.py. What needs a real SAN is in lab-week.test.ts.
-import { act, add, close, dialog, fill, open, submit } from './forms';
+import { act, add, close, dialog, fill, open, send, submit } from './forms';
 import { checkThemes, checkView, control, expect, logIn, test } from './harness';
 import { choose, press } from './keyboard';
 import { button, gone, link, problems, region, row, rowWith, see } from './locate';
@@ -63,6 +63,8 @@ test('Wednesday: the guest comes under HA', async ({ page }) => {
   await press(button(page, 'Add rule'));
   await fill(page, { Name: 'licence', 'vm:web': true, 'Run on n1': 'Yes', 'Never on other nodes': true });
   await checkThemes(page, 'add-rule');
+  await send(page);
+  await see(dialog(page), "vm:web can then no longer fail over from node 'n1'");
   await submit(page);
   await see(page, 'If n1 fails, vm:web will not restart');
   await act(page, 'licence', 'Edit', { 'Run on n2': 'Yes', 'Run on n3': 'Yes' });
