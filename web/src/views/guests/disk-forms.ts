@@ -42,13 +42,14 @@ const attachForm = (guest: Guest): FormSpec => ({
   run: (params) => request('POST', disksRoute(guest), params),
 });
 
+// The forms send the volume that they show, because the name of a disk may pass to another volume while a dialog is open.
 const resizeForm = (guest: Guest, disk: Disk): FormSpec => ({
   title: t('resizeDisk', { disk: disk.key }),
   intro: disk.size !== undefined && storageText('currentSize', { size: size(disk.size) }),
   fields: [sizeField(storageText('growBy'))],
   check: checkSize,
   derive: ({ gibibytes = '' }) => ({ size: `+${sizeParam(gibibytes) ?? ''}` }),
-  run: (params) => request('PUT', disksRoute(guest) + path`/${disk.key}`, params),
+  run: (params) => request('PUT', disksRoute(guest) + path`/${disk.volume ?? disk.key}`, params),
 });
 
 const detachForm = (guest: Guest, { key, volume, path: file }: Disk): FormSpec => ({
@@ -56,7 +57,7 @@ const detachForm = (guest: Guest, { key, volume, path: file }: Disk): FormSpec =
   intro: t('detachHelp', { name: labelOf(guest), volume: volume ?? file }),
   danger: true,
   command: ['guest', 'disk', 'remove', guest.id, key],
-  run: () => request('DELETE', disksRoute(guest) + path`/${key}`),
+  run: () => request('DELETE', disksRoute(guest) + path`/${volume ?? key}`),
 });
 
 const destroyForm = (guest: Guest, { key, volume }: Disk): FormSpec => ({
@@ -64,7 +65,7 @@ const destroyForm = (guest: Guest, { key, volume }: Disk): FormSpec => ({
   intro: t('destroyHelp', { name: labelOf(guest), volume }),
   typeToConfirm: key,
   command: ['guest', 'disk', 'remove', guest.id, key, '--free'],
-  run: () => request('DELETE', disksRoute(guest) + path`/${key}`, { free: true }),
+  run: () => request('DELETE', disksRoute(guest) + path`/${volume ?? key}`, { free: true }),
 });
 
 /** The buttons above the table of disks, and the menu of each disk. Only a libvirt guest has any. */

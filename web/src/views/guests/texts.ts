@@ -83,10 +83,10 @@ export const t = catalogue({
   detach: ['Detach', 'Trennen', '分离', 'Від’єднати'],
   detachDisk: ['Detach {disk}', '{disk} trennen', '分离 {disk}', 'Від’єднати {disk}'],
   detachHelp: [
-    '{name} loses access to this disk. {volume} and its data are kept.',
-    '{name} verliert den Zugriff auf diese Disk. {volume} bleibt mit seinen Daten erhalten.',
-    '{name} 将无法再访问此磁盘。{volume} 及其数据会保留。',
-    '{name} втратить доступ до цього диска. {volume} і його дані залишаться.',
+    '{name} loses access to this disk. {volume} and its data are kept. If the guest runs, unmount the disk there first.',
+    '{name} verliert den Zugriff auf diese Disk. {volume} bleibt mit seinen Daten erhalten. Wenn der Gast läuft, hängen Sie die Disk dort zuerst aus.',
+    '{name} 将无法再访问此磁盘。{volume} 及其数据会保留。如果客户机正在运行，请先在其中卸载该磁盘。',
+    '{name} втратить доступ до цього диска. {volume} і його дані залишаться. Якщо гість працює, спершу відмонтуйте в ньому диск.',
   ],
   destroy: ['Detach and destroy', 'Trennen und löschen', '分离并销毁', 'Від’єднати та знищити'],
   destroyDisk: [
@@ -96,10 +96,10 @@ export const t = catalogue({
     'Від’єднати та знищити {disk}',
   ],
   destroyHelp: [
-    '{name} loses this disk, and {volume} is destroyed with all its data and snapshots. This cannot be undone.',
-    '{name} verliert diese Disk, und {volume} wird mit allen Daten und Snapshots gelöscht. Das lässt sich nicht rückgängig machen.',
-    '{name} 将失去此磁盘，{volume} 及其所有数据和快照都将被销毁。此操作无法撤销。',
-    '{name} втратить цей диск, а {volume} буде знищено з усіма даними та знімками. Це неможливо скасувати.',
+    '{name} loses this disk, and {volume} is destroyed with all its data and snapshots. This cannot be undone. If the guest runs, unmount the disk there first.',
+    '{name} verliert diese Disk, und {volume} wird mit allen Daten und Snapshots gelöscht. Das lässt sich nicht rückgängig machen. Wenn der Gast läuft, hängen Sie die Disk dort zuerst aus.',
+    '{name} 将失去此磁盘，{volume} 及其所有数据和快照都将被销毁。此操作无法撤销。如果客户机正在运行，请先在其中卸载该磁盘。',
+    '{name} втратить цей диск, а {volume} буде знищено з усіма даними та знімками. Це неможливо скасувати. Якщо гість працює, спершу відмонтуйте в ньому диск.',
   ],
   start: ['Start', 'Starten', '启动', 'Запустити'],
   startHelp: [
