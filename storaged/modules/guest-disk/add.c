@@ -12,6 +12,7 @@
 #include "core/config/config.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/claim/claim.h"
+#include "modules/guest/guest.h"
 #include "modules/guest/in-use.h"
 #include "modules/libvirt/new-disk.h"
 #include "modules/move/file.h"
@@ -35,14 +36,41 @@ static void addition_deinit(Addition *a)
 
 /* --- getting the volume */
 
-/* A guest's disks share one VMID, so only its first volume needs a new one. */
+/* Returns the VMID in the name of a disk that its guest alone writes to, or 0. */
+static uint32_t get_vmid(Core *c, const DiskRef *disk)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *info = NULL;
+
+        if (!disk->volid || !disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk))
+                return 0;
+        return volume_info(c, disk->volid, &info, &ignored) < 0 ? 0 : (uint32_t) json_get_uint(info, "vmid", 0);
+}
+
+static bool is_of_another_guest(Core *c, const Inventory *all, const char *uuid, uint32_t vmid)
+{
+        INVENTORY_EACH (g, all) {
+                if (str_eq(g->uuid, uuid))
+                        continue;
+                if (g->vmid == vmid)
+                        return true;
+                GUEST_EACH_DISK_REF (disk, g)
+                        if (get_vmid(c, disk) == vmid)
+                                return true;
+        }
+        return false;
+}
+
+/* Keeps the VMID of the guest's disks, unless another guest uses it, because rights may depend on the VMID. */
 static int choose_vmid(Job *j, const DiskEdit *e, uint32_t *ret, struct storaged_error *err)
 {
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        Core *c = job_get_core(j);
+
+        TRY(job_guests_recorded(j, &all, err));
         GUEST_EACH_DISK_REF (disk, e->guest) {
-                if (!disk->volid || !disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk))
-                        continue;
-                *ret = move_find_vmid(job_get_core(j), &e->guests, disk->volid);
-                if (*ret > 0)
+                *ret = get_vmid(c, disk);
+                if (*ret > 0 && !is_of_another_guest(c, &all, e->uuid, *ret))
                         return 0;
         }
         return move_choose_vmid(j, ret, err);
@@ -71,7 +99,7 @@ static int check_is_disk(Core *c, const char *volid, struct storaged_error *err)
         AUTO_JSON *info = NULL;
 
         TRY(volume_info(c, volid, &info, err));
-        if (!str_eq(json_get_string(info, "vtype"), "images") || json_get_bool(info, "isBase", false))
+        if (!volume_is_writable_disk(c, volid))
                 return error_set_param(err, -EINVAL, "volume",
                                        MSG(VOLUME_NO_WRITABLE_DISK,
                                            "volume '%s' is not a writable disk: choose a disk, or clone a template"),
@@ -79,32 +107,35 @@ static int check_is_disk(Core *c, const char *volid, struct storaged_error *err)
         return 0;
 }
 
-/* Fails if any guest has the volume, also a stopped one, or if another image is built on it. */
-static int check_unused(Job *j, const char *volid, struct storaged_error *err)
+/*
+ * Fails if a process, a mount or any guest has the volume, also a stopped one, or if another image is built on it.
+ * The guest's own snapshots may refer to it, so that a removal can be undone.
+ */
+static int check_unused(Job *j, const DiskEdit *e, const char *volid, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         const InventoryQuery query = in_use_get_query(volid, IN_USE_FREE);
 
         TRY(job_inventory(j, &query, &guests, err));
         INVENTORY_EACH (g, &guests) {
-                const DiskRef *ref = g->owner == GUEST_NONE ? NULL : guest_find_disk_ref(g, volid);
+                const DiskRef *ref = guest_find_disk_ref(g, volid);
 
-                if (ref)
-                        return error_set(err, -EBUSY,
-                                         PUBLIC_MSG(VOLUME_CONFIGURED,
-                                                    "volume '%s' is %s of guest %s: remove it from the guest first",
-                                                    volume, text, value),
-                                         volid, ref->slot, g->id);
+                if (g->owner == GUEST_NONE && in_use_judge(g, volid, IN_USE_FREE, NULL, err) == IN_USE_REFUSE)
+                        return -EBUSY;
+                if (!ref || g->owner == GUEST_NONE)
+                        continue;
+                if (disk_ref_is_current(ref) || !str_eq(g->uuid, e->uuid))
+                        return in_use_refuse_configured(g, ref, volid, err);
         }
         return job_check_in_use(j, volid, NULL, IN_USE_REWRITE, err);
 }
 
-static int take_existing_volume(Job *j, Addition *a, struct storaged_error *err)
+static int take_existing_volume(Job *j, const DiskEdit *e, Addition *a, struct storaged_error *err)
 {
         a->volid = xstrdup(a->spec->volid);
         TRY(check_is_disk(job_get_core(j), a->volid, err));
         TRY(job_lock(j, "attach-existing-volume", true, LOCK_WAIT_USEC, &a->turn, err));
-        return check_unused(j, a->volid, err);
+        return check_unused(j, e, a->volid, err);
 }
 
 static int activate(Job *j, const char *volid, struct storaged_error *err)
@@ -146,7 +177,7 @@ static int attach(Job *j, const DiskEdit *e, Addition *a, struct storaged_error 
         a->is_activated = true;
         /* Check again under the lease, because another node may have attached the volume meanwhile. */
         if (!a->is_created)
-                TRY(check_unused(j, a->volid, err));
+                TRY(check_unused(j, e, a->volid, err));
         TRY(grant(j, e, a, err));
         TRY(job_check_stop(j, err));
         job_undo(j);
@@ -194,7 +225,7 @@ int job_disk_add(Job *j, DiskEdit *e, const AddSpec *spec, json_object **ret, st
 
         TRY(job_edit_call(j, e, "plug-name", json_empty_object(), &name, err));
         a.slot = xstrdup(json_get_string(name, "disk"));
-        TRY(spec->volid ? take_existing_volume(j, &a, err) : create_volume(j, e, &a, err));
+        TRY(spec->volid ? take_existing_volume(j, e, &a, err) : create_volume(j, e, &a, err));
         r = attach(j, e, &a, err);
         if (r < 0) {
                 undo(j, &a);

@@ -39,12 +39,9 @@ int job_edit_refresh(Job *j, DiskEdit *e, struct storaged_error *err)
 
 int job_edit_begin(Job *j, const char *name, DiskEdit *ret, struct storaged_error *err)
 {
-        char lock[64];
-
         TRY(read_guest(j, name, ret, err));
         ret->uuid = xstrdup(ret->guest->uuid);
-        (void) snprintf(lock, sizeof(lock), "guest-disks-%s", ret->uuid);
-        TRY(job_lock(j, lock, true, LOCK_WAIT_USEC, &ret->lock, err));
+        TRY(job_domain_lock_disks(j, ret->guest, &ret->lock, err));
         TRY(job_edit_refresh(j, ret, err));
         if (migration_get_role(job_get_core(j), ret->guest->name) != MIGRATION_NONE)
                 return error_set(
@@ -85,6 +82,15 @@ const DiskRef *edit_find_disk(const DiskEdit *e, const char *name, struct storag
         return found;
 }
 
+bool volume_is_writable_disk(Core *c, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *info = NULL;
+
+        return volume_info(c, volid, &info, &ignored) >= 0 && str_eq(json_get_string(info, "vtype"), "images") &&
+               !json_get_bool(info, "isBase", false);
+}
+
 int edit_check_volume(Core *c, const DiskRef *disk, const char *user, struct storaged_error *err)
 {
         char storage[STORAGE_ID_MAX];
@@ -96,6 +102,8 @@ int edit_check_volume(Core *c, const DiskRef *disk, const char *user, struct sto
                                      "disk %s is not a volume of a storage: move it to one with `pvesm guest move`"),
                                  disk->slot);
         TRY(volid_split(disk->volid, storage, &volname, err));
+        if (!disk_ref_is_unshared(disk) || !volume_is_writable_disk(c, disk->volid))
+                return access_require(c, user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
         return access_require(c, user, PRIV_DATASTORE_ALLOCATE_SPACE, "/storage", storage, err);
 }
 

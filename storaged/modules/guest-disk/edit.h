@@ -6,7 +6,7 @@
 /* A guest of this node whose disks are about to change. Zero it before job_edit_begin(). */
 typedef struct DiskEdit {
         char *uuid;
-        ClusterLock *lock; /* keeps other changes of this guest's disks waiting */
+        ClusterLock *lock; /* keeps migrations and other changes of this guest's disks waiting */
         Inventory guests;
         const Guest *guest; /* points into `guests`, so job_edit_refresh() replaces it */
 } DiskEdit;
@@ -18,7 +18,12 @@ int job_edit_begin(Job *j, const char *name, DiskEdit *ret, struct storaged_erro
 int job_edit_refresh(Job *j, DiskEdit *e, struct storaged_error *err);
 /* Finds a disk by its name, such as vdb, or by its volume id. The result is borrowed. Returns NULL after an error. */
 const DiskRef *edit_find_disk(const DiskEdit *e, const char *name, struct storaged_error *err);
-/* Fails unless the disk is a volume, and `user` may allocate space on its storage. */
+/* Returns whether the volume id names a disk image, and not a template or other content. */
+bool volume_is_writable_disk(Core *c, const char *volid);
+/*
+ * Fails unless the disk is a volume that `user` may enlarge or destroy. Rights on a guest extend only to the disks that
+ * it alone writes to; any other volume needs Datastore.Allocate.
+ */
 int edit_check_volume(Core *c, const DiskRef *disk, const char *user, struct storaged_error *err);
 
 /* Runs an operation of helpers/guest/libvirt/plug.h. Takes ownership of `args`. `ret` may be NULL. */

@@ -248,11 +248,7 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
                 if (verdict == IN_USE_SWITCH && follows)
                         r = prepare_follower(j, g, guest, n, err);
                 if (verdict != IN_USE_PASS && json_get_bool(g->request->args, "if-unused", false))
-                        return error_set(err, -EBUSY,
-                                         PUBLIC_MSG(VOLUME_CONFIGURED,
-                                                    "volume '%s' is %s of guest %s: remove it from the guest first",
-                                                    volume, text, value),
-                                         g->volid, n->slot, guest->id);
+                        return in_use_refuse_configured(guest, n, g->volid, err);
                 if (verdict == IN_USE_WARN &&
                     str_printf(
                             &line,

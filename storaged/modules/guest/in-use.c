@@ -27,6 +27,16 @@ static const char *describe_slot(const DiskRef *n, char buf[static SLOT_MAX])
         return buf;
 }
 
+int in_use_refuse_configured(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
+{
+        char slot[SLOT_MAX];
+
+        return error_set(err, -EBUSY,
+                         PUBLIC_MSG(VOLUME_CONFIGURED, "volume '%s' is %s of guest %s: remove it from the guest first",
+                                    volume, text, value),
+                         volid, describe_slot(n, slot), g->id);
+}
+
 static enum in_use_verdict refuse_in_use(const Guest *g, const DiskRef *n, const char *volid,
                                          struct storaged_error *err)
 {

@@ -30,6 +30,8 @@ enum in_use_verdict {
  */
 enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_intent intent,
                                  const DiskRef **ret_disk_ref, struct storaged_error *err);
+/* Fails with -EBUSY, and names the guest's reference `n`, which has to go first. */
+int in_use_refuse_configured(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err);
 /*
  * Fails with -EBUSY if a guest's use of the volume forbids the operation, or if the operation would break an overlay.
  * For a move, overlays are left to the move's planning, which reports them itself.

@@ -175,16 +175,28 @@ static int check_not_migrating(Job *j, Sender *s, struct storaged_error *err)
         return 0;
 }
 
+static int lock_disks(Job *j, const char *name, ClusterLock **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        const Guest *g;
+
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name }, &guests, err));
+        g = inventory_find_named(&guests, name);
+        return g ? job_domain_lock_disks(j, g, ret, err) : 0; /* the migration's check reports an unknown guest */
+}
+
 /* Checks and starts the migration. An error means that nothing has changed; a later failure is noted in s->failure. */
 static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock **ret_lock, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *disks = NULL;
         AUTO(strlist_deinit) StrList idle = STRLIST_INIT;
         AUTO_JSON *args = json_object_new_object();
         Core *c = job_get_core(j);
         Migration *m = s->m;
         int r;
 
+        TRY(lock_disks(j, request->guest, &disks, err));
         TRY(job_migration_check(j, request, m, err));
         MODULES_NOTIFY(yield_backup, j, m->uuid, GUEST_WILL_MIGRATE);
         if (!m->is_online) {
@@ -200,6 +212,8 @@ static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock
         /* Check again for another migration, with no wait between the check and the writing of the journal. */
         TRY(migration_check_alone(c, m->name, err));
         TRY(migration_enter(c, m, MIGRATION_SENDING, err));
+        cluster_lock_releasep(&disks);
+        disks = NULL;
         job_log(j, "migrating guest %s to node %s, %s", m->name, m->target, m->is_online ? "online" : "offline");
         r = prepare(j, s, args, &idle, &why);
         if (r < 0)

@@ -113,6 +113,8 @@ class OneNode(WithLibvirt, DaemonTest):
             "<domain type='qemu'><name>db</name><memory>16384</memory><os><type>hvm</type></os><devices>"
             f"<disk type='file'><source file='{self.d.path(other)}'/><target dev='vda'/></disk></devices></domain>")
         self.virsh("define", self.tmp + "/db.xml")
+        self.virsh("attach-disk", "db", self.d.path(self.disk("one")), "vdb", "--config")
+        self.assertIn("one:101/", self.command("add", "--storage", "one", "--size", "1M"), "db has a disk with the VMID 100, too")
         template = self.d.pvesm("template", self.disk("two", "qcow2", vmid=300)).out.strip()
         before = self.stored(), self.d.volids("one"), self.d.volids("two")
         for words, expected in {
@@ -134,6 +136,29 @@ class OneNode(WithLibvirt, DaemonTest):
             with self.subTest(words):
                 self.assertIn(expected, self.refusal(*words))
         self.assertEqual((self.stored(), self.d.volids("one"), self.d.volids("two")), before)
+
+    def test_a_volume_that_a_process_writes_to_is_refused(self):
+        volid = self.disk("two")
+        with open(self.d.path(volid), "r+b"):
+            self.assertIn("held open for writing", self.refusal("add", "--volume", volid))
+        self.command("add", "--volume", volid)
+
+    def test_a_new_disk_comes_after_the_others_and_stays_on_their_controller(self):
+        self.redefine("<target dev='vda'/></disk>", "<target dev='sdg' bus='scsi'/></disk><controller type='scsi' model='virtio-scsi'/>")
+        self.assertIn("as sdh", self.command("add", "--storage", "two", "--size", "1M"))
+        controllers = ET.fromstring(self.stored()).findall("devices/controller[@type='scsi']")
+        self.assertEqual([c.get("model") for c in controllers], ["virtio-scsi"])
+        self.start()
+        self.domain_runs_on(self.volid, NEW)
+
+    def test_a_removal_can_be_undone_although_a_snapshot_of_libvirt_has_the_volume(self):
+        self.command("remove", "vda")
+        self.command("add", "--storage", "two", "--size", "1M", "--format", "qcow2")
+        [volid] = self.d.volids("two")
+        self.virsh("snapshot-create-as", "web", "monday")
+        self.assertIn("vda in snapshot monday", self.refusal("remove", "vda", "--free"))
+        self.command("add", "--volume", volid)
+        self.assertEqual(self.sources(self.stored()), self.expected([volid]))
 
     def test_a_disk_that_libvirt_refuses_leaves_nothing(self):
         self.redefine("<features><acpi/></features>", "")  # without ACPI, QEMU can't plug a PCI device in
@@ -193,6 +218,16 @@ class TwoNodes(LibvirtCase):
         n2.d.pvesm("guest", "disk", "resize", "web", "vdb", "2M")
         self.assertIn(str(2 * MiB), n1.virsh("domblkinfo", "web", "vdb").out)
 
+    def test_a_migration_takes_a_disk_along_that_is_being_added(self):
+        n1, n2 = self.nodes
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for source, target in [(n1, n2), (n2, n1)] * 4:
+                migration = pool.submit(source.d.pvesm, "guest", "migrate", "web", target.name)
+                added = source.d.pvesm("guest", "disk", "add", "web", "--storage", "shared", "--size", "1M", check=False)
+                migration.result()
+                disks = target.virsh("domblklist", "web").out
+                self.assertEqual([v for v in n1.d.volids("shared") if n1.d.path(v) not in disks], [], added)
+
     def test_a_user_needs_rights_on_the_guest_and_on_the_storage(self):
         def ann(method, path, *form):
             return self.n1.call_with_token(token, method, "/nodes/n1/qemu/web/disks" + path, *form)
@@ -214,6 +249,11 @@ class TwoNodes(LibvirtCase):
         succeeds("POST", "", *new)
         succeeds("PUT", "/vdb", "size=2M")
         succeeds("DELETE", "/vdb?free=1")
+        template = d.pvesm("template", d.alloc("shared", 300, size="1M")).out.strip()
+        for name, volid in ("vdx", template), ("vdy", d.alloc("shared", 301, size="1M")):
+            self.n1.virsh("attach-disk", "web", d.path(volid), name, "--config", "--mode", "readonly")
+            for call in ("PUT", "/" + name, "size=2M"), ("DELETE", f"/{name}?free=1"):
+                self.assertIn("Datastore.Allocate)", ann(*call)["message"])
         d.pvesm("acl", "remove", "/storage/shared", "--users", "ann@pve", "--roles", "PVEDatastoreUser")
         for call in ("POST", "", *new), ("PUT", "/vda", "size=2M"), ("DELETE", "/vda?free=1"):
             self.assertIn("Datastore.AllocateSpace", ann(*call)["message"])

@@ -6,7 +6,7 @@
 /*
  * Runs one of these operations:
  *
- *   name    returns {"disk"}, a name such as vdb that neither the running guest nor its definition uses;
+ *   name    returns {"disk"}, a name such as vdb after those of the running guest and its definition;
  *   attach  attaches args["xml"]. args["running"] is the state for which the caller has prepared the volume;
  *   detach  detaches args["disk"] from the running guest if args["running"], and otherwise from the definition.
  *           A running guest may give the disk up only later, or never.

@@ -241,3 +241,18 @@ int job_domain_define(Job *j, const char *xml, struct storaged_error *err)
         JSON_SET(args, J_STRING("xml", xml));
         return job_domain_call(j, "domain-define", NULL, args, NULL, err);
 }
+
+int job_domain_lock_disks(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err)
+{
+        char lock[64];
+        int r;
+
+        (void) snprintf(lock, sizeof(lock), "disks-%s", g->uuid ?: "");
+        r = job_lock(j, lock, true, LOCK_WAIT_USEC, ret, err);
+        if (r == -ETIMEDOUT)
+                return error_set(err, -EBUSY,
+                                 MSG(TASK_WORKS_ON_GUEST_DISKS,
+                                     "another task is working on the disks of guest %s: see `pvesm task list`"),
+                                 g->id);
+        return r;
+}

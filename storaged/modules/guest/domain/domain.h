@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/job/job.h"
+#include "wire/guest.h"
 
 enum domain_action {
         DOMAIN_SHUTDOWN, /* asks the guest without waiting; succeeds if the domain is not active */
@@ -93,3 +94,8 @@ char *domain_find_status(const Core *c, const char *text);
 char *domain_find_status_of(const Core *c, const char *uuid);
 /* Whether libvirt's files show that this guest runs here, and is not being migrated away. */
 bool domain_is_staying(const Core *c, const char *uuid);
+/*
+ * Takes this node's lock on the set of the domain's disks. Whoever adds or removes a disk holds it throughout, and a
+ * migration holds it from reading the disks until its journal exists.
+ */
+int job_domain_lock_disks(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err);
