@@ -69,7 +69,7 @@ class Guest:
 
 
 class PlainGuest(Guest):
-    """As docs/tutorial.md runs it, with a VMID.conf."""
+    """As docs/qemu.md runs it, with a VMID.conf."""
 
     @property
     def id(self):
