@@ -278,7 +278,7 @@ class ThreeNodes(InstallCase):
 
     def nfs(self):
         self.sh(blocks("An NFS export")[0].replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
-        self.sh(blocks("4. Give a guest a disk")[0])
+        self.sh("pvesm alloc filer 100 '' 8G")  # these nodes have no libvirt guest to give a disk to
         self.assertEqual(self.volumes("filer", 3), ["filer:100/vm-100-disk-0.raw"])
 
     def volume_group(self):
