@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Stories on Debian as it is shipped: a new site, upgrades of storaged and of Debian, a restore, and leaving (docs/internals/lab.md)."""
+"""Stories on Debian as it is shipped: a new site, the tutorial, upgrades, a restore, and leaving (docs/internals/lab.md)."""
 import json
 import os
 import re
@@ -15,12 +15,12 @@ from tests.lib.project.manual import Manual
 from tests.lib.releases import debs
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION = "ae39b4dccc8f0ae2eb0fdb40b1b34929bcb32c0f", "0.5.0"
+PREVIOUS_GUEST_PASSAGE = "guests.md", "pvesm alloc", "virsh start"  # where that release's manual creates a guest
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
 
 
 class Steps(SiteCase):
     """What several stories do."""
-    STARTS_GUEST = "virsh start"  # the last of the manual's commands that create a guest
 
     def install_packages(self):
         for words in "./storaged-clusterfs_", "./storaged-libvirt_", "./storaged-iscsi_":
@@ -43,15 +43,20 @@ class Steps(SiteCase):
             self.sh(1, command, CHAP_SECRET + "\n")
 
     def create_guest(self):
-        """guests.md shows a raw disk, and says how a thin one differs."""
         self.follow(1, "thin.md", "--thin 1")
-        commands = self.manual.passage("guests.md", "pvesm alloc", self.STARTS_GUEST)
-        allocate, *install = (command.replace("raw", "qcow2").replace("ibm:vm-100-disk-0", VOLUME) for command in commands)
-        self.sh(1, f"{allocate}; pvesm activate {VOLUME}")
+        self.start_new_guest(self.manual.passage("guests.md", "virt-install", "virsh start"))
+
+    def start_new_guest(self, commands):
+        """The last command starts the guest. Before that, its thin disk gets the witness in place of an operating system."""
+        *create, start = commands
+        output = self.sh(1, "\n".join(create))
+        self.sh(1, f"pvesm activate {VOLUME}")
         self.install_witness(1, DEVICE)
-        self.sh(1, "\n".join([f"pvesm deactivate {VOLUME}", *install]))
+        self.sh(1, f"pvesm deactivate {VOLUME}")
+        output += self.sh(1, start)
         self.domain_writes(1)
         self.assertLess(int(self.sh(1, f"blockdev --getsize64 {DEVICE}")), 4 << 30)
+        return output
 
     def other_nodes_share_the_storage(self):
         for n in 2, 3:
@@ -77,13 +82,27 @@ class Steps(SiteCase):
         self.follow(1, "install.md", "guest migrate")
         self.domain_writes(2)
 
-    def turn_on_ha(self):
+    def prepare_watchdogs(self):
         self.everywhere("echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf")  # User-Mode Linux has another default
-        self.everywhere("echo softdog >> /etc/modules; modprobe softdog; sync")
+        self.everywhere(self.manual.block("tutorial.md", "modprobe softdog") + "sync")
         self.sh(1, "echo 'watchdog: /dev/watchdog1' >> /etc/pve/cluster.cfg")  # User-Mode Linux has a /dev/watchdog that does not work
+
+    def turn_on_ha(self):
+        self.prepare_watchdogs()
         self.follow(1, "ha.md", "pvesm fencing set")
         self.follow(1, "ha.md", "ha-manager add vm:web")
         self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
+
+    def find_guest(self):
+        """Waits until HA has started the guest on n1 or n3, and returns that node."""
+        self.eventually(1, "ha-manager status | grep 'vm:web (n[13], started)'", 600)
+        return 1 if "vm:web (n1" in self.follow(1, "ha.md", "ha-manager status") else 3
+
+    def failed_node_returns(self):
+        self.fault("boot", 2)
+        self.eventually(2, f"pvesm list ibm | grep {VOLUME}")
+        self.eventually(1, "pvesm cluster upgrade-check")
+        self.assertEqual(self.sh(2, "virsh list --name"), "")
 
     def configuration_is_still_debians(self):
         self.sh(1, "test ! -e /etc/multipath.conf")
@@ -99,20 +118,9 @@ class NewSite(Steps):
                   self.purge_of_a_member_is_refused, self.remove_second_node, self.purge_removed_nodes, self.last_node_works_alone,
                   self.configuration_is_still_debians)
 
-    def find_guest(self):
-        """Waits until HA has started the guest on n1 or n3, and returns that node."""
-        self.eventually(1, "ha-manager status | grep 'vm:web (n[13], started)'", 600)
-        return 1 if "vm:web (n1" in self.follow(1, "ha.md", "ha-manager status") else 3
-
     def fail_over(self):
         self.fault("power-cut", 2)
         self.domain_writes(self.find_guest())
-
-    def failed_node_returns(self):
-        self.fault("boot", 2)
-        self.eventually(2, f"pvesm list ibm | grep {VOLUME}")
-        self.eventually(1, "pvesm cluster upgrade-check")
-        self.assertEqual(self.sh(2, "virsh list --name"), "")
 
     def empty_two_nodes(self):
         n = self.find_guest()
@@ -153,15 +161,96 @@ class NewSite(Steps):
         self.doctor_finds_nothing()
 
 
-class Upgrade(Steps):
-    STARTS_GUEST = "virt-install"
+class Tutorial(Steps):
+    """Follows docs/tutorial.md on a new cluster. The guest keeps its CD drive, so that the image has to be ejected."""
+    VALUES = {example: value for example, value in SiteCase.VALUES.items() if "device=cdrom" not in example}
+    DISKS = {"vda": VOLUME, "vdb": "ibm:vm-100-disk-1.qcow2"}
 
+    def test_from_an_empty_lun_to_a_failover(self):
+        self.play(self.install_packages, self.create_cluster, self.join_two_nodes, self.log_in_to_array, self.make_lun_a_storage,
+                  self.create_guest, self.add_second_disk, self.back_up_guest, self.migrate_guest, self.turn_on_ha, self.fail_over,
+                  self.failed_node_returns, self.remove_second_disk)
+
+    def paste(self, page, words):
+        """Runs the page's code block with these words on n1. The output is shown, for comparison with the page."""
+        output = self.sh(1, self.manual.block(page, words))
+        self.tell("output", f"{words}\n{output}")
+        return output
+
+    def has_both_disks(self, n):
+        self.domain_writes(n)
+        for target, volume in self.DISKS.items():
+            self.assertRegex(self.sh(n, "virsh domblklist web"), f"{target} +/dev/{volume.replace(':', '/')}")
+            self.eventually(n, f"pvesm holders {volume} | grep -E '^n{n} +exclusive +lease'", 60)
+        self.assertRegex(self.sh(n, "virsh domblkinfo web vdb"), rf"Capacity: +{6 << 30}\n")
+
+    def log_in_to_array(self):
+        for command in self.manual.passage("install.md", "pvesm scan iscsi", "pvesm add iscsi"):
+            self.sh(1, command, CHAP_SECRET + "\n")
+
+    def make_lun_a_storage(self):
+        self.assertIn(san.wwid(1), self.paste("tutorial.md", "pvesm lun scan"))
+        self.paste("tutorial.md", "pvesm vg add")
+
+    def create_guest(self):
+        self.sh(1, "truncate -s 1M /srv/debian.iso")
+        self.tell("output", self.start_new_guest(self.manual.block("tutorial.md", "virt-install").splitlines()))
+        self.paste("tutorial.md", "virsh change-media")
+        self.assertIn("n1", self.paste("tutorial.md", "pvesm holders"))
+
+    def add_second_disk(self):
+        self.paste("tutorial.md", "guest disk resize")
+        self.has_both_disks(1)
+        status, output = self.attempt(3, f"pvesm activate {self.DISKS['vdb']}")
+        self.assertNotEqual(status, 0, output)
+        self.assertIn("n1", output)
+
+    def back_up_guest(self):
+        backup = re.search(r"'(backups:backup/\S+)'", self.paste("tutorial.md", "guest backup"))[1]
+        self.assertRegex(self.sh(1, f"pvesm guest verify {backup}"), "(?s)verified vda.*verified vdb")
+        self.domain_writes(1)
+
+    def migrate_guest(self):
+        self.paste("tutorial.md", "guest migrate")
+        self.has_both_disks(2)
+
+    def turn_on_ha(self):
+        self.prepare_watchdogs()
+        self.paste("tutorial.md", "ha-manager add")
+        self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
+        self.eventually(1, "ha-manager plan | grep 'Any one node may fail'", 60)
+        self.paste("tutorial.md", "ha-manager plan")
+
+    def fail_over(self):
+        self.fault("power-cut", 2)
+        self.home = self.find_guest()
+        self.has_both_disks(self.home)
+        self.assertRegex(self.paste("tutorial.md", "ha-manager status"), r"running .*vm-100-disk-0.*vm-100-disk-1")
+
+    def remove_second_disk(self):
+        """The guest is stopped first, since it has no operating system that could give a disk up."""
+        self.domain_writes(self.home)
+        self.sh(1, "ha-manager crm-command stop vm:web 0")
+        self.eventually(1, f"ha-manager status | grep -F 'vm:web (n{self.home}, stopped)'")
+        self.eventually(2, "! virsh dominfo web")  # its old definition would keep the volume
+        self.sh(2, self.manual.command("guests.md", "guest disk remove") + " --free")
+        self.assertNotIn("vdb", self.sh(self.home, "virsh domblklist web"))
+        self.assertEqual(re.findall(r"ibm:\S+", self.sh(self.home, "pvesm list ibm")), [VOLUME])
+
+
+class Upgrade(Steps):
     def test_from_the_previous_release(self):
         self.manual, self.packages = Manual(PREVIOUS_COMMIT), systemd.share(self.lab, debs.last(), "previous")
         self.play(self.install_packages, self.create_cluster, self.join_two_nodes, self.add_san_storage, self.create_guest)
         self.manual, self.packages = Manual(), "/share/current"
         self.play(self.upgrade_one_by_one, self.other_nodes_share_the_storage, self.doctor_finds_nothing, self.take_snapshot,
                   self.restart_guest, self.migrate_guest, self.configuration_is_still_debians)
+
+    def create_guest(self):
+        """That release's guests.md allocates a raw disk by hand, and says how a thin one differs."""
+        self.follow(1, "thin.md", "--thin 1")
+        commands = self.manual.passage(*PREVIOUS_GUEST_PASSAGE)
+        self.start_new_guest([command.replace("raw", "qcow2").replace("ibm:vm-100-disk-0", VOLUME) for command in commands])
 
     def version(self, n):
         return json.loads(self.sh(n, "pvesm version --output-format json"))["version"]
@@ -413,7 +502,7 @@ class Restore(Steps):
 
 def run_in_debian_13():
     """Runs this file again in the root of Debian 13, which has that release's kernel and our packages for it."""
-    needs_debian_12 = "-FromDebian12" not in sys.argv and not {"NewSite", "Upgrade", "Leave", "Restore"} & set(sys.argv)
+    needs_debian_12 = "-FromDebian12" not in sys.argv and not {"NewSite", "Tutorial", "Upgrade", "Leave", "Restore"} & set(sys.argv)
     status = subprocess.run([f"{REPO}/tests/lab/site-prepare", *["12"] * needs_debian_12], check=False).returncode
     if status == 77:
         print("skip  lab_site: no root of Debian 13\n0 passed, 0 failed, 1 skipped")

@@ -13,7 +13,7 @@ SOURCES = {path.name: ast.parse(text) for path in sorted(Path(REPO, "tests").glo
            if "project.manual import" in (text := path.read_text("utf-8"))}
 # The method of Manual that a call ends in, and the call's arguments for that method.
 LOOKUPS = {"command": ("command", slice(0, 2)), "quoted": ("quoted", slice(0, 2)), "block": ("block", slice(0, 2)),
-           "passage": ("passage", slice(0, 3)), "follow": ("command", slice(1, 3))}
+           "passage": ("passage", slice(0, 3)), "follow": ("command", slice(1, 3)), "paste": ("block", slice(0, 2))}
 
 
 def values(node, scope):
