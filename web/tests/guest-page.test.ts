@@ -93,7 +93,7 @@ test('top shows disks, LUNs and paths, with the slowest first', async ({ page })
     .filter({ has: page.getByRole('link') })
     .first();
   await page.goto('/guests');
-  await press(link(page, 'Live I/O'));
+  await press(link(page, 'Live I/O').first());
   await see(rowWith(page, 'virtio0'), / ms$/);
   await see(page, /no I\/O counters for the disks on .*two/);
   await checkThemes(page, 'top');

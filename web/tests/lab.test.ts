@@ -51,11 +51,11 @@ test('add ibm on a LUN with the wizard, erasing the data on it', async ({ page }
   expect(await field(page, 'ID').inputValue()).toBe('ibm');
   await press(button(page, 'Next'));
   await expect.poll(() => page.getByText('4 of 4 paths, 1 GiB').count()).toBe(3);
-  await see(region(page, 'What will be made'), 'locked with dlm');
+  await see(region(page, 'What will be made'), 'without a lock manager');
   await checkView(page, 'lun-wizard');
   await press(button(page, 'Erase the LUN and add ibm'));
   await expectOnAllNodes(page, 'ibm');
-  expect(await on(3, 'vgs --noheadings -o lock_type ibm')).toBe('dlm');
+  expect(await on(3, 'vgs --noheadings -o lock_type ibm')).toBe('');
 });
 
 test('upload, take a snapshot and roll back', async ({ page }) => {
@@ -192,7 +192,7 @@ test('a setup that fails half-way is continued, or taken back', async ({ page })
   await press(button(page, 'Next'));
   await type(field(page, 'Name'), 'half\n');
   // The check has passed already, so a double click could add the storage unread.
-  await see(page, 'locked with dlm');
+  await see(page, 'without a lock manager');
   await button(page, 'Next').dblclick({ delay: 100 });
   await checkAccessibility(page);
   await press(button(page, 'Add half'));

@@ -24,7 +24,7 @@ STALLED_STREAM = r"printf '\0\0\0\4\0\0\0\0'; head -c 16M /dev/zero; sleep 3600"
 @needs_browser
 class Web(LabCase):
     KIND = "web"
-    UP = ("--nodes", "3", "--luns", "1", "--lock", "dlm", "--nfs", "--ceph", "--storaged")
+    UP = ("--nodes", "3", "--luns", "1", "--lock", "none", "--cluster", "--nfs", "--ceph", "--storaged")
 
     def client(self, n, user):
         """Logs in on node n; returns a function that makes a request there."""

@@ -5,5 +5,6 @@ export const topPage = {
   address: '/top/:tab?',
   View: lazyView(() => import('./top'), 'TopPage'),
   label: translated(['Live I/O', 'Aktuelle E/A', '实时 I/O', 'Поточний ввід-вивід']),
+  sidebar: { position: 42 },
   manual: 'top.html',
 } satisfies Page;
