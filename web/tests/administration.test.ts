@@ -98,6 +98,10 @@ test('a user without rights changes the password and adds second factors', async
   await see(dialog(page), 'This password was not accepted');
   await submit(page, { 'Your current password': setting('PASSWORD') });
   await close(page);
+  // The new password has ended this session, too.
+  await page.goto('/');
+  await submitLogin(page, 'nobody@pve', 'a new password');
+  await choose(button(page, 'nobody@pve'), 'My account');
 
   await press(button(page, 'Add authenticator app'));
   await checkThemes(page, 'enrol');

@@ -65,7 +65,8 @@ test('Wednesday: the guest comes under HA', async ({ page }) => {
   await checkThemes(page, 'add-rule');
   await send(page);
   await see(dialog(page), "vm:web can then no longer fail over from node 'n1'");
-  await submit(page);
+  await send(page);
+  await gone(dialog(page));
   await see(page, 'If n1 fails, vm:web will not restart');
   await act(page, 'licence', 'Edit', { 'Run on n2': 'Yes', 'Run on n3': 'Yes' });
   await see(page, 'Any one node may fail');

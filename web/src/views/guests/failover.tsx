@@ -47,7 +47,7 @@ function Plan({ guest }: { guest: Guest }) {
           ) : (
             <VerdictText state="off" text={t('noFailover', { node: guest.node })} why={t('notUnderHa')} />
           )}
-          <Issues issues={[...localDisks, ...(resource ? plan.problems.map(issueOf) : [])]} />
+          <Issues issues={[...localDisks, ...plan.problems.map(issueOf)]} />
         </>
       )}
     </Loaded>
