@@ -81,8 +81,8 @@ static int run_add(Job *j, Request *r, json_object **ret, struct storaged_error 
         AUTO(disk_edit_deinit) DiskEdit edit = { 0 };
         AddSpec spec = { .user = r->user };
 
-        TRY(read_add_spec(r, &spec, err));
         TRY(begin_edit(j, r, &edit, err));
+        TRY(read_add_spec(r, &spec, err));
         job_rename(j, NULL, edit.guest->id);
         TRY(job_become_task(j, &(TaskSpec) { .user = r->user }, err));
         return job_disk_add(j, &edit, &spec, ret, err);
@@ -143,8 +143,8 @@ static int run_resize(Job *j, Request *r, json_object **ret, struct storaged_err
         const DiskRef *disk;
 
         (void) ret;
-        TRY(read_size(r, &request.size, err));
         TRY(begin_edit(j, r, &edit, err));
+        TRY(read_size(r, &request.size, err));
         disk = edit_find_disk(&edit, request_get(r, "disk"), err);
         if (!disk)
                 return err->code;
