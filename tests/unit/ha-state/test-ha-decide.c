@@ -140,6 +140,55 @@ static void a_start_that_waits_returns_to_the_node_that_has_its_definition(void 
         assert_true(r->state == HA_STATE_RELOCATE && r->target == 0 && r->lost_s == 90);
 }
 
+static enum ha_step next_on_lost_node(const Fixture *f, enum ha_copy copy)
+{
+        return ha_agent_next(&f->records[LAST], f->node_records, 0, &(HaLocal) { .copy = copy, .is_defined = true });
+}
+
+/* The other nodes are unfit, because the published definition names an overlay that has been merged and removed. */
+static void a_lost_node_keeps_its_definition_while_the_guest_is_offered_to_other_nodes(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
+        HaRecord *r = &f->records[LAST];
+
+        (void) state;
+        r->origin = 0;
+        r->lost_s = 90;
+        f->facts[LAST].unfit = 6;
+        f->facts[LAST].report.outcome = HA_OUTCOME_BLOCKED;
+        decide(f, T0);
+        assert_int_equal(r->state, HA_STATE_STOPPED);
+        assert_int_equal(next_on_lost_node(f, HA_COPY_NONE), HA_STEP_WAIT);
+        r->state = HA_STATE_RELOCATE;
+        r->target = 1;
+        assert_int_equal(next_on_lost_node(f, HA_COPY_NONE), HA_STEP_WAIT);
+        r->state = HA_STATE_ERROR;
+        r->target = HA_NONE;
+        assert_int_equal(next_on_lost_node(f, HA_COPY_NONE), HA_STEP_WAIT);
+        assert_int_equal(next_on_lost_node(f, HA_COPY_RUNNING), HA_STEP_EVICT);
+        r->lost_s = 0;
+        assert_int_equal(next_on_lost_node(f, HA_COPY_NONE), HA_STEP_EVICT);
+}
+
+static void a_lost_node_keeps_its_definition_if_the_move_back_to_it_fails(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
+        HaRecord *r = &f->records[LAST];
+
+        (void) state;
+        r->origin = r->rescued_from = 0;
+        r->rescued_fence = 1;
+        r->lost_s = 90;
+        f->facts[LAST].report.outcome = HA_OUTCOME_BLOCKED;
+        decide(f, T0);
+        assert_true(r->state == HA_STATE_RELOCATE && r->origin == HA_NONE);
+        f->facts[LAST].report.order = r->order;
+        f->facts[LAST].report.outcome = HA_OUTCOME_FAILED;
+        decide(f, T0);
+        assert_true(r->owner == LAST && r->target == HA_NONE);
+        assert_int_equal(next_on_lost_node(f, HA_COPY_NONE), HA_STEP_WAIT);
+}
+
 static void a_blocked_start_leaves_an_unfit_node_only_for_a_fit_one(void **state)
 {
         AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
@@ -573,6 +622,8 @@ int main(void)
                 cmocka_unit_test(maintenance_waits_for_a_backup_and_can_be_repeated),
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),
                 cmocka_unit_test(memory_never_keeps_a_guest_from_its_own_node),
+                cmocka_unit_test(a_lost_node_keeps_its_definition_while_the_guest_is_offered_to_other_nodes),
+                cmocka_unit_test(a_lost_node_keeps_its_definition_if_the_move_back_to_it_fails),
                 cmocka_unit_test(a_blocked_start_leaves_an_unfit_node_only_for_a_fit_one),
                 cmocka_unit_test(a_start_that_hangs_holds_up_later_ones_for_a_while),
                 cmocka_unit_test(a_failover_takes_the_delay_the_wait_and_both_proofs),

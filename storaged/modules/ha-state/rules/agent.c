@@ -130,9 +130,20 @@ static enum ha_step next_as_owner(const HaRecord *r, const HaNodeRecord *n, bool
         }
 }
 
+/*
+ * Returns whether the guest has failed over from this node, and has not run since. The record's state does not matter,
+ * because a guest that can't start passes through several states while the manager tries other nodes. `origin` alone is
+ * not enough either: the manager clears it when it sends the guest back, and that move can fail.
+ */
+static bool has_last_run_here(const HaRecord *r, int self)
+{
+        const bool was_rescued_from_here = r->rescued_fence > 0 && r->rescued_from == self;
+
+        return r->lost_s > 0 && (r->origin == self || was_rescued_from_here);
+}
+
 enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, const HaLocal *local)
 {
-        const bool has_failed_over_from_here = r->owner != self && r->origin == self && r->lost_s > 0;
         const bool has_guest = local->is_defined || local->copy == HA_COPY_RUNNING;
         const bool can_answer = r->is_guarded || (has_guest && !n->is_on_standby);
 
@@ -146,7 +157,7 @@ enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, c
          * Keep the local definition of a guest that has failed over from this node. The definition may name disk layers
          * that were never published, in which case the guest may be sent back here.
          */
-        if (has_failed_over_from_here && r->state == HA_STATE_STARTED && local->copy == HA_COPY_NONE)
+        if (r->owner != self && has_last_run_here(r, self) && local->copy == HA_COPY_NONE)
                 return HA_STEP_WAIT;
         /*
          * Evict another node's guest only after that node has confirmed that it has the guest. Until then, the record
