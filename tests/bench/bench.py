@@ -4,9 +4,11 @@
 
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm plugin rbd
                                      copy copylab copyrbd thin guestio oldgroup mirror guestmigrate guestbackup
+    bench.py --compare FIRST SECOND  names each ratio that differs by more than 0.1 between two runs' JSON files
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
+The spread is the interquartile range: the width of the middle half of a figure's runs.
 """
 import argparse
 import http.client
@@ -23,6 +25,7 @@ import sys
 import tempfile
 import time
 
+from tests.bench import results
 from tests.lib.base.harness import BUILD, REPO, Daemon, GiB, UnixConnection, wait_until
 
 PVESM = os.path.join(BUILD, "pvesm")
@@ -38,13 +41,15 @@ def p(values, share):
 
 def record(name, unit, values, target=None, at_least=False, digits=2):
     median = statistics.median(values)
+    spread = results.spread(values)
     met = None if target is None else (median >= target if at_least else median <= target)
     rows.append({"name": name, "unit": unit, "target": target, "at_least": at_least, "p50": round(median, 4),
-                 "p99": round(p(values, 0.99), 4), "runs": len(values), "met": met})
+                 "p99": round(p(values, 0.99), 4), "spread": spread, "runs": len(values), "met": met})
     sign = ("≥" if at_least else "≤") if target is not None else ""
     shown = f"{sign} {target:g} {unit}" if target is not None else ""
     verdict = {True: "met", False: "MISSED", None: ""}[met]
-    print(f"{name:<60} {shown:>14} {median:>10.{digits}f} {p(values, 0.99):>10.{digits}f} {len(values):>6}  {verdict}", flush=True)
+    width = "-" if spread is None else f"{spread:.{digits}f}"
+    print(f"{name:<60} {shown:>14} {median:>10.{digits}f} {p(values, 0.99):>10.{digits}f} {width:>10} {len(values):>6}  {verdict}", flush=True)
 
 
 class Bench:
@@ -432,16 +437,23 @@ def main():
              "mirror", "guestmigrate", "guestbackup", "scale", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
+    a.add_argument("--output", metavar="FILE", default=os.path.join(BUILD, "bench.json"), help="where to write the figures")
+    a.add_argument("--compare", nargs=2, metavar="FILE", help="measure nothing, and exit with 1 if the ratios of these runs differ")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))
     args = a.parse_args()
-    print(f"{'':<60} {'target':>14} {'p50':>10} {'p99':>10} {'runs':>6}")
+    if args.compare:
+        try:
+            sys.exit(0 if results.compare(*args.compare) else 1)
+        except (OSError, ValueError, KeyError) as e:
+            a.error(f"can't read the figures in {' and '.join(args.compare)}: {e}")
+    print(f"{'':<60} {'target':>14} {'p50':>10} {'p99':>10} {'spread':>10} {'runs':>6}")
+    out = args.output
     with Bench(args.quick) as b:
         for name in args.names or names:
             getattr(b, name)()
-    out = os.path.join(BUILD, "bench.json")
-    with open(out, "w", encoding="utf-8") as f:
-        json.dump({"machine": {"cpus": os.cpu_count(), "kernel": os.uname().release, "load": os.getloadavg()[0]},
-                   "figures": rows}, f, indent=1)
+            with open(out, "w", encoding="utf-8") as f:  # each time, so that a later failure loses no figures
+                json.dump({"machine": {"cpus": os.cpu_count(), "kernel": os.uname().release, "load": os.getloadavg()[0]},
+                           "figures": rows}, f, indent=1)
     missed = [r["name"] for r in rows if r["met"] is False]
     print(f"{out}: {len(rows)} figures, {len(missed)} missed" + (": " + "; ".join(missed) if missed else ""))
 
