@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Move, copy, export and import of a stopped volume beside nbdcopy, qemu-img convert and dd.
 
-All take turns on the same source, with a cold cache, and end when their copy is flushed. A ratio compares the medians
-of storaged and of the fastest peer; higher is better.
+All take turns on the same source, with a cold cache, and end when their copy is flushed. A ratio compares storaged with the
+fastest peer in each round; higher is better.
 """
 import contextlib
 import dataclasses
@@ -24,6 +24,8 @@ Turns = dict[str, list[tuple[float, float]]]
 PEERS = "nbdcopy", "qemu-img", "dd"
 TARGETS = {"move --verify 0": 1.0, "move": 0.85, "copy": 1.0, "export": 1.0, "import": 1.0}
 CONVERSION_TARGETS = TARGETS | {"move": 0.9}
+FAST_CONVERSION_TARGETS = CONVERSION_TARGETS | {"move --verify 0": 0.9}
+FAST_CONVERSION_FACTOR = 4  # more data, so that a turn on tmpfs lasts seconds, as one on a disk does
 EXTENT = 4 * MiB
 EMPTY_SIZE = 1024 * GiB
 PATIENCE = 3600
@@ -35,16 +37,27 @@ class Case:
     source: str
     target: str
     is_full: bool = True
+    preallocation: str = "off"  # as with the peers, whose new qcow2 image has no tables for what was never written
+
+    def is_fast_conversion(self) -> bool:
+        return self.place == "tmpfs" and self.source != self.target
+
+    def targets(self) -> dict[str, float]:
+        if self.source == self.target:
+            return TARGETS
+        return FAST_CONVERSION_TARGETS if self.is_fast_conversion() else CONVERSION_TARGETS
 
     def __str__(self) -> str:
         formats = self.source if self.source == self.target else f"{self.source} to {self.target}"
+        if self.preallocation != "off":
+            formats += f" with preallocation {self.preallocation}"
         return f"{self.place}, {formats}, {'full' if self.is_full else '1 TiB'}"
 
 
 QUICK = [Case("disk", "raw", "raw"), Case("disk", "raw", "raw", False), Case("disk", "qcow2", "qcow2"), Case("tmpfs", "raw", "raw")]
 ALL = [case for place in ("disk", "tmpfs") for case in (
     *(Case(place, form, form, is_full) for form in ("raw", "qcow2") for is_full in (True, False)),
-    Case(place, "qcow2", "raw"), Case(place, "raw", "qcow2"))]
+    Case(place, "qcow2", "raw"), Case(place, "raw", "qcow2"), Case(place, "raw", "qcow2", preallocation="metadata"))]
 
 
 def make_source(d: Daemon, case: Case, data: int) -> str:
@@ -147,17 +160,18 @@ def report(record: Record, title: str, data: int, turns: Turns, targets: dict[st
         record(f"{title}: {name}", "MiB/s", [data / MiB / took for took, _ in runs], digits=0)
         record(f"{title}: {name}, CPU s/GiB", "s", [cpu * GiB / data for _, cpu in runs])
         if name in targets:
-            record(f"{title}: {name}, of {fastest}", "", [seconds[fastest] / seconds[name]], targets[name], at_least=True)
+            ratios = [peer[0] / ours[0] for peer, ours in zip(turns[fastest], runs, strict=True)]
+            record(f"{title}: {name}, of {fastest}", "", ratios, targets[name], at_least=True)
     return seconds
 
 
 @contextlib.contextmanager
-def two_storages(b: Any, place: str) -> Iterator[tuple[Daemon, str]]:
+def two_storages(b: Any, place: str, preallocation: str = "off") -> Iterator[tuple[Daemon, str]]:
     with tempfile.TemporaryDirectory(dir="/dev/shm" if place == "tmpfs" else b.top) as top:
         for name in "aa", "bb":
             os.mkdir(f"{top}/{name}")
-        # As with the peers, a new qcow2 image has no tables for what was never written.
-        d = b.daemon("".join(f"dir: {name}\n\tpath {top}/{name}\n\tcontent images\n\tpreallocation off\n\n" for name in ("aa", "bb")))
+        d = b.daemon("".join(f"dir: {name}\n\tpath {top}/{name}\n\tcontent images\n\tpreallocation {preallocation}\n\n"
+                             for name in ("aa", "bb")))
         try:
             yield d, top
         finally:
@@ -165,12 +179,13 @@ def two_storages(b: Any, place: str) -> Iterator[tuple[Daemon, str]]:
 
 
 def measure(b: Any, record: Record, case: Case, data: int, rounds: int) -> dict[str, float]:
-    with two_storages(b, case.place) as (d, top):
+    if case.is_fast_conversion():
+        data *= FAST_CONVERSION_FACTOR
+    with two_storages(b, case.place, case.preallocation) as (d, top):
         volume = make_source(d, case, data)
         commands = peer_commands(d.path(volume), case.source, top + "/out", case.target, case.place != "tmpfs", case.is_full)
         commands |= our_commands(d, case, volume, top)
-        targets = TARGETS if case.source == case.target else CONVERSION_TARGETS
-        return report(record, str(case), data, take_turns(d, volume, top, commands, rounds), targets)
+        return report(record, str(case), data, take_turns(d, volume, top, commands, rounds), case.targets())
 
 
 def figures(b: Any, record: Record) -> None:

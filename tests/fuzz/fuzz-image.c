@@ -66,6 +66,19 @@ static void check(int r, const ImageInfo *info)
                 abort();
 }
 
+/* A place is never the header or longer than was asked, and what may be written in place may also be read there. */
+static void check_place(Input *in, uint64_t offset, uint64_t n)
+{
+        ImagePlace read, written;
+
+        (void) image_qcow2_locate(read_input, in, offset, n, false, &read);
+        (void) image_qcow2_locate(read_input, in, offset, n, true, &written);
+        if (read.n > n || written.n > read.n || (read.n > 0 && read.file_offset < 512))
+                abort();
+        if (written.n > 0 && written.file_offset != read.file_offset)
+                abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
         Input in = { .data = data, .n = n, .read_max = READ_MAX };
@@ -88,5 +101,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         (void) image_vmdk_extents(read_input, &in, check_extent, NULL);
         in.n_reads = 0;
         (void) image_qcow2_changes(read_input, &in, last.name, NULL, check_range, NULL);
+        in.n_reads = 0;
+        check_place(&in, 0, 2u << 20);
+        check_place(&in, (uint64_t) n * 512, UINT64_MAX);
         return 0;
 }

@@ -702,6 +702,19 @@ static void engine_run(Engine *e)
                 (void) fail(e, c->target->ops->flush(c->target), c->target, true, e->write.end);
 }
 
+/*
+ * Lets qcow2 images bypass qemu-nbd. A pass without a target computes a checksum, and reads through QEMU, so that a
+ * verification does not rely on the code whose work it checks. Only a new target qualifies, as it needs no zeroing.
+ */
+static void use_clusters(const Copy *c)
+{
+        if (!c->target)
+                return;
+        disk_use_clusters(c->source);
+        if (c->content == COPY_TO_ZEROES)
+                disk_use_clusters(c->target);
+}
+
 int copy_run(Copy *c, struct storaged_error *err)
 {
         Engine e = { .copy = c,
@@ -725,6 +738,7 @@ int copy_run(Copy *c, struct storaged_error *err)
         e.check.wants_checksum = true;
         if (c->target && c->content == COPY_TO_ZEROES && c->source->size <= c->target->size)
                 e.offload = disk_choose_offload(c->source, c->target);
+        use_clusters(c);
         c->source->failure = &e.result;
         if (fail(&e, report(&e), NULL, false, 0) >= 0)
                 engine_run(&e);

@@ -22,9 +22,12 @@
 #include "base/libnbd.h"
 #include "base/message.h"
 #include "base/str.h"
+#include "host/worker/clusters.h"
 #include "wire/image/image.h"
+#include "wire/json.h"
 
 #define EXTENT_MAX (1ull << 31)
+#define SAMPLE_BYTES 512
 #define EVICT_EVERY (16u << 20)
 /*
  * Makes qemu-nbd reuse its buffers, and keep them in transparent huge pages. By default, getting fresh pages for each
@@ -48,24 +51,67 @@ static struct nbd_handle *get_handle(const Disk *d, uint64_t offset)
         return d->handles[offset / DISK_CHUNK % d->n_handles];
 }
 
+/*
+ * Asks QEMU for the end of a piece that was transferred in the image's file. If QEMU has other data there, we have
+ * misread the image's tables, and the copy must fail.
+ */
+static int confirm_piece(Disk *d, const uint8_t *data, size_t n, uint64_t offset)
+{
+        uint8_t sample[SAMPLE_BYTES];
+        const size_t at = n - sizeof(sample);
+
+        TRY(nbd_result(nbd.pread(get_handle(d, offset), sample, sizeof(sample), offset + at, 0)));
+        if (memcmp(sample, data + at, sizeof(sample)) != 0)
+                return -EIO;
+        d->n_in_place += n;
+        return 0;
+}
+
 static int image_read(Disk *d, void *buf, size_t n, uint64_t offset)
 {
-        return nbd_result(nbd.pread(get_handle(d, offset), buf, n, offset, 0));
+        uint8_t *rest = buf;
+        size_t done;
+
+        while (d->uses_clusters && (done = clusters_read(d->clusters, rest, n, offset)) > 0) {
+                TRY(confirm_piece(d, rest, done, offset));
+                rest += done;
+                offset += done;
+                n -= done;
+        }
+        return n > 0 ? nbd_result(nbd.pread(get_handle(d, offset), rest, n, offset, 0)) : 0;
 }
 
 static int image_write(Disk *d, const void *buf, size_t n, uint64_t offset)
 {
-        return nbd_result(nbd.pwrite(get_handle(d, offset), buf, n, offset, 0));
+        const uint8_t *rest = buf;
+        size_t done;
+
+        while (d->uses_clusters && (done = clusters_write(d->clusters, rest, n, offset)) > 0) {
+                TRY(confirm_piece(d, rest, done, offset));
+                rest += done;
+                offset += done;
+                n -= done;
+        }
+        return n > 0 ? nbd_result(nbd.pwrite(get_handle(d, offset), rest, n, offset, 0)) : 0;
 }
 
 static int image_zero(Disk *d, size_t n, uint64_t offset)
 {
+        if (d->uses_clusters) /* QEMU could free a cluster that another thread is writing */
+                return -EOPNOTSUPP;
         return nbd_result(nbd.zero(get_handle(d, offset), n, offset, 0));
 }
 
 static int image_flush(Disk *d)
 {
+        if (d->clusters)
+                TRY(clusters_flush(d->clusters));
         return nbd_result(nbd.flush(d->handles[0], 0));
+}
+
+void disk_use_clusters(Disk *d)
+{
+        d->uses_clusters = d->clusters != NULL;
 }
 
 static int on_extents(void *userdata, const char *context, uint64_t offset, uint32_t *entries, size_t n, int *error)
@@ -102,6 +148,7 @@ static int image_evict(Disk *d, uint64_t n, uint64_t offset, bool is_written)
 /* Closes the connections in reverse order, because closing the first one waits for qemu-nbd to exit. */
 static void image_close(Disk *d)
 {
+        clusters_free(TAKE(d->clusters));
         while (d->n_handles > 0) {
                 struct nbd_handle *h = d->handles[--d->n_handles];
 
@@ -311,6 +358,32 @@ static int fit_to_snapshot(Disk *d, const char *snapshot, struct storaged_error 
         return 0;
 }
 
+/* Returns whether QEMU takes the file `path` for a qcow2 image, and for the top layer of the image `file`. */
+static bool is_qcow2_top(const char *path, const char *file, const char *format)
+{
+        const char *text = str_skip(file, "json:");
+        AUTO_JSON *graph = NULL;
+
+        if (!text)
+                return str_eq(file, path) && str_eq(format, "qcow2");
+        if (json_parse(text, strlen(text), &graph) < 0)
+                return false;
+        return str_eq(json_get_string(graph, "driver"), "qcow2") &&
+               str_eq(json_get_string(json_get(graph, "file"), "filename"), path);
+}
+
+/* Opens the file of a qcow2 image. A failure is ignored, because all data can also go through qemu-nbd. */
+static void open_clusters(Disk *d, const char *file, const char *format, bool is_writable)
+{
+        AUTO(closep) int fd = -EBADF;
+
+        if (d->name[0] != '/' || !is_qcow2_top(d->name, file, format))
+                return;
+        fd = open(d->name, (is_writable ? O_RDWR : O_RDONLY) | O_CLOEXEC);
+        if (fd >= 0)
+                d->clusters = clusters_new(d->name, fd);
+}
+
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err)
 {
@@ -343,5 +416,8 @@ int disk_open_image(Disk *d, const char *file, const char *format, const char *s
         d->has_metadata = !str_eq(format, "raw");
         TRY(add_connection(d, argv, NULL, err));
         add_connections(d);
-        return snapshot ? fit_to_snapshot(d, snapshot, err) : 0;
+        if (snapshot)
+                return fit_to_snapshot(d, snapshot, err);
+        open_clusters(d, file, format, is_writable);
+        return 0;
 }

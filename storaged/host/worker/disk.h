@@ -20,6 +20,7 @@
 #define DISK_ENDLESS ((uint64_t) INT64_MAX) /* the size of a disk that ends when its stream ends */
 
 typedef struct Disk Disk;
+typedef struct Clusters Clusters; /* clusters.h */
 
 /* An extent of the disk that is either a hole or data. It begins at the offset that was passed to find_run(). */
 typedef struct DiskRun {
@@ -63,6 +64,9 @@ struct Disk {
         struct nbd_handle *handles[DISK_CONNECTIONS];
         size_t n_handles;
         const char *export_name; /* chooses among the disks of a socket; NULL: the default one. Set before opening */
+        Clusters *clusters;      /* the file of the image's top layer if that is qcow2, or NULL */
+        bool uses_clusters;
+        _Atomic uint64_t n_in_place; /* the bytes that were transferred through `clusters` */
 
         /* The state of disk-stream.c. */
         int stream_fd;
@@ -111,6 +115,11 @@ bool disk_offload(Disk *from, Disk *to, uint64_t n, uint64_t offset, Offload *wa
 /* Starts qemu-nbd, which exits with its last connection. `format` and `snapshot` may be NULL. */
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err);
+/*
+ * Lets an open qcow2 image transfer its data in its file where that is possible, and not through qemu-nbd. The image
+ * can't zero a range afterwards. Has no effect on other disks.
+ */
+void disk_use_clusters(Disk *d);
 /* Gets the socket by which one more process can read an open image. Returns false if the disk has no socket. */
 bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
 /*

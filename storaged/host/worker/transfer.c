@@ -28,6 +28,7 @@
 #include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
+#include "host/worker/clusters.h"
 #include "wire/json.h"
 #include "wire/protocol/frame.h"
 
@@ -79,6 +80,7 @@ static int report(void *handle, uint64_t done, uint64_t total)
 
 int transfer_run(Transfer *t, Copy *c, struct storaged_error *err)
 {
+        uint64_t in_place;
         int r;
 
         c->control = (CopyControl) { report, t, t->control.rate };
@@ -91,6 +93,11 @@ int transfer_run(Transfer *t, Copy *c, struct storaged_error *err)
         if (r >= 0 && c->offloaded > 0)
                 t->host->log(t->host->handle, STORAGED_LOG_INFO, "the storage has copied %" PRIu64 " MiB itself",
                              howmany(c->offloaded, 1u << 20));
+        in_place = c->source->n_in_place + (c->target ? c->target->n_in_place : 0);
+        if (r >= 0 && in_place > 0)
+                t->host->log(t->host->handle, STORAGED_LOG_INFO,
+                             "%" PRIu64 " MiB were read or written directly in a qcow2 file",
+                             howmany(in_place, 1u << 20));
         if (r >= 0 && c->hashed > 0)
                 t->host->log(t->host->handle, STORAGED_LOG_INFO,
                              "the storage has computed the checksums of %" PRIu64 " MiB", howmany(c->hashed, 1u << 20));
@@ -217,7 +224,7 @@ static void describe_layers(const struct storaged_disk *disk, Offer *offer)
 static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *source, struct storaged_error *err)
 {
         Offer offer = { .bytes = s->bytes, .length = source->size };
-        bool is_fd = source->is_file || source->is_device;
+        int fd = source->is_file || source->is_device ? source->fd : -1;
         uint8_t answer;
         ssize_t n;
         int r = send_size(s, OFFER_MAGIC);
@@ -228,8 +235,10 @@ static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *
         describe_layers(source->plugin, &offer);
         if (!disk_get_socket(source, offer.socket))
                 offer.socket[0] = '\0';
+        else if (source->clusters)
+                fd = clusters_get_fd(source->clusters);
         if (r >= 0)
-                r = frame_send(s->fd, FRAME_CALL, 0, &offer, sizeof(offer), is_fd ? source->fd : -1);
+                r = frame_send(s->fd, FRAME_CALL, 0, &offer, sizeof(offer), fd);
         while (r >= 0 && poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, POLL_MSEC) <= 0) {
                 if (report(t, 0, 0) == 0)
                         continue;
@@ -353,7 +362,6 @@ static int open_source(Transfer *t, const struct storaged_stream *s, Disk *d, st
 {
         AUTO(closep) int fd = TAKE_FD(t->offered_fd);
         off_t at = get_file_position(s->fd, false);
-        int r;
 
         if (at >= 0)
                 return disk_open_fd(d, "the stream", s->fd, (uint64_t) at, err);
@@ -362,10 +370,16 @@ static int open_source(Transfer *t, const struct storaged_stream *s, Disk *d, st
                 return answer(t, s, ANSWER_SEND_SPARSE, err);
         }
         t->peer = s->fd;
-        r = fd >= 0 ? disk_open_fd(d, t->offer.name, fd, 0, err)
-                    : disk_open_socket(d, t->offer.name, t->offer.socket, err);
+        if (t->offer.socket[0]) {
+                TRY(disk_open_socket(d, t->offer.name, t->offer.socket, err));
+                d->clusters = fd >= 0 ? clusters_new(d->name, fd) : NULL;
+        } else {
+                TRY(disk_open_fd(d, t->offer.name, fd, 0, err));
+                if (t->locks_source)
+                        TRY(disk_lock_out_writers(d, err));
+        }
         d->size = MIN(d->size, t->offer.length);
-        return r >= 0 && fd >= 0 && t->locks_source ? disk_lock_out_writers(d, err) : r;
+        return 0;
 }
 
 /* Gives the target file the stream's size in advance, if that is known, because writes that extend a file are slow. */

@@ -14,7 +14,11 @@
 typedef struct Offer {
         uint64_t bytes, length; /* the size that a stream would announce, and the length of its data */
         char name[256], origin[512];
-        char socket[DISK_SOCKET_MAX]; /* the socket of the exporter's qemu-nbd, or "" */
+        /*
+         * The socket of the exporter's qemu-nbd, or "". With a socket, a descriptor that comes with the offer is the
+         * image's qcow2 file. Without one, it is the raw source.
+         */
+        char socket[DISK_SOCKET_MAX];
         /* Digests of the names of an image's files, with and without its top layer; or "". */
         char layers[DIGEST_SHA1_HEX], lower_layers[DIGEST_SHA1_HEX];
         /* an internal snapshot of the file `name`, or ""; `layers` is then a digest of both names */

@@ -12,10 +12,14 @@
 
 #define QCOW2_MAGIC 0x514649fbu /* "QFI\xfb" */
 #define QCOW2_HEAD 4096
+#define QCOW2_INCOMPAT_DIRTY (1u << 0)
+#define QCOW2_INCOMPAT_CORRUPT (1u << 1)
 #define QCOW2_INCOMPAT_DATA_FILE (1u << 2)
 #define QCOW2_INCOMPAT_EXTENDED_L2 (1u << 4)
 #define QCOW2_COPIED (UINT64_C(1) << 63) /* in a table's entry: nothing else refers to that cluster */
 #define QCOW2_ZERO UINT64_C(1)
+#define QCOW2_OFFSET_MASK UINT64_C(0x00fffffffffffe00) /* in an L2 entry; all other bits are flags or reserved */
+#define QCOW2_ALL_SUBCLUSTERS UINT64_C(0xffffffff)     /* in an extended L2 entry: each has data, and none is zeroed */
 #define QCOW2_INCOMPAT_KNOWN 0x1fu
 #define QCOW2_EXT_BITMAPS 0x23852875u
 #define QCOW2_EXT_DATA_FILE 0x44415441u
@@ -530,4 +534,71 @@ int image_qcow2_lacking(ImageReadFn read, void *from, void *to, uint64_t *ret)
         if (r == 0) /* with their reference counts */
                 *ret = sum * c->cluster + roundup(2 * sum, c->cluster);
         return r;
+}
+
+/* --- where the guest's data lies in the file */
+
+/* Returns 1 if the image's clusters hold the guest's data as it is, and may be accessed without QEMU. */
+static int has_plain_clusters(ImageReadFn read, void *userdata, bool is_write)
+{
+        uint8_t h[80];
+        ImageInfo info;
+        int r = read_all(read, userdata, h, sizeof(h), 0);
+
+        if (r == 0)
+                r = image_qcow2_read(read, userdata, &info);
+        if (r != 0)
+                return r;
+        if (be32(h + 4) > 2 && (be64(h + 72) & (QCOW2_INCOMPAT_DIRTY | QCOW2_INCOMPAT_CORRUPT)))
+                return 0;
+        if (info.is_encrypted || info.has_data_file)
+                return 0;
+        return !is_write || (info.n_snapshots == 0 && !info.has_bitmaps);
+}
+
+/* Returns the file offset of the cluster that an L2 entry describes, or 0 if only QEMU can access that cluster. */
+static uint64_t get_plain_cluster(const Comparison *c, const uint8_t *entry, bool is_write)
+{
+        const uint64_t file_offset = be64(entry) & QCOW2_OFFSET_MASK, flags = be64(entry) & ~QCOW2_OFFSET_MASK;
+
+        if (flags != QCOW2_COPIED && (flags != 0 || is_write))
+                return 0;
+        if (c->entry == 16 && be64(entry + 8) != QCOW2_ALL_SUBCLUSTERS)
+                return 0;
+        return file_offset % c->cluster == 0 ? file_offset : 0;
+}
+
+int image_qcow2_locate(ImageReadFn read, void *userdata, uint64_t offset, uint64_t n, bool is_write, ImagePlace *ret)
+{
+        Comparison c = { read, userdata };
+        uint8_t entries[QCOW2_HEAD];
+        uint64_t per_table, index, skipped, table = 0, first, n_entries, n_adjacent = 1;
+        int r = has_plain_clusters(read, userdata, is_write);
+
+        *ret = (ImagePlace) { 0 };
+        if (r <= 0 || n == 0)
+                return MIN(r, 0);
+        r = open_tables(&c);
+        if (r < 0)
+                return r;
+        per_table = c.cluster / c.entry;
+        index = offset / c.cluster % per_table;
+        skipped = offset % c.cluster;
+        r = find_table(&c, &c.states[0], offset / c.cluster / per_table, &table);
+        if (r < 0 || table == 0)
+                return r;
+        n_entries = MIN(per_table - index, sizeof(entries) / c.entry);
+        n = MIN(n, n_entries * c.cluster - skipped);
+        n_entries = howmany(skipped + n, c.cluster);
+        r = read_all(read, userdata, entries, (size_t) (n_entries * c.entry), table + index * c.entry);
+        if (r < 0)
+                return r;
+        first = get_plain_cluster(&c, entries, is_write);
+        if (first == 0)
+                return 0;
+        while (n_adjacent < n_entries &&
+               get_plain_cluster(&c, entries + n_adjacent * c.entry, is_write) == first + n_adjacent * c.cluster)
+                n_adjacent++;
+        *ret = (ImagePlace) { first + skipped, MIN(n, n_adjacent * c.cluster - skipped) };
+        return 0;
 }

@@ -84,6 +84,18 @@ int image_qcow2_lacking(ImageReadFn read, void *from, void *to, uint64_t *ret);
 int image_qcow2_changes(ImageReadFn read, void *userdata, const char *from, const char *to, ImageRangeFn fn,
                         void *fn_userdata);
 
+/* A part of the guest's data that lies in one piece, and unchanged, in the image's own file. */
+typedef struct ImagePlace {
+        uint64_t file_offset, n;
+} ImagePlace;
+
+/*
+ * Finds where the qcow2 file stores the guest's data from `offset` on, for at most n bytes. ret->n is 0 if only QEMU
+ * can access the first of those bytes, as when it is compressed, encrypted, zeroed or in a backing file. With
+ * `is_write`, only such clusters count as QEMU would overwrite without changing any metadata.
+ */
+int image_qcow2_locate(ImageReadFn read, void *userdata, uint64_t offset, uint64_t n, bool is_write, ImagePlace *ret);
+
 static inline bool image_refers_to_files(const ImageInfo *info)
 {
         return info->backing[0] || info->has_data_file || info->has_extents;
