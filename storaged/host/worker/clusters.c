@@ -115,8 +115,9 @@ static ImagePlace locate(Clusters *c, const void *buf, size_t n, uint64_t offset
         r = image_qcow2_locate(read_metadata, c, offset, n, is_write, &place);
         (void) pthread_mutex_unlock(&c->mutex);
         place.n -= place.n % DISK_ALIGNMENT;
-        if (r < 0 || place.n < PIECE_MIN || place.file_offset % DISK_ALIGNMENT != 0 ||
-            place.file_offset + place.n > c->file.size)
+        if (r < 0 || place.n < PIECE_MIN)
+                return (ImagePlace) { 0 };
+        if (place.file_offset % DISK_ALIGNMENT != 0 || place.file_offset + place.n > c->file.size)
                 return (ImagePlace) { 0 };
         return place;
 }
