@@ -231,7 +231,9 @@ static int find_candidates(Job *j, Prune *p, struct storaged_error *err)
         call->place = p;
         volume_call(job_get_core(j), &list, on_listed, call);
         r = job_call_wait(call, NULL, NULL, NULL, err);
-        return r < 0 ? r : decide(j, p, err);
+        if (r < 0)
+                return r;
+        return decide(j, p, err);
 }
 
 /* --- what happens to them */

@@ -100,10 +100,13 @@ void array_add_facts(ArrayFacts *a, const Observations *facts)
 static void add_tested_path(ArrayFacts *a, const char *node, json_object *path)
 {
         const char *portal = json_get_string(path, "portal");
-        AUTO(freep)
-        char *name =
-                xasprintf("%s %s%s%s", node, json_get_string(path, "target") ?: "-", portal ? " " : "", portal ?: "");
+        const char *target = json_get_string(path, "target") ?: "-";
+        AUTO(freep) char *name = NULL;
 
+        if (portal)
+                name = xasprintf("%s %s %s", node, target, portal);
+        else
+                name = xasprintf("%s %s", node, target);
         strlist_append(&a->tested_paths, name);
 }
 
