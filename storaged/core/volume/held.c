@@ -10,6 +10,7 @@
 #include "core/record-kinds.h"
 #include "core/storage/storage-aliases.h"
 #include "core/volume/lease.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/volname.h"
@@ -99,19 +100,22 @@ int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn,
                      : 0;
 }
 
-int held_add_once(StrList *volumes, const char *volume)
+bool held_note_once(json_object *seen, const char *volume)
 {
-        for (size_t i = 0; i < volumes->n; i++)
-                if (volid_is_same(volumes->items[i], volume))
-                        return 0;
-        strlist_append(volumes, volume);
-        return 1;
+        AUTO(freep) char *canonical = NULL;
+        const char *key = volid_canonical(volume, &canonical) < 0 ? volume : canonical;
+
+        if (json_get(seen, key))
+                return false;
+        JSON_SET(seen, J_BOOLEAN(key, true));
+        return true;
 }
 
 typedef struct NodeSearch {
         const char *node;      /* the node whose volumes are wanted, or NULL */
         const StrList *others; /* if `node` is NULL, the volumes of all nodes except these are wanted */
         StrList *volumes;
+        json_object *seen; /* for held_note_once() */
 } NodeSearch;
 
 static int add_if_held(void *userdata, const char *node, const char *volume)
@@ -119,23 +123,34 @@ static int add_if_held(void *userdata, const char *node, const char *volume)
         const NodeSearch *s = userdata;
         const bool is_wanted = s->node ? str_eq(node, s->node) : !strlist_has(s->others, node);
 
-        return is_wanted ? held_add_once(s->volumes, volume) : 0;
+        if (is_wanted && held_note_once(s->seen, volume))
+                strlist_append(s->volumes, volume);
+        return 0;
+}
+
+/* `suspect` is the node that counts as the holder of a damaged lease, or NULL. */
+static int list_held(Job *j, NodeSearch s, const char *suspect, struct storaged_error *err)
+{
+        AUTO_JSON *seen = s.seen = json_empty_object();
+
+        VEC_EACH (volume, s.volumes)
+                (void) held_note_once(seen, *volume);
+        return job_in_io_thread(j, search, &(Search) { add_if_held, &s, suspect }, err);
 }
 
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
-        return job_each_held_volume(j, add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, err);
+        return list_held(j, (NodeSearch) { .node = node, .volumes = ret }, NULL, err);
 }
 
 int job_held_or_damaged(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
-        return job_in_io_thread(j, search,
-                                &(Search) { add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, node }, err);
+        return list_held(j, (NodeSearch) { .node = node, .volumes = ret }, node, err);
 }
 
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)
 {
-        return job_each_held_volume(j, add_if_held, &(NodeSearch) { .others = others, .volumes = ret }, err);
+        return list_held(j, (NodeSearch) { .others = others, .volumes = ret }, NULL, err);
 }
 
 typedef struct Question {

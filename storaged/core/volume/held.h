@@ -31,8 +31,8 @@ int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool wi
                       struct storaged_error *err);
 /* Returns 1 if the node holds the lease that is stored under exactly this volume id, else 0. No other lease is read. */
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err);
-/* Appends a volume and returns 1, or returns 0 if the list has the volume under any of its ids. */
-int held_add_once(StrList *volumes, const char *volume);
+/* Notes a volume in the object `seen`. Returns false if it was there already, under any of its ids. */
+bool held_note_once(json_object *seen, const char *volume);
 /*
  * Returns the first shared volume in `volids` that has a lease, or whose lease can't be read. Returns NULL if there is
  * none.

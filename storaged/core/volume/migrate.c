@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/inotify.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/guard.h"
@@ -28,6 +29,7 @@
 #include "core/config/guest-files.h"
 #include "core/volume/volume.h"
 #include "wire/config/guestconf.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define RECOVERY_PAUSE_USEC USEC_PER_SEC
@@ -290,15 +292,18 @@ static void read_tickets(Job *j, Recovery *r, Tickets *ret)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList all = STRLIST_INIT, known = r->volumes;
+        AUTO_JSON *seen = json_empty_object();
         bool is_listed = r->is_listed;
 
         r->volumes = STRLIST_INIT;
         r->is_listed = true;
         if (!is_listed && job_in_io_thread(j, list_tickets, &all, &ignored) < 0)
                 r->is_listed = false;
+        VEC_EACH (volid, &all)
+                (void) held_note_once(seen, *volid);
         VEC_EACH (volid, &known)
-                if (held_add_once(&all, *volid) < 0)
-                        r->is_listed = false;
+                if (held_note_once(seen, *volid))
+                        strlist_append(&all, *volid);
         VEC_EACH (volid, &all) {
                 VolumeRecords *records = NULL;
 

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "base/alloc.h"
+#include "wire/json-literal.h"
 
 static const char *const causes[] = {
         [CAUSE_BACKING] = "backing",
@@ -110,6 +111,9 @@ void drain_plan_deinit(DrainPlan *plan)
 {
         for (size_t i = 0; i < plan->moves.n; i++)
                 free(plan->moves.items[i].upid);
+        json_object_put(plan->needed);
+        json_object_put(plan->template_targets);
+        json_object_put(plan->reasons);
         json_struct_deinit(plan_fields, plan);
         *plan = (DrainPlan) { 0 };
 }
@@ -152,6 +156,10 @@ void drain_plan_block(DrainPlan *plan, DrainVolume *volume, const char *guest, e
         drain_refusal_set(&o.refusal, cause, reason, remedy);
         *volume = (DrainVolume) { 0 };
         VEC_APPEND(&plan->blocked, o);
+        if (!plan->reasons)
+                plan->reasons = json_empty_object();
+        if (reason)
+                JSON_SET(plan->reasons, J_BOOLEAN(reason, true));
 }
 
 void drain_plan_block_node(DrainPlan *plan, const char *node, const char *guest, enum drain_cause cause,

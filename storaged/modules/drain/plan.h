@@ -91,6 +91,13 @@ typedef struct DrainPlan {
         VEC(DrainObstacle) blocked;
         VEC(DrainMove) moves; /* in the order in which the moves start */
         DrainVolumes old;     /* volumes that have moved, and are to be deleted */
+        /*
+         * These objects summarize the lists above while the plan is made, so that a new entry need not be compared with
+         * all others. Each is NULL while it is empty.
+         */
+        json_object *needed;           /* the bytes that the moves need, under "TARGET" and under "TARGET/NODE" */
+        json_object *template_targets; /* the target storage of each template that moves */
+        json_object *reasons;          /* the keys are the reasons of the obstacles */
 } DrainPlan;
 
 /* --- building, converting and freeing plans (plan.c); each deinit function leaves its argument zeroed */

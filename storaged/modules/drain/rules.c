@@ -4,8 +4,11 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 #define ROUNDS_WITHOUT_PROGRESS_MAX 3
 #define PAUSE_MAX_SECONDS 15u
@@ -31,21 +34,16 @@ void drain_sort(DrainVolumes *volumes)
 /* Returns the free space that the moves planned so far leave on the target storage of `o`. */
 static uint64_t get_space_left(const DrainPlan *plan, const DrainOffer *o)
 {
-        uint64_t left = o->has_avail ? o->avail : INT64_MAX;
+        AUTO(freep) char *key = o->is_shared ? xstrdup(o->target) : xasprintf("%s/%s", o->target, o->mover ?: "");
+        const uint64_t avail = o->has_avail ? o->avail : INT64_MAX, needed = json_get_uint(plan->needed, key, 0);
 
-        VEC_EACH (m, &plan->moves)
-                if (str_eq(m->target, o->target) && (o->is_shared || str_eq(m->volume.node, o->mover)))
-                        left -= m->needed < left ? m->needed : left;
-        return left;
+        return avail - MIN(needed, avail);
 }
 
 static bool joins_template(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o)
 {
-        const char *target = NULL;
+        const char *target = v->base ? json_get_string(plan->template_targets, v->base) : NULL;
 
-        for (size_t i = 0; v->base && i < plan->moves.n; i++)
-                if (str_eq(plan->moves.items[i].volume.template, v->base))
-                        target = plan->moves.items[i].target;
         return o->link == LINK_KEPT || str_eq(target, o->target);
 }
 
@@ -94,6 +92,20 @@ static void review_offer(const DrainPlan *plan, DrainOffer *o)
                           MSG(FREE_SOME_SPACE_ADD_TARGET, "free some space, or add a target"));
 }
 
+static void summarize_move(DrainPlan *plan, const DrainMove *m)
+{
+        AUTO(freep) char *on_node = xasprintf("%s/%s", m->target, m->volume.node);
+
+        if (!plan->needed) {
+                plan->needed = json_empty_object();
+                plan->template_targets = json_empty_object();
+        }
+        alloc_check(json_increase(plan->needed, m->target, m->needed) >= 0);
+        alloc_check(json_increase(plan->needed, on_node, m->needed) >= 0);
+        if (m->volume.template)
+                JSON_SET(plan->template_targets, J_STRING(m->volume.template, m->target));
+}
+
 static void add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
 {
         DrainMove move = { .volume = *v,
@@ -110,6 +122,7 @@ static void add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
         *v = (DrainVolume) { 0 };
         str_assign(&move.volume.node, o->mover);
         VEC_APPEND(&plan->moves, move);
+        summarize_move(plan, &move);
 }
 
 /*
@@ -213,6 +226,8 @@ static bool is_clone_of(const DrainVolume *clone, const DrainVolume *template)
 bool drain_may_delete(const DrainPlan *plan, const DrainVolume *old)
 {
         assert(plan->is_complete);
+        if (!old->template)
+                return true;
         VEC_EACH (m, &plan->moves)
                 if (is_clone_of(&m->volume, old))
                         return false;

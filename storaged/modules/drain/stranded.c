@@ -4,6 +4,7 @@
  * lose the rest when the storage is disabled.
  */
 #include "base/alloc.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/volume/volume.h"
@@ -35,12 +36,24 @@ static bool is_foreign_base(const StorageConfig *s, const Guest *g, const DiskRe
         return true;
 }
 
-static bool is_listed(const DrainVolumes *listed, const char *volid)
+/* Appends the volumes' canonical ids to the empty list, and sorts it. */
+static void list_ids(const DrainVolumes *volumes, StrList *ret)
 {
-        for (size_t i = 0; i < listed->n; i++)
-                if (volid_is_same(listed->items[i].volid, volid))
-                        return true;
-        return false;
+        VEC_EACH (volume, volumes) {
+                AUTO(freep) char *canonical = NULL;
+
+                if (volid_canonical(volume->volid, &canonical) >= 0)
+                        strlist_append(ret, canonical);
+        }
+        strlist_sort(ret);
+}
+
+/* `listed` is from list_ids(). */
+static bool is_listed(const StrList *listed, const char *volid)
+{
+        AUTO(freep) char *canonical = NULL;
+
+        return volid_canonical(volid, &canonical) >= 0 && sorted_has(listed, canonical);
 }
 
 /*
@@ -48,7 +61,7 @@ static bool is_listed(const DrainVolumes *listed, const char *volid)
  * a Latin-1 name: a guest's Latin-1 configuration is converted to UTF-8, but the storage does not list a file with a
  * Latin-1 name.
  */
-static bool may_be_misspelled(const char *volid, const DrainVolumes *listed)
+static bool may_be_misspelled(const char *volid, const StrList *listed)
 {
         for (const char *p = volid_get_file_name(volid); *p; p++)
                 if ((unsigned char) *p >= 0x80)
@@ -65,7 +78,7 @@ static bool is_snapshot_file(const char *volid)
 }
 
 /* Returns true if the storage's list leaves out volumes like `volid`. */
-static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *listed, const char *volid)
+static bool is_unlisted(Core *c, const StorageConfig *s, const StrList *listed, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *name = NULL;
@@ -83,7 +96,7 @@ static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *lis
  * Returns true if the guest's disk is on the drained storage, but no move would take it. A disk that stays reachable
  * through another storage id does not count. `top` is the storage's directory, or NULL.
  */
-static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const DiskRef *n)
+static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const StrList *listed, const DiskRef *n)
 {
         const char *rest = top && n->path ? str_skip(n->path, top) : NULL;
 
@@ -95,13 +108,11 @@ static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const 
 /* Adds an obstacle for the guest, unless the plan already has an obstacle with the same reason. */
 static void block_once(DrainPlan *plan, const Guest *g, enum drain_cause cause, const char *reason, const char *remedy)
 {
-        VEC_EACH (obstacle, &plan->blocked)
-                if (str_eq(obstacle->refusal.reason, reason))
-                        return;
-        drain_plan_block_node(plan, g->node, g->id, cause, reason, remedy);
+        if (!json_get(plan->reasons, reason))
+                drain_plan_block_node(plan, g->node, g->id, cause, reason, remedy);
 }
 
-static void check_guest(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const Guest *g,
+static void check_guest(Core *c, const StorageConfig *s, const char *top, const StrList *listed, const Guest *g,
                         DrainPlan *plan)
 {
         char reason[STORAGED_ERROR_TEXT];
@@ -150,7 +161,7 @@ static void check_guest(Core *c, const StorageConfig *s, const char *top, const 
  * Returns true if the storage's list should have the guest's volume, but lacks it. check_guest() reports the other
  * volumes that are not listed.
  */
-static bool is_missing(Core *c, const char *storage, const DrainVolumes *listed, const Guest *g, const DiskRef *n)
+static bool is_missing(Core *c, const char *storage, const StrList *listed, const Guest *g, const DiskRef *n)
 {
         const StorageConfig *s = config_find(c->config, storage);
 
@@ -162,7 +173,7 @@ static bool is_missing(Core *c, const char *storage, const DrainVolumes *listed,
 }
 
 /* Adds an obstacle for each of the guest's volumes that the list lacks, unless a lookup shows that it is gone. */
-static int look_up_missing(Job *j, const char *storage, const char *node, const DrainVolumes *listed, const Guest *g,
+static int look_up_missing(Job *j, const char *storage, const char *node, const StrList *listed, const Guest *g,
                            DrainPlan *plan, struct storaged_error *err)
 {
         GUEST_EACH_DISK_REF (n, g) {
@@ -186,6 +197,7 @@ int drain_find_stranded(Job *j, const Drain *d, DrainScan *scan, const char *nod
         bool is_scanned = !s || s->is_shared || str_eq(node, c->node);
         AUTO(inventory_deinit) Inventory there = { 0 };
         const Inventory *v = is_scanned ? &scan->here.guests : &there;
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
         AUTO(freep) char *top = NULL;
 
         if (is_scanned)
@@ -197,9 +209,10 @@ int drain_find_stranded(Job *j, const Drain *d, DrainScan *scan, const char *nod
                 return 0;
         if (storage_config_get(s, "path"))
                 alloc_check(paths_of_storage(&c->paths, storage_config_get(s, "path"), &top) >= 0);
+        list_ids(listed, &ids);
         INVENTORY_EACH (g, v)
-                check_guest(c, s, top, listed, g, plan);
+                check_guest(c, s, top, &ids, g, plan);
         INVENTORY_EACH (g, v)
-                TRY(look_up_missing(j, d->storage, node, listed, g, plan, err));
+                TRY(look_up_missing(j, d->storage, node, &ids, g, plan, err));
         return job_check_storage_parts(j, node, d->storage, err);
 }

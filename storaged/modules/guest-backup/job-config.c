@@ -5,6 +5,7 @@
 #include "base/macro.h"
 #include "base/message.h"
 #include "base/parse.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "core/storage/limit.h"
 #include "core/volume/prune.h"
@@ -61,6 +62,8 @@ static int read_selection(BackupJob *job, struct storaged_error *err)
         read_list(job, "vmid", &job->guests);
         read_list(job, "exclude", &job->excluded);
         read_list(job, "exclude-disks", &job->excluded_disks);
+        strlist_sort(&job->guests);
+        strlist_sort(&job->excluded);
         if (job->takes_all == (job->guests.n > 0))
                 return error_set_param(
                         err, -EINVAL, "vmid",
@@ -164,7 +167,7 @@ int backup_jobs_parse(const char *text, size_t len, BackupJobs *ret)
 
 static bool names_guest(const StrList *list, const char *name, const char *uuid)
 {
-        return strlist_has(list, name) || strlist_has(list, uuid);
+        return sorted_has(list, name) || sorted_has(list, uuid);
 }
 
 bool backup_job_selects(const BackupJob *job, const char *name, const char *uuid, const char *node)

@@ -19,7 +19,7 @@ typedef struct BackupJob {
         const char *node;      /* only this node's guests are selected; or NULL */
         const char *retention; /* NULL: the storage's */
         Calendar calendar;
-        StrList guests, excluded; /* names or UUIDs */
+        StrList guests, excluded; /* names or UUIDs, sorted */
         StrList excluded_disks;   /* GUEST:SLOT */
         int64_t bwlimit;          /* as in LimitSpec */
         int64_t grace_s;          /* how long a backup may be due before it is overdue */

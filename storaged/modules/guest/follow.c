@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -23,6 +24,7 @@
 #include "modules/guest/domain/saved.h"
 #include "modules/guest/domain/unsaved.h"
 #include "modules/guest/incidents.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/module-state.h"
 #include "modules/guest/places.h"
 #include "modules/guest/publish-running.h"
@@ -65,7 +67,7 @@ void follow_end(Core *c)
         if (!guest_module_state(c)->follower)
                 return;
         while (guest_module_state(c)->follower->guests.n > 0)
-                drop(guest_module_state(c)->follower, 0);
+                drop(guest_module_state(c)->follower, guest_module_state(c)->follower->guests.n - 1);
         VEC_DEINIT(&guest_module_state(c)->follower->guests);
         (void) sd_event_source_disable_unref(guest_module_state(c)->follower->watch);
         free(TAKE(guest_module_state(c)->follower));
@@ -304,12 +306,13 @@ static int update_guests(Core *c)
         Follower *all = guest_module_state(c)->follower;
         int r = list_names(c, &names);
 
+        strlist_sort(&names);
         for (size_t i = all->guests.n; r >= 0 && i-- > 0;) {
                 Followed *f = &all->guests.items[i];
 
                 if (all->needs_full_check)
                         f->seen = (FsSeen) { 0 };
-                if (strlist_has(&names, f->name)) {
+                if (sorted_has(&names, f->name)) {
                         r = strlist_adds(&known, f->name);
                         continue;
                 }
@@ -317,8 +320,9 @@ static int update_guests(Core *c)
                 drop(all, i);
         }
         all->needs_full_check &= r < 0;
+        strlist_sort(&known);
         VEC_EACH (name, &names)
-                if (r >= 0 && !strlist_has(&known, *name) && (r = VEC_PUSH(&all->guests, (Followed) { *name })) >= 0)
+                if (r >= 0 && !sorted_has(&known, *name) && (r = VEC_PUSH(&all->guests, (Followed) { *name })) >= 0)
                         *name = NULL;
         return r;
 }
@@ -442,7 +446,7 @@ int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error 
 
 static bool is_needed(const Inventory *running, const char *volid)
 {
-        INVENTORY_EACH (g, running) {
+        INVENTORY_EACH_WITH_VOLUME (g, running, volid) {
                 const DiskRef *n = g->owner == GUEST_NONE ? NULL : guest_find_disk_ref(g, volid);
 
                 if (n && disk_ref_is_in_use(g, n))

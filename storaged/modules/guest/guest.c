@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/in-use.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/overlays.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -27,27 +28,37 @@ static bool needs_storage(const Guest *g, const char *storage)
         return false;
 }
 
+/* Notes a guest's summary in `seen`. Returns false if it was there already, as a migrating guest is on two nodes. */
+static bool note_summary(json_object *seen, json_object *summary)
+{
+        AUTO(freep)
+        char *key =
+                xasprintf("%" PRIu64 "/%s", json_get_uint(summary, "vmid", 0), json_get_string(summary, "guest") ?: "");
+
+        if (json_get(seen, key))
+                return false;
+        JSON_SET(seen, J_BOOLEAN(key, true));
+        return true;
+}
+
 int guests_add_users(const Inventory *v, const char *storage, const char *node, json_object *rows)
 {
-        size_t n_before = json_count_rows(rows);
-        /* The last VMID that was added. It avoids duplicates, because a migrating guest may be listed on two nodes. */
-        uint64_t last = 0;
+        AUTO_JSON *seen = json_empty_object();
 
+        if (!rows)
+                return -ENOMEM;
+        if (!storage)
+                return 0;
+        JSON_EACH (row, rows)
+                (void) note_summary(seen, row);
         INVENTORY_EACH (g, v) {
-                bool is_wanted = storage && (g->vmid > 0 ? g->vmid != last : !json_find_row(rows, "guest", g->id)) &&
-                                 (!node || str_eq(g->node, node)) && needs_storage(g, storage);
-                json_object *summary;
+                const bool is_user = (!node || str_eq(g->node, node)) && needs_storage(g, storage);
+                AUTO_JSON *summary = is_user ? guest_to_summary(g) : NULL;
 
-                for (size_t i = 0; is_wanted && g->vmid > 0 && i < n_before; i++)
-                        is_wanted = json_get_uint(json_get_row(rows, i), "vmid", 0) != g->vmid;
-                if (!is_wanted)
-                        continue;
-                summary = rows ? guest_to_summary(g) : NULL;
-                if (!summary || json_push(rows, summary) < 0)
-                        return -ENOMEM;
-                last = g->vmid;
+                if (summary && note_summary(seen, summary))
+                        TRY(json_push(rows, TAKE(summary)));
         }
-        return rows ? 0 : -ENOMEM;
+        return 0;
 }
 
 static int compare_vmid(const void *key, const void *guest)
@@ -190,7 +201,7 @@ int guest_find_use(const Inventory *v, const char *volid, json_object **ret, str
         const Guest *first = NULL;
         int r = in_use_check(v, volid, IN_USE_MOVE, err);
 
-        INVENTORY_EACH (g, v) {
+        INVENTORY_EACH_WITH_VOLUME (g, v, volid) {
                 if (r < 0 || g->owner == GUEST_NONE || in_use_judge(g, volid, IN_USE_MOVE, NULL, NULL) == IN_USE_PASS)
                         continue;
                 if (first) {
@@ -220,7 +231,10 @@ int job_guests_for_moves(Job *j, const char *storage, const char *volid, Invento
 
         (void) snprintf(id, sizeof(id), "%.*s", (int) strcspn(storage ?: volid, ":"), storage ?: volid);
         TRY(list_for_moves(j, storage, volid, ret, err));
-        return job_find_overlays(j, id, ret, err);
+        TRY(job_find_overlays(j, id, ret, err));
+        if (storage)
+                inventory_index_build(ret); /* each of the storage's volumes will be looked up */
+        return 0;
 }
 
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err)

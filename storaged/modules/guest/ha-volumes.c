@@ -5,6 +5,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "core/config/cluster-file.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/report.h"
 #include "modules/ha-state/store.h"
@@ -83,6 +84,7 @@ int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)
                 if (uuid.text[0] && strlist_adds(uuids, uuid.text) < 0)
                         r = error_oom(err);
         }
+        strlist_sort(uuids);
         return r;
 }
 
@@ -109,7 +111,7 @@ int job_guest_is_under_ha(Job *j, const Guest *g, struct storaged_error *err)
  */
 static bool is_defined_on_owner(const Inventory *v, const HaVolume *ha)
 {
-        INVENTORY_EACH (g, v)
+        INVENTORY_EACH_WITH_NAME (g, v, ha->name)
                 if (g->owner == GUEST_LIBVIRT && str_eq(g->name, ha->name) && str_eq(g->node, ha->owner))
                         return true;
         return false;
@@ -117,7 +119,7 @@ static bool is_defined_on_owner(const Inventory *v, const HaVolume *ha)
 
 int ha_volumes_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err)
 {
-        VEC_EACH (ha, &v->ha_volumes) {
+        INVENTORY_SEARCH_EACH (ha, v, ha_volumes, HA_VOLUMES_BY_VOLUME, volid) {
                 if (intent < IN_USE_FREE || !volid_is_same(ha->volid, volid))
                         continue;
                 if (intent == IN_USE_FREE || intent == IN_USE_DISCARD)

@@ -8,6 +8,7 @@
 #include "core/config/traits.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/places.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -167,6 +168,7 @@ static int check_activators(Job *j, const char *storage, bool with_others, struc
         AUTO(inventory_deinit) Inventory guests = { 0 };
         TRY(check_configured_paths(j, storage, err));
         TRY(job_inventory(j, &query, &guests, err));
+        inventory_index_build(&guests);
         INVENTORY_EACH (g, &guests)
                 GUEST_EACH_DISK_REF (n, g) {
                         if (!disk_ref_is_current(n) || !is_activated_on_demand(n, storage))

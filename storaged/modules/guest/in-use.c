@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "core/nodes/fenced.h"
 #include "modules/guest/ha-volumes.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/overlays.h"
 #include "wire/volname.h"
 
@@ -295,7 +296,7 @@ static int check_unpublished(const Inventory *v, const char *volid, struct stora
 {
         if (inventory_has_guest_with(v, volid))
                 return 0;
-        INVENTORY_EACH (g, v)
+        INVENTORY_SEARCH_EACH (g, v, guests, UNASKED_DOMAINS, "")
                 GUEST_EACH_DISK_REF (n, g)
                         if (g->is_unasked && g->owner == GUEST_LIBVIRT && is_sibling(volid, n->volid))
                                 return error_set(
@@ -316,7 +317,7 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
          * Check the guests before other processes. If a guest's swtpm or loop device has the volume open, the error
          * about the guest is the more helpful one.
          */
-        INVENTORY_EACH (g, v) {
+        INVENTORY_EACH_WITH_VOLUME (g, v, volid) {
                 const DiskRef *n = NULL;
 
                 if (g->owner != GUEST_NONE && in_use_judge(g, volid, intent, &n, err) == IN_USE_REFUSE)
@@ -327,7 +328,7 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
          * Check the users that are not guests. They are ignored if a running guest's disk is mirrored, because
          * libvirt's lock manager holds such a disk open for writing.
          */
-        INVENTORY_EACH (g, v)
+        INVENTORY_EACH_WITH_VOLUME (g, v, volid)
                 if (g->owner == GUEST_NONE && !is_mirrored &&
                     in_use_judge(g, volid, intent, NULL, err) == IN_USE_REFUSE)
                         return -EBUSY;

@@ -16,6 +16,7 @@
 #include "modules/guest/configs.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/ha-volumes.h"
+#include "modules/guest/inventory-index.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -29,6 +30,7 @@ const char *const inventory_parts[] = {
 
 void inventory_deinit(Inventory *v)
 {
+        inventory_index_drop(v);
         INVENTORY_EACH (g, v)
                 guest_deinit(g);
         VEC_DEINIT(&v->guests);
@@ -53,7 +55,7 @@ int inventory_add(Inventory *v, Guest *g)
 
 bool inventory_has_guest_with(const Inventory *v, const char *volid)
 {
-        INVENTORY_EACH (g, v)
+        INVENTORY_EACH_WITH_VOLUME (g, v, volid)
                 if (g->owner != GUEST_NONE && guest_find_disk_ref(g, volid))
                         return true;
         return false;
@@ -83,7 +85,7 @@ const Guest *inventory_find_configured(const Inventory *v, const char *volid, co
 {
         const Guest *found = NULL;
 
-        INVENTORY_EACH (g, v)
+        INVENTORY_EACH_WITH_VOLUME (g, v, volid)
                 GUEST_EACH_DISK_REF (n, g) {
                         if (node && !str_eq(g->node, node))
                                 continue;
@@ -98,7 +100,7 @@ const Guest *inventory_find_configured(const Inventory *v, const char *volid, co
 
 const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node)
 {
-        INVENTORY_EACH (g, v) {
+        INVENTORY_EACH_WITH_VOLUME (g, v, volid) {
                 const DiskRef *n = !node || str_eq(g->node, node) ? guest_find_disk_ref(g, volid) : NULL;
 
                 if (n && disk_ref_is_in_use(g, n))
@@ -111,7 +113,7 @@ const Guest *inventory_find_named(const Inventory *v, const char *name)
 {
         const Guest *by_id = NULL, *by_name = NULL;
 
-        INVENTORY_EACH (g, v) {
+        INVENTORY_EACH_WITH_NAME (g, v, name) {
                 if (str_eq(g->id, name) && !(by_id && by_id->is_running))
                         by_id = g;
                 if (guest_has_name(g, name) && !(by_name && by_name->is_running))

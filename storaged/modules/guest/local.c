@@ -5,7 +5,9 @@
  */
 #include "base/alloc.h"
 #include "base/macro.h"
+#include "base/sorted.h"
 #include "base/try.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/inventory.h"
 
 #include "base/clock.h"
@@ -23,6 +25,7 @@
 #include "modules/guest/host-disk.h"
 #include "modules/guest/places.h"
 #include "wire/config/guestconf.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -66,6 +69,20 @@ static json_object *make_args(const Local *l)
         return TAKE(args);
 }
 
+/* Notes a guest's position in the inventory under a key, which may be NULL. The first guest with a key keeps it. */
+static void note_position(json_object *positions, const char *key, size_t position)
+{
+        if (key && !json_get(positions, key))
+                JSON_SET(positions, J_UINT(key, position));
+}
+
+static Guest *find_by_key(const Inventory *v, json_object *positions, const char *key)
+{
+        json_object *position = key ? json_get(positions, key) : NULL;
+
+        return position ? &v->guests.items[json_object_get_uint64(position)] : NULL;
+}
+
 /* --- adding libvirt's guests, and matching them to their processes */
 
 /*
@@ -99,16 +116,15 @@ static int join_domain(Guest *process, Guest *domain)
  * from libvirt's files does not say whether the guest runs. So if the inventory is for a list of guests (`is_list`),
  * only the process is shown for such a guest.
  */
-static int add_domain(Inventory *v, Guest *domain, bool is_list)
+static int add_domain(Inventory *v, json_object *by_uuid, Guest *domain, bool is_list)
 {
-        INVENTORY_EACH (process, v) {
-                if (!domain->uuid || !str_eq(process->uuid, domain->uuid))
-                        continue;
-                if (domain->is_running)
-                        return join_domain(process, domain);
-                if (domain->problem && is_list)
-                        return 0;
-        }
+        Guest *process = find_by_key(v, by_uuid, domain->uuid);
+
+        if (process && domain->is_running)
+                return join_domain(process, domain);
+        if (process && domain->problem && is_list)
+                return 0;
+        note_position(by_uuid, domain->uuid, v->guests.n);
         return inventory_add(v, domain);
 }
 
@@ -140,7 +156,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO(inventory_deinit) Inventory domains = { 0 };
-        AUTO_JSON *args = NULL, *answer = NULL;
+        AUTO_JSON *args = NULL, *answer = NULL, *by_uuid = json_empty_object();
         char file[DEFINITION_PATH_SIZE] = "";
         bool is_needed, has_hook;
         int r = 0;
@@ -167,10 +183,12 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         if (r >= 0)
                 r = inventory_add_json(&domains, answer);
         has_hook = domain_has_hook(c);
+        for (size_t i = 0; i < l->found.guests.n; i++)
+                note_position(by_uuid, l->found.guests.items[i].uuid, i);
         INVENTORY_EACH (domain, &domains) {
                 domain->has_hook = has_hook;
                 if (r >= 0)
-                        r = add_domain(&l->found, domain, !l->query->volid);
+                        r = add_domain(&l->found, by_uuid, domain, !l->query->volid);
         }
         return r;
 }
@@ -240,14 +258,11 @@ static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storage
 }
 
 /* Returns the VMID in the name that Proxmox VE gives the process's QMP socket, or 0. */
-static uint32_t vmid_of_process(const Local *l, const Guest *process)
+static uint32_t vmid_of_process(json_object *process)
 {
-        json_object *processes = json_get(l->scan, "guests"), *monitors = NULL;
+        json_object *monitors = json_get(process, "monitors");
         uint32_t vmid = 0;
 
-        for (size_t i = 0; !monitors && i < json_count_rows(processes); i++)
-                if (json_get_uint(json_get_row(processes, i), "pid", 0) == process->pid)
-                        monitors = json_get(json_get_row(processes, i), "monitors");
         for (size_t i = 0; i < json_count_rows(monitors); i++) {
                 const char *path = json_object_get_string(json_get_row(monitors, i));
                 const char *name = str_skip(strstr(path, "/run/qemu-server/") ?: "", "/run/qemu-server/");
@@ -286,31 +301,60 @@ static size_t count_common_disks(const Guest *process, const Guest *conf)
         return count;
 }
 
+/* The configuration that fits a process best so far. */
+typedef struct Match {
+        const Guest *conf;
+        size_t n_common_disks;
+} Match;
+
 /*
- * Returns the VMID of the configuration that has the most disks in common with the process, since guests may share a
- * disk. Among equals, the configuration with the fewest disks wins.
+ * Prefers the configuration that has the most disks in common with the process, since guests may share a disk. Among
+ * equals, the configuration with the fewest disks wins.
  */
-static uint32_t vmid_by_disks(const Guest *process, const Inventory *confs)
+static void improve_match(Match *best, const Guest *process, const Guest *conf)
 {
-        const Guest *best = NULL;
-        size_t most = 0;
+        const size_t count = count_common_disks(process, conf);
+        const bool wins_tie =
+                best->conf && count == best->n_common_disks && conf->disk_refs.n < best->conf->disk_refs.n;
 
-        INVENTORY_EACH (conf, confs) {
-                size_t count = conf->owner == GUEST_PVE ? 0 : count_common_disks(process, conf);
-
-                bool wins_tie = best && count == most && conf->disk_refs.n < best->disk_refs.n;
-
-                if (count > most || wins_tie) {
-                        best = conf;
-                        most = count;
-                }
-        }
-        return best ? (uint32_t) best->vmid : 0;
+        if (count > best->n_common_disks || wins_tie)
+                *best = (Match) { conf, count };
 }
 
-static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf)
+/* Matches the guests in `found` to the configurations of plain QEMU, which only their disks can identify. */
+static void match_by_disks(Inventory *found, const Inventory *confs, Match *matches)
 {
-        return process->owner != GUEST_LIBVIRT && process->vmid == 0 && vmid == conf->vmid;
+        INVENTORY_EACH (conf, confs)
+                GUEST_EACH_DISK_REF (n, conf) {
+                        if (conf->owner == GUEST_PVE || !n->volid || !disk_ref_is_exclusive(n))
+                                continue;
+                        if (!found->index)
+                                inventory_index_build(found);
+                        INVENTORY_EACH_WITH_VOLUME (process, found, n->volid)
+                                improve_match(&matches[process - found->guests.items], process, conf);
+                }
+        inventory_index_drop(found);
+}
+
+/* Returns {VMID: the position of its process in l->found}. That list begins with the processes of the scan. */
+static json_object *identify_processes(Local *l, const Inventory *confs)
+{
+        AUTO(freep) Match *matches = xcalloc(l->found.guests.n, sizeof(*matches));
+        json_object *by_vmid = json_empty_object();
+
+        match_by_disks(&l->found, confs, matches);
+        JSON_EACH (row, json_get(l->scan, "guests")) {
+                const Guest *process = &l->found.guests.items[row_i];
+                uint64_t vmid = vmid_of_process(row);
+                char id[24];
+
+                if (vmid == 0 && matches[row_i].conf)
+                        vmid = matches[row_i].conf->vmid;
+                (void) snprintf(id, sizeof(id), "%" PRIu64, vmid);
+                if (vmid > 0 && process->owner != GUEST_LIBVIRT && process->vmid == 0)
+                        note_position(by_vmid, id, row_i);
+        }
+        return by_vmid;
 }
 
 /*
@@ -390,15 +434,13 @@ static int join_conf(Guest *process, Guest *conf)
         return r;
 }
 
-static int add_conf(Local *l, const uint32_t *vmids, size_t n_processes, Guest *conf)
+static int add_conf(Local *l, json_object *by_vmid, const StrList *containers, Guest *conf)
 {
-        json_object *containers = json_get(l->scan, "containers");
+        Guest *process = conf->is_container ? NULL : find_by_key(&l->found, by_vmid, conf->id);
 
-        for (size_t i = 0; !conf->is_container && i < n_processes; i++)
-                if (is_process_of(&l->found.guests.items[i], vmids[i], conf))
-                        return join_conf(&l->found.guests.items[i], conf);
-        for (size_t i = 0; conf->is_container && i < json_count_rows(containers); i++)
-                conf->is_running |= json_object_get_uint64(json_get_row(containers, i)) == conf->vmid;
+        if (process && process->vmid == 0)
+                return join_conf(process, conf);
+        conf->is_running |= conf->is_container && sorted_has(containers, conf->id);
         conf->is_running |= conf->is_container && str_eq(conf->lock, "mounted"); /* `pct mount` sets this lock */
         if (conf->is_running)
                 conf->problem =
@@ -406,42 +448,39 @@ static int add_conf(Local *l, const uint32_t *vmids, size_t n_processes, Guest *
         return inventory_add(&l->found, conf);
 }
 
-static bool has_vmid(const Inventory *v, uint64_t vmid)
-{
-        INVENTORY_EACH (g, v)
-                if (g->vmid == vmid)
-                        return true;
-        return false;
-}
-
 /* Adds the containers that still run on this node although somebody has moved their configuration to another node. */
-static int add_strays(Job *j, const Local *l, Inventory *confs, struct storaged_error *err)
+static int add_strays(Job *j, const StrList *containers, Inventory *confs, struct storaged_error *err)
 {
+        AUTO(strlist_deinit) StrList configured = STRLIST_INIT, strays = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory all = { 0 };
-        json_object *containers = json_get(l->scan, "containers");
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(containers); i++) {
-                uint64_t vmid = json_object_get_uint64(json_get_row(containers, i));
+        if (containers->n == 0)
+                return 0;
+        INVENTORY_EACH (g, confs)
+                strlist_append(&configured, g->id);
+        strlist_sort(&configured);
+        VEC_EACH (id, containers)
+                if (!sorted_has(&configured, *id))
+                        strlist_append(&strays, *id);
+        if (strays.n == 0)
+                return 0;
 
-                if (has_vmid(confs, vmid))
+        TRY(job_read_configs(j, NULL, &all, err));
+        INVENTORY_EACH (g, &all) {
+                if (!g->is_container || !sorted_has(&strays, g->id))
                         continue;
-                r = all.guests.n > 0 ? 0 : job_read_configs(j, NULL, &all, err);
-                INVENTORY_EACH (g, &all) {
-                        if (r < 0 || g->vmid != vmid || !g->is_container)
-                                continue;
-                        free(TAKE(g->node));
-                        r = inventory_add(confs, g);
-                }
+                free(TAKE(g->node));
+                TRY(inventory_add(confs, g));
         }
-        return r;
+        return 0;
 }
 
 static int add_confs(Job *j, Local *l, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory confs = { 0 };
         size_t n_processes = json_count_rows(json_get(l->scan, "guests"));
-        AUTO(freep) uint32_t *vmids = xcalloc(n_processes + 1, sizeof(*vmids));
+        AUTO(strlist_deinit) StrList containers = STRLIST_INIT; /* the sorted VMIDs of those that run */
+        AUTO_JSON *by_vmid = NULL;
         bool has_containers = json_count_rows(json_get(l->scan, "containers")) > 0;
         int r;
 
@@ -449,9 +488,12 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
                 return 0;
         if (l->query->depth == INVENTORY_PROCESSES && n_processes == 0 && !has_containers)
                 return 0;
+        JSON_EACH (vmid, json_get(l->scan, "containers"))
+                strlist_append(&containers, json_object_get_string(vmid));
+        strlist_sort(&containers);
         r = job_read_configs(j, job_get_core(j)->node, &confs, err);
         if (r >= 0)
-                r = add_strays(j, l, &confs, err);
+                r = add_strays(j, &containers, &confs, err);
         if (r < 0) {
                 /*
                  * The configurations can't be read. Fail if the query needs all guests, or if it asks about a volume on
@@ -462,13 +504,9 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
                 TRY(job_check_stop(j, err));
         }
         TRY(locate_paths(j, l, &confs, err));
-        for (size_t i = 0; i < n_processes; i++) {
-                vmids[i] = vmid_of_process(l, &l->found.guests.items[i]);
-                if (vmids[i] == 0)
-                        vmids[i] = vmid_by_disks(&l->found.guests.items[i], &confs);
-        }
+        by_vmid = identify_processes(l, &confs);
         INVENTORY_EACH (conf, &confs)
-                TRY(add_conf(l, vmids, n_processes, conf));
+                TRY(add_conf(l, by_vmid, &containers, conf));
         return 0;
 }
 

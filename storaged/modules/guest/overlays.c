@@ -14,6 +14,7 @@
 #include "core/storage/storage.h"
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/places.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -26,10 +27,9 @@
 
 const DiskRef *overlays_get(const Inventory *v, const char *volid)
 {
-        for (size_t i = 0; i < v->overlays.n; i++)
-                if (disk_ref_is_on(&v->overlays.items[i], volid) ||
-                    disk_ref_is_on_snapshot_of(&v->overlays.items[i], volid))
-                        return &v->overlays.items[i];
+        INVENTORY_SEARCH_EACH (overlay, v, overlays, OVERLAYS_BY_VOLUME, volid)
+                if (disk_ref_is_on(overlay, volid) || disk_ref_is_on_snapshot_of(overlay, volid))
+                        return overlay;
         return NULL;
 }
 

@@ -5,11 +5,15 @@
  */
 #include "modules/guest/policy.h"
 
+#include <sys/param.h>
+
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/macro.h"
 #include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/json-struct.h"
 
 #define NOT_LISTED UINT64_MAX
@@ -25,37 +29,61 @@ static const JsonField policy_fields[] = {
 
 void policy_deinit(ResumePolicy *p)
 {
+        json_object_put(TAKE(p->order_positions));
+        json_object_put(TAKE(p->skip_positions));
         json_struct_deinit(policy_fields, p);
 }
 
-static uint64_t position_in(const char *list, const Guest *g)
+/* Returns {NAME: its first position in the comma-separated list}. */
+static json_object *parse_list(const char *list)
 {
+        json_object *positions = json_empty_object();
         const char *at = list ?: "";
 
         for (uint64_t i = 0; *(at += strspn(at, ", ")); i++, at += strcspn(at, ",")) {
-                char name[256];
+                AUTO(freep) char *name = xstrndup(at, strcspn(at, ","));
 
-                (void) snprintf(name, sizeof(name), "%s", at);
-                name[strcspn(name, ",")] = '\0';
-                if (guest_has_name(g, name))
-                        return i;
+                if (!json_get(positions, name))
+                        JSON_SET(positions, J_UINT(name, i));
         }
-        return NOT_LISTED;
+        return positions;
+}
+
+void policy_parse_lists(ResumePolicy *p)
+{
+        json_object_put(p->order_positions);
+        json_object_put(p->skip_positions);
+        p->order_positions = parse_list(p->order);
+        p->skip_positions = parse_list(p->skip);
+}
+
+static uint64_t position_in(json_object *positions, const Guest *g)
+{
+        const char *const names[] = { g->id, g->name, g->uuid };
+        uint64_t first = NOT_LISTED;
+
+        for (size_t i = 0; i < ELEMENTSOF(names); i++) {
+                const bool is_usable = names[i] && guest_has_name(g, names[i]);
+                const uint64_t position = is_usable ? json_get_uint(positions, names[i], NOT_LISTED) : NOT_LISTED;
+
+                first = MIN(first, position);
+        }
+        return first;
 }
 
 bool policy_skips(const ResumePolicy *p, const Guest *g)
 {
-        return position_in(p->skip, g) != NOT_LISTED;
+        return position_in(p->skip_positions, g) != NOT_LISTED;
 }
 
 uint64_t policy_get_position(const ResumePolicy *p, const Guest *g)
 {
-        return position_in(p->order, g);
+        return position_in(p->order_positions, g);
 }
 
 int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
 {
-        uint64_t x = position_in(p->order, a), y = position_in(p->order, b);
+        uint64_t x = position_in(p->order_positions, a), y = position_in(p->order_positions, b);
 
         if (x == y) {
                 x = a->has_order ? a->order : NOT_LISTED;
@@ -77,6 +105,7 @@ int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
         str_assign(&ret->skip, ret->skip ?: "");
         ret->is_auto = json_get_bool(stored, "auto", true);
         ret->is_set = stored != NULL;
+        policy_parse_lists(ret);
         return 0;
 }
 

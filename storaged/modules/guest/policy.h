@@ -10,6 +10,7 @@ typedef struct ResumePolicy {
         char *order, *skip; /* comma-separated guests: those to resume first, and those to leave paused */
         uint64_t delay_s;   /* the delay between resuming two guests */
         json_object *rest;  /* JSON members that a newer release has written */
+        json_object *order_positions, *skip_positions; /* from policy_parse_lists() */
 } ResumePolicy;
 
 /* A change of the policy. A setting stays as it is if its member is NULL, or its `has_` flag is false. */
@@ -21,6 +22,8 @@ typedef struct PolicyChange {
 } PolicyChange;
 
 void policy_deinit(ResumePolicy *p);
+/* Prepares `order` and `skip` for the three functions below. job_read_policy() has done that. */
+void policy_parse_lists(ResumePolicy *p);
 /* Whether the policy excludes the guest from resuming. */
 bool policy_skips(const ResumePolicy *p, const Guest *g);
 /* Returns the guest's position in the policy's order, or UINT64_MAX if the guest is not named. */

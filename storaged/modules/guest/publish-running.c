@@ -15,6 +15,7 @@
 #include "base/alloc.h"
 #include "base/boot-id.h"
 #include "base/procfs.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -24,10 +25,12 @@
 #include "host/guest-process.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/follow.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/module-state.h"
 #include "modules/guest/volumes.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 #define MOUNTS_MAX (16u << 20)
 #define START_USEC (500 * USEC_PER_MSEC) /* the time that a new QEMU gets to open its disks */
@@ -49,7 +52,7 @@ typedef struct RunningPublisher {
         char *others;    /* the part of the fingerprint for processes that are not guests; or NULL */
         uint64_t others_usec;
         uint64_t follow_usec; /* when guests get the leases that they lack; 0 if no lease is missing */
-        StrList leased;       /* "PID VOLUME" for each known lease, which stays while the guest runs */
+        StrList leased;       /* sorted: "PID VOLUME" for each known lease, which stays while the guest runs */
         /*
          * Forces a full check, because the published record or leases may be gone, or open paths may have become
          * volumes.
@@ -197,7 +200,7 @@ static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, 
         GuestVolumeState state = { 0 };
 
         key = xasprintf("%ju %s", (uintmax_t) g->pid, n->volid);
-        state.is_held = strlist_has(&guest_module_state(job_get_core(j))->running_publisher->leased, key);
+        state.is_held = sorted_has(&guest_module_state(job_get_core(j))->running_publisher->leased, key);
         if (!state.is_held && job_guest_volume_state(j, n->volid, &state, &ignored) < 0)
                 return job_check_stop(j, err);
         /* A lease from before a reboot does not count, because other nodes take the reboot as proof that it is unused.
@@ -261,6 +264,7 @@ static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, 
                         lacks_leases |= (r = job_follow_guest(j, g, is_due ? followed : NULL, err)) > 0;
         }
         strlist_deinit(&p->leased);
+        strlist_sort(&leased);
         p->leased = leased;
         leased = STRLIST_INIT;
         if (!lacks_leases)
@@ -290,11 +294,14 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
         if (has_guests)
                 TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .with_others = true }, &v, err));
         TRY(job_record_read(j, &running_record_kind, c->node, &old, err));
+        if (json_get(old, "followed"))
+                inventory_index_build(&v);
         TRY(job_follow_ends(j, &v, json_get(old, "followed"), &followed, err));
+        inventory_index_drop(&v);
         TRY(add_rows(j, &v, rows, &followed, err));
+        sorted_make_unique(&followed);
         VEC_EACH (volid, &followed)
-                if (json_push_unique(json_ensure(record, "followed", json_object_new_array), *volid) < 0)
-                        return error_oom(err);
+                json_array_append(json_checked(json_ensure(record, "followed", json_array)), json_string(*volid));
         if (old)
                 json_object_object_del(old, "version");
         return json_object_equal(record, old) ? 0

@@ -8,6 +8,7 @@
 #include <assert.h>
 
 #include "base/alloc.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
@@ -177,11 +178,6 @@ static int load_record(const Paths *p, const HaStore *s, const char *name, HaRec
         return r;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-        return strcmp(*(char *const *) a, *(char *const *) b);
-}
-
 static int add_orphan(const Paths *p, const Loading *l, const char *name, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -208,7 +204,7 @@ static int find_orphans(const Paths *p, const Loading *l, StrList *used, struct 
         TRY(record_list_names(p, &ha_guest_record_kind, &all, err));
         strlist_sort(used);
         for (size_t i = 0; i < all.n; i++)
-                if (used->n == 0 || !bsearch(&all.items[i], used->items, used->n, sizeof(char *), compare_names))
+                if (!sorted_has(used, all.items[i]))
                         TRY(add_orphan(p, l, all.items[i], err));
         return 0;
 }

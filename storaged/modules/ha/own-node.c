@@ -19,6 +19,7 @@
 #include "modules/fencing/guard-watchdog.h"
 #include "modules/fencing/fencing-state.h"
 #include "modules/guest/ha-volumes.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/rules/guard.h"
 #include "modules/ha/admin.h"
@@ -219,8 +220,9 @@ static int holds_ha_volume(Job *j, struct storaged_error *err)
                 strlist_append(&asked, storage);
                 r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .storage = storage }, &v, err);
         }
-        VEC_EACH (ha, &v.ha_volumes)
-                VEC_EACH (volid, &held)
+        inventory_index_build(&v);
+        VEC_EACH (volid, &held)
+                INVENTORY_SEARCH_EACH (ha, &v, ha_volumes, HA_VOLUMES_BY_VOLUME, *volid)
                         if (volid_is_same(ha->volid, *volid))
                                 return 1;
         return r;

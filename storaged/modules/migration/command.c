@@ -2,10 +2,13 @@
 #include "modules/migration/command.h"
 
 #include "base/alloc.h"
+#include "base/macro.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "core/config/options.h"
 #include "core/job/task.h"
 #include "core/nodes/node-call.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/policy.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/rules.h"
@@ -83,10 +86,12 @@ static int compare_guests(const void *a, const void *b, void *policy)
         return policy_compare(policy, a, b);
 }
 
-static bool is_named(const StrList *names, const Guest *g)
+static bool is_named(const StrList *sorted_names, const Guest *g)
 {
-        for (size_t i = 0; i < names->n; i++)
-                if (guest_has_name(g, names->items[i]))
+        const char *const own[] = { g->id, g->name, g->uuid };
+
+        for (size_t i = 0; i < ELEMENTSOF(own); i++)
+                if (sorted_has(sorted_names, own[i]) && guest_has_name(g, own[i]))
                         return true;
         return false;
 }
@@ -108,11 +113,14 @@ static int choose_guests(Job *j, const Command *c, json_object *rows, struct sto
         TRY(job_read_policy(j, &policy, err));
         if (strlist_split(&names, list ?: "", ",; ") < 0)
                 return error_oom(err);
+        inventory_index_build(&guests);
         for (size_t i = 0; i < names.n; i++)
                 if (!inventory_find_named(&guests, names.items[i]))
                         return error_set(err, -ENOENT,
                                          MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
                                          job_get_core(j)->node, names.items[i]);
+        inventory_index_drop(&guests);
+        strlist_sort(&names);
         if (guests.guests.n > 0)
                 qsort_r(guests.guests.items, guests.guests.n, sizeof(Guest), compare_guests, &policy);
         INVENTORY_EACH (g, &guests) {
@@ -156,7 +164,7 @@ static void start_subtask(Core *core, const Command *c, json_object *row)
         Subtask *s;
 
         if (check_request(core, &c->request, &err) < 0) {
-                on_started(row, NULL, &err);
+                (void) json_add_string(row, "error", err.text);
                 return;
         }
         s = xcalloc(1, sizeof(*s));

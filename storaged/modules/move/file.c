@@ -20,6 +20,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/host-disk.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/overlays.h"
 #include "modules/guest/places.h"
 #include "modules/move/parts.h"
@@ -610,7 +611,7 @@ static int read_image(Job *j, const File *f, Source *s, struct storaged_error *e
 
 uint32_t move_find_vmid(Core *c, const Inventory *guests, const char *name)
 {
-        INVENTORY_EACH (g, guests)
+        INVENTORY_EACH_WITH_VOLUME (g, guests, name)
                 if (guest_find_disk_ref(g, name))
                         GUEST_EACH_DISK_REF (n, g)
                                 if (disk_ref_is_drive(n) && disk_ref_is_unshared(n) && vmid_of(c, n->volid) > 0)

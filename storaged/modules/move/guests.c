@@ -9,6 +9,7 @@
 #include "modules/move/parts.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
+#include "wire/volname.h"
 
 static bool is_disk(const DiskRef *n)
 {
@@ -138,6 +139,42 @@ static int plan_layers(Job *j, const MoveSpec *spec, const Guest *g, const DiskR
         return add_refusal(j, rows, refused, g, drive->volid, err);
 }
 
+/* The scans that the plans of many guests' disks share, one for each storage. The moves themselves scan again. */
+typedef struct StorageScan {
+        char storage[STORAGE_ID_MAX];
+        MoveScan scan;
+} StorageScan;
+
+typedef VEC(StorageScan) StorageScans;
+
+static void storage_scans_deinit(StorageScans *scans)
+{
+        VEC_EACH (s, scans)
+                inventory_deinit(&s->scan.guests);
+        VEC_DEINIT(scans);
+}
+
+/* Returns the guests of the disk's storage, borrowed until the next call. With NULL, the plan makes its own scan. */
+static const Inventory *share_scan(Job *j, StorageScans *scans, const char *disk)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        StorageScan *found = NULL;
+        const char *volname;
+
+        if (path_is_local(disk) || volid_split(disk, storage, &volname, NULL) < 0)
+                return NULL;
+        VEC_EACH (s, scans)
+                if (str_eq(s->storage, storage))
+                        found = s;
+        if (!found) {
+                VEC_APPEND(scans, (StorageScan) { 0 });
+                found = &scans->items[scans->n - 1];
+                memcpy(found->storage, storage, sizeof(storage));
+        }
+        return job_move_scan(j, storage, &found->scan, &ignored) < 0 ? NULL : &found->scan.guests;
+}
+
 /*
  * Adds the plan for one disk to `rows`. In a request for all guests, an error becomes a refusal, so that one unreadable
  * disk does not hide the plans of the other guests.
@@ -161,13 +198,19 @@ static int plan_disk(Job *j, MoveSpec spec, const Guest *g, const char *disk, js
         return 0;
 }
 
-static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object *rows, struct storaged_error *err)
+static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, StorageScans *scans, json_object *rows,
+                      struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
 
         TRY(list_disks(j, g, spec->storage, false, &disks, err));
-        VEC_EACH (disk, &disks)
-                TRY(plan_disk(j, *spec, g, *disk, rows, err));
+        VEC_EACH (disk, &disks) {
+                MoveSpec scanned = *spec;
+
+                if (!spec->guest)
+                        scanned.guests = share_scan(j, scans, *disk);
+                TRY(plan_disk(j, scanned, g, *disk, rows, err));
+        }
         GUEST_EACH_DISK_REF (n, g)
                 if (is_disk(n) && volid_is_on(n->volid, spec->storage) && !strlist_has(&disks, n->path ?: ""))
                         TRY(plan_layers(j, spec, g, n, rows, err));
@@ -226,6 +269,7 @@ int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret
 {
         AUTO_JSON *plans = json_array(), *rows = json_array();
         AUTO(inventory_deinit) Inventory here = { 0 };
+        AUTO(storage_scans_deinit) StorageScans scans = { 0 };
         const Guest *named;
 
         TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &here, err));
@@ -236,7 +280,7 @@ int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret
                                  job_get_core(j)->node, spec->guest);
         INVENTORY_EACH (g, &here)
                 if (!named || g == named)
-                        TRY(plan_guest(j, spec, g, plans, err));
+                        TRY(plan_guest(j, spec, g, &scans, plans, err));
         if (is_dry_run) {
                 *ret = TAKE(plans);
                 return 0;

@@ -20,6 +20,7 @@
 #include "core/volume/held.h"
 #include "core/volume/state.h"
 #include "modules/guest/claim/claim-parts.h"
+#include "modules/guest/inventory-index.h"
 #include "wire/volname.h"
 
 #define PERIOD_USEC (60 * USEC_PER_SEC)
@@ -101,6 +102,7 @@ static int find_candidates(Job *j, Sweep *s, struct storaged_error *err)
         if (held.n == 0)
                 return 0;
         TRY(job_inventory_of_configs(j, NULL, &configs, err));
+        inventory_index_build(&configs);
         VEC_EACH (volid, &held)
                 if (is_on_active_managed_storage(c, s, *volid) && is_candidate(j, s, &configs, *volid))
                         strlist_append(&s->candidates, *volid);
@@ -129,6 +131,7 @@ static int sweep(Job *j, enum idle_occasion occasion, struct storaged_error *err
          * candidates.
          */
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES }, &running, err);
+        inventory_index_build(&running);
         for (size_t i = 0; r >= 0 && i < s.candidates.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const char *volid = s.candidates.items[i];

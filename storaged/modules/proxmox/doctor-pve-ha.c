@@ -3,7 +3,9 @@
  * Checks that this node's HA guests would find their disks on other nodes, because Proxmox VE's HA chooses a node
  * without considering disks.
  */
+#include "base/alloc.h"
 #include "base/macro.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
@@ -18,16 +20,14 @@ typedef struct PveHa {
         StrList nodes;
         HaConfig config;
         HaPolicy policy;
-        char *replication_text;
-        SectionEdit replication;
+        StrList replications; /* sorted: "VMID NODE" for each node to which a guest is replicated */
         Inventory inventory;
 } PveHa;
 
 static void pve_ha_deinit(PveHa *h)
 {
         inventory_deinit(&h->inventory);
-        section_edit_deinit(&h->replication);
-        free(h->replication_text);
+        strlist_deinit(&h->replications);
         ha_policy_deinit(&h->policy);
         ha_config_deinit(&h->config);
         strlist_deinit(&h->nodes);
@@ -43,8 +43,32 @@ static int read_ha_file(Job *j, enum ha_file file, HaConfig *config, struct stor
         return ha_config_parse(config, file, text, len) < 0 ? error_oom(err) : 0;
 }
 
+/* Lists the jobs in replication.cfg for PveHa.replications. A job is a section `local: VMID-N` with a `target`. */
+static int list_replications(const char *text, size_t len, StrList *ret)
+{
+        AUTO(section_edit_deinit) SectionEdit jobs = { 0 };
+
+        TRY(section_edit_begin(&jobs, text, len, 0));
+        for (size_t i = 0; i < jobs.file.n_sections; i++) {
+                const Section *s = &jobs.file.sections[i];
+                const char *dash = strchr(s->id, '-');
+
+                for (size_t k = 0; dash && k < s->n_pairs; k++) {
+                        AUTO(freep) char *entry = NULL;
+
+                        if (!str_eq(s->pairs[k].key, "target"))
+                                continue;
+                        entry = xasprintf("%.*s %s", (int) (dash - s->id), s->id, s->pairs[k].value ?: "");
+                        strlist_append(ret, entry);
+                }
+        }
+        strlist_sort(ret);
+        return 0;
+}
+
 static int load(Job *j, PveHa *h, struct storaged_error *err)
 {
+        AUTO(freep) char *replication = NULL;
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
         int r = 0;
@@ -55,25 +79,18 @@ static int load(Job *j, PveHa *h, struct storaged_error *err)
                 r = read_ha_file(j, i, &h->config, err);
         if (r < 0 || h->config.files[HA_FILE_RESOURCES].n == 0)
                 return r;
-        TRY(job_read_file(j, &(ClusterFileType) { "replication.cfg" }, &h->replication_text, &n, err));
-        if (section_edit_begin(&h->replication, h->replication_text, n, 0) < 0)
+        TRY(job_read_file(j, &(ClusterFileType) { "replication.cfg" }, &replication, &n, err));
+        if (list_replications(replication, n, &h->replications) < 0)
                 return error_oom(err);
         TRY(ha_policy_init(&h->policy, &h->config, (const char *const *) h->nodes.items, h->nodes.n, err));
         return job_inventory_of_configs(j, NULL, &h->inventory, err);
 }
 
-/* Whether the guest is replicated to the node. A replication job is a section `local: VMID-N` with a `target`. */
 static bool is_replicated(const PveHa *h, const Guest *g, const char *node)
 {
-        for (size_t i = 0; i < h->replication.file.n_sections; i++) {
-                const Section *s = &h->replication.file.sections[i];
-                const char *rest = str_skip(s->id, g->id);
+        AUTO(freep) char *entry = xasprintf("%s %s", g->id, node);
 
-                for (size_t k = 0; rest && *rest == '-' && k < s->n_pairs; k++)
-                        if (str_eq(s->pairs[k].key, "target") && str_eq(s->pairs[k].value, node))
-                                return true;
-        }
-        return false;
+        return sorted_has(&h->replications, entry);
 }
 
 /* Returns why the guest would not find the disk on that node, or NULL. */

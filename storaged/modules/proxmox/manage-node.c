@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
@@ -17,6 +18,7 @@
 #include "core/volume/lock.h"
 #include "core/volume/volume.h"
 #include "modules/guest/claim/claim.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/inventory.h"
 #include "modules/proxmox/manage.h"
 #include "wire/json-literal.h"
@@ -156,7 +158,7 @@ static void take_leases(Job *j, const Reconciliation *s, const Guest *g)
                 if (!volname || !needs_lease)
                         continue;
                 if (s->is_dry_run) {
-                        if (!strlist_has(&s->leased, n->volid))
+                        if (!sorted_has(&s->leased, n->volid))
                                 note(s, "done", MSG(GUEST_GETS_LEASE_OF, "guest %s gets the lease of %s"), g->id,
                                      n->volid);
                         continue;
@@ -308,6 +310,8 @@ static int reconcile(Job *j, Reconciliation *s, json_object **ret, struct storag
                 return check_volumes(j, s, err);
         if (r >= 0 && (!s->is_managed || s->is_dry_run))
                 r = job_in_io_thread(j, read_leases, s, err);
+        strlist_sort(&s->leased);
+        inventory_index_build(&s->guests);
         for (size_t i = 0; r >= 0 && !s->is_managed && i < s->leased.n; i++)
                 drop_lease(j, s, s->leased.items[i]);
         for (size_t i = 0; r >= 0 && s->is_managed && i < s->guests.guests.n; i++)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/sysmacros.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/parse.h"
 #include "base/try.h"
@@ -99,14 +100,6 @@ void disk_stats_deinit(DiskStats *stats)
         VEC_DEINIT(stats);
 }
 
-const char *disk_stats_get_name(const DiskStats *stats, dev_t number)
-{
-        VEC_EACH (device, stats)
-                if (device->number == number)
-                        return device->name;
-        return NULL;
-}
-
 static const DeviceStats *disk_stats_find(const DiskStats *stats, const char *name)
 {
         if (!name || stats->n == 0)
@@ -114,11 +107,43 @@ static const DeviceStats *disk_stats_find(const DiskStats *stats, const char *na
         return bsearch(name, stats->items, stats->n, sizeof(DeviceStats), compare_with_name);
 }
 
+static int compare_with_number(const void *number, const void *device)
+{
+        const dev_t a = *(const dev_t *) number, b = (*(const DeviceStats *const *) device)->number;
+
+        return (a > b) - (a < b);
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+        return compare_with_number(&(*(const DeviceStats *const *) a)->number, b);
+}
+
+static void sort_by_number(Interval *interval)
+{
+        free(interval->by_number);
+        interval->by_number = xcalloc(interval->after.n, sizeof(*interval->by_number));
+        for (size_t i = 0; i < interval->after.n; i++)
+                interval->by_number[i] = &interval->after.items[i];
+        qsort(interval->by_number, interval->after.n, sizeof(*interval->by_number), compare_numbers);
+}
+
+const char *interval_get_name(const Interval *interval, dev_t number)
+{
+        const DeviceStats *const *found;
+
+        if (interval->after.n == 0)
+                return NULL;
+        found = bsearch(&number, interval->by_number, interval->after.n, sizeof(*found), compare_with_number);
+        return found ? (*found)->name : NULL;
+}
+
 void interval_advance(Interval *interval, DiskStats *stats, uint64_t usec)
 {
         disk_stats_deinit(&interval->before);
         interval->before = interval->after;
         interval->after = *stats;
+        sort_by_number(interval);
         interval->usec = interval->end_usec > 0 ? usec - interval->end_usec : 0;
         interval->end_usec = usec;
         *stats = (DiskStats) { 0 };
@@ -128,6 +153,7 @@ void interval_deinit(Interval *interval)
 {
         disk_stats_deinit(&interval->before);
         disk_stats_deinit(&interval->after);
+        free(interval->by_number);
         *interval = (Interval) { 0 };
 }
 

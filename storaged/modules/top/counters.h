@@ -31,8 +31,9 @@ typedef VEC(DeviceStats) DiskStats;
 /* The last two readings of the counters. */
 typedef struct Interval {
         DiskStats before, after;
-        uint64_t end_usec; /* the time of the second reading, on CLOCK_MONOTONIC */
-        uint64_t usec;     /* the time between the readings; 0 until there are two */
+        const DeviceStats **by_number; /* the devices of `after`, sorted by number */
+        uint64_t end_usec;             /* the time of the second reading, on CLOCK_MONOTONIC */
+        uint64_t usec;                 /* the time between the readings; 0 until there are two */
 } Interval;
 
 /* What one or more devices have done between two readings of their counters. */
@@ -46,12 +47,12 @@ typedef struct IoActivity {
 /* Parses the text of /proc/diskstats into the empty *ret, and skips invalid lines. Returns 0 or -ENOMEM. */
 int disk_stats_parse(const char *text, DiskStats *ret);
 void disk_stats_deinit(DiskStats *stats);
-/* Returns the name of the device with this number, borrowed; or NULL. */
-const char *disk_stats_get_name(const DiskStats *stats, dev_t number);
 
 /* Makes a new reading the end of the interval, and leaves `stats` empty. */
 void interval_advance(Interval *interval, DiskStats *stats, uint64_t usec);
 void interval_deinit(Interval *interval);
+/* Returns the name that the device with this number had at the second reading, borrowed; or NULL. */
+const char *interval_get_name(const Interval *interval, dev_t number);
 
 /* Adds what the device has done in the interval. A device that is new, or was replaced, counts as idle. */
 void io_activity_add(IoActivity *activity, const Interval *interval, const char *device);

@@ -14,6 +14,7 @@
 #include "core/config/traits.h"
 #include "core/volume/volume.h"
 #include "modules/guest/inventory.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 void metered_disks_deinit(MeteredDisks *disks)
@@ -112,20 +113,21 @@ static MeteredDisk describe_disk(Job *j, const Guest *g, const DiskRef *ref)
         return disk;
 }
 
-/* Finds a disk by what identifies it in the metrics. */
-static const MeteredDisk *find_disk(const MeteredDisks *disks, const char *guest, const char *slot, const char *volid)
+/* Returns a new string with what identifies a disk in the metrics. */
+static char *make_key(const char *guest, const char *slot, const char *volid)
 {
-        VEC_EACH (disk, &disks->all)
-                if (str_eq(disk->guest, guest) && str_eq(disk->slot, slot) && str_eq(disk->volid, volid))
-                        return disk;
-        return NULL;
+        return xasprintf("%s\n%s\n%s", guest, slot, volid ?: "");
 }
 
-static void add_guest(Job *j, MeteredDisks *disks, const Guest *g)
+/* `positions` has the position of each disk in `disks`, under its key. */
+static void add_guest(Job *j, MeteredDisks *disks, json_object *positions, const Guest *g)
 {
         GUEST_EACH_DISK_REF (ref, g) {
-                if (!is_disk_in_use(g, ref) || find_disk(disks, g->id, get_slot(ref), ref->volid))
+                AUTO(freep) char *key = is_disk_in_use(g, ref) ? make_key(g->id, get_slot(ref), ref->volid) : NULL;
+
+                if (!key || json_get(positions, key))
                         continue;
+                JSON_SET(positions, J_UINT(key, disks->all.n));
                 const MeteredDisk disk = describe_disk(j, g, ref);
                 VEC_APPEND(&disks->all, disk);
         }
@@ -135,17 +137,19 @@ int job_metered_disks_update(Job *j, MeteredDisks *disks, struct storaged_error 
 {
         const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .is_urgent = true };
         AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *positions = json_empty_object();
         MeteredDisks found = { 0 };
 
         TRY(job_inventory_here(j, &query, &guests, err));
         INVENTORY_EACH (g, &guests)
                 if (g->is_running)
-                        add_guest(j, &found, g);
-        VEC_EACH (disk, &found.all) {
-                const MeteredDisk *known = find_disk(disks, disk->guest, disk->slot, disk->volid);
+                        add_guest(j, &found, positions, g);
+        VEC_EACH (known, &disks->all) {
+                AUTO(freep) char *key = make_key(known->guest, known->slot, known->volid);
+                const uint64_t position = json_get_uint(positions, key, UINT64_MAX);
 
-                if (known)
-                        disk->total = known->total;
+                if (position < found.all.n)
+                        found.all.items[position].total = known->total;
         }
         metered_disks_deinit(disks);
         *disks = found;
@@ -169,7 +173,7 @@ IoActivity metered_disk_measure(const MeteredDisk *disk, const Interval *interva
                 struct stat st;
 
                 if (stat(*path, &st) == 0 && S_ISBLK(st.st_mode))
-                        device = disk_stats_get_name(&interval->after, st.st_rdev);
+                        device = interval_get_name(interval, st.st_rdev);
                 if (!device || strlist_has(&counted, device))
                         continue;
                 strlist_append(&counted, device);

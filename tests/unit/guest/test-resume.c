@@ -22,7 +22,7 @@ static struct storaged_error err;
 
 static void the_policy_orders_before_the_guests_and_their_ids(void **state)
 {
-        const ResumePolicy p = { .order = "db, 300" };
+        AUTO(policy_deinit) ResumePolicy p = { .order = strdup("db, 300") };
         const Guest sorted[] = {
                 { .id = "400", .name = "db" },
                 { .id = "300", .has_order = true, .order = 9 },
@@ -33,6 +33,7 @@ static void the_policy_orders_before_the_guests_and_their_ids(void **state)
         };
 
         (void) state;
+        policy_parse_lists(&p);
         for (size_t i = 1; i < sizeof(sorted) / sizeof(sorted[0]); i++) {
                 assert_true(policy_compare(&p, &sorted[i - 1], &sorted[i]) < 0);
                 assert_true(policy_compare(&p, &sorted[i], &sorted[i - 1]) > 0);
@@ -41,9 +42,11 @@ static void the_policy_orders_before_the_guests_and_their_ids(void **state)
 
 static void only_whole_names_are_skipped(void **state)
 {
-        const ResumePolicy p = { .skip = "100,my web" };
+        AUTO(policy_deinit) ResumePolicy p = { .skip = strdup("100,my web") };
 
         (void) state;
+        policy_parse_lists(&p);
+        assert_false(policy_skips(&p, &(Guest) { .id = "102", .name = "100" })); /* a number is always a VMID */
         assert_true(policy_skips(&p, &(Guest) { .id = "100" }));
         assert_true(policy_skips(&p, &(Guest) { .id = "101", .name = "my web" }));
         assert_false(policy_skips(&p, &(Guest) { .id = "1000", .name = "web" }));

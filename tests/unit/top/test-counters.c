@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/sysmacros.h>
 
 #include <cmocka.h>
 
@@ -42,6 +43,24 @@ static void rates_come_from_the_difference(void **state)
                             "\"throughput\":640000.0,\"read_throughput\":614400.0,\"write_throughput\":25600.0,"
                             "\"latency\":0.001375,\"read_latency\":0.000500,\"write_latency\":0.004000}");
         assert_int_equal(activity.in_flight, 3);
+}
+
+static void a_device_is_found_by_its_number(void **state)
+{
+        AUTO(interval_deinit) Interval interval = { 0 };
+        DiskStats stats = { 0 };
+
+        (void) state;
+        assert_null(interval_get_name(&interval, makedev(8, 0)));
+        assert_int_equal(disk_stats_parse("253 10 dm-10 " NONE " " NONE " " NONE "\n253 9 dm-9 " NONE " " NONE " " NONE
+                                          "\n" SDA(NONE, NONE, 0, 0),
+                                          &stats),
+                         0);
+        interval_advance(&interval, &stats, 10);
+        assert_string_equal(interval_get_name(&interval, makedev(8, 0)), "sda");
+        assert_string_equal(interval_get_name(&interval, makedev(253, 9)), "dm-9");
+        assert_string_equal(interval_get_name(&interval, makedev(253, 10)), "dm-10");
+        assert_null(interval_get_name(&interval, makedev(253, 11)));
 }
 
 static void the_time_may_overflow(void **state)
@@ -86,6 +105,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(rates_come_from_the_difference),
+                cmocka_unit_test(a_device_is_found_by_its_number),
                 cmocka_unit_test(the_time_may_overflow),
                 cmocka_unit_test(a_new_or_replaced_device_is_idle),
                 cmocka_unit_test(a_device_stalls_if_waiting_requests_make_no_progress),

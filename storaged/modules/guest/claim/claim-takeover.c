@@ -9,6 +9,7 @@
 #include "modules/guest/claim/claim-parts.h"
 
 #include "base/alloc.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -23,6 +24,7 @@
 #include "modules/guest/claim/pve-ha.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/ha-volumes.h"
+#include "modules/guest/inventory-index.h"
 #include "wire/command-name.h"
 #include "wire/json-literal.h"
 
@@ -50,7 +52,7 @@ static enum guest_mover find_mover(const Obstacle *o, const Inventory *guests, c
                          .are_ha_guests_known = ha->is_readable && !ha->loss.has_gap,
                          .is_old_guest = strlist_has(&ha->loss.old_guests, o->guest->id) };
 
-        INVENTORY_EACH (g, guests) {
+        INVENTORY_EACH_WITH_VOLUME (g, guests, o->volid) {
                 if (!names_volume(g, o->volid))
                         continue;
                 f.is_named_on_holder |= str_eq(g->node, o->holder);
@@ -329,16 +331,19 @@ static int report_guests_behind(Problems *list, const char *holder, struct stora
         if (held.n == 0 && marked.n == 0)
                 return 0;
         TRY(read_guests(list->job, NULL, holder, &guests, err));
+        inventory_index_build(&guests);
+        strlist_sort(&held);
+        strlist_sort(&marked);
         INVENTORY_EACH (g, &guests) {
                 if (!str_eq(g->node, list->core->node))
                         continue;
                 GUEST_EACH_DISK_REF (n, g) {
                         if (!n->volid || !disk_ref_is_current(n))
                                 continue;
-                        if (strlist_has(&marked, n->volid) &&
+                        if (sorted_has(&marked, n->volid) &&
                             TRY(report_if_unsettled(list, g->id, &(Settling) { n->volid }, holder, err)))
                                 break;
-                        if (strlist_has(&held, n->volid) &&
+                        if (sorted_has(&held, n->volid) &&
                             TRY(report_if_blocked(list, &guests, g, n->volid, holder, err)))
                                 break;
                 }

@@ -15,6 +15,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -82,12 +83,6 @@ static int read_status(const char *path, json_object **ret)
         return len == 0 ? 0 : json_parse(text, len, ret);
 }
 
-static void add_guest(NodeLoss *loss, const char *vmid)
-{
-        if (!strlist_has(&loss->ha_guests, vmid))
-                strlist_append(&loss->ha_guests, vmid);
-}
-
 static bool is_ignored(const Section *resource)
 {
         for (size_t i = 0; i < resource->n_pairs; i++)
@@ -108,7 +103,7 @@ static int add_resources(const char *path, NodeLoss *loss)
         TRY(section_edit_begin(&resources, text, len, 0));
         for (size_t i = 0; i < resources.file.n_sections; i++)
                 if (!is_ignored(&resources.file.sections[i]))
-                        add_guest(loss, resources.file.sections[i].id);
+                        strlist_append(&loss->ha_guests, resources.file.sections[i].id);
         return 0;
 }
 
@@ -120,7 +115,7 @@ static void add_services(json_object *manager, NodeLoss *loss)
                 return;
         json_object_object_foreach (services, sid, service)
                 if (service && strchr(sid, ':'))
-                        add_guest(loss, strchr(sid, ':') + 1);
+                        strlist_append(&loss->ha_guests, strchr(sid, ':') + 1);
 }
 
 /*
@@ -223,6 +218,7 @@ static int observe(Core *c, void *data, struct storaged_error *err)
 
         f->is_readable = read_status(manager, &f->manager) >= 0 && add_resources(resources, &f->loss) >= 0;
         add_services(f->manager, &f->loss);
+        sorted_make_unique(&f->loss.ha_guests);
         record = json_struct_new(loss_fields, &f->loss);
         /* A full disk must not stop a failover. The next observation then begins anew. */
         if (!stored || !str_eq(json_text(record), json_text(stored)))

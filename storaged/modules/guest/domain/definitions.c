@@ -11,6 +11,7 @@
 
 #include "base/alloc.h"
 #include "base/macro.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
@@ -18,6 +19,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/published-domain.h"
 #include "modules/guest/ha-volumes.h"
+#include "modules/guest/inventory-index.h"
 #include "modules/guest/module-state.h"
 #include "modules/guest/places.h"
 #include "modules/guest/record-kinds.h"
@@ -171,6 +173,7 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
                 return 0;
         (void) job_record_read(j, &definitions_record_kind, job_get_core(j)->node, &record, &ignored);
         TRY(inventory_add_json(&published, json_get(record, "guests")));
+        inventory_index_build(&published);
         INVENTORY_EACH (g, v)
                 TRY(recall_guest(g, &published, q->with_layers ? q->volid : NULL, err));
         return 0;
@@ -237,6 +240,24 @@ static void note_unleased_guests(const Core *c, const Inventory *v)
                 (void) record_remove(&c->paths, &unleased_guests_record_kind, NULL, NULL, NULL);
 }
 
+/* Withdraws the published definitions of the guests that are in `old_rows`, but no longer in `rows`. */
+static int withdraw_undefined(Job *j, json_object *old_rows, json_object *rows, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList defined = STRLIST_INIT;
+
+        JSON_EACH (row, rows)
+                if (json_get_string(row, "uuid"))
+                        strlist_append(&defined, json_get_string(row, "uuid"));
+        strlist_sort(&defined);
+        JSON_EACH (row, old_rows) {
+                const char *uuid = json_get_string(row, "uuid");
+
+                if (uuid && !sorted_has(&defined, uuid))
+                        TRY(job_domain_withdraw(j, uuid, err));
+        }
+        return 0;
+}
+
 static int publish(Job *j, void *data, struct storaged_error *err)
 {
         /*
@@ -266,12 +287,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         if (!membership_is_cluster(c->members) || !membership_is_quorate(c->members))
                 return 0;
         TRY(job_record_read(j, &definitions_record_kind, c->node, &old, err));
-        JSON_EACH (row, json_get(old, "guests")) {
-                const char *uuid = json_get_string(row, "uuid");
-
-                if (uuid && !json_find_row(rows, "uuid", uuid))
-                        TRY(job_domain_withdraw(j, uuid, err));
-        }
+        TRY(withdraw_undefined(j, json_get(old, "guests"), rows, err));
         if (json_count_rows(rows) > 0)
                 background_task_schedule(c, &publish_domains_background_task, 0);
         if (json_object_equal(rows, json_get(old, "guests")))
@@ -302,14 +318,14 @@ const BackgroundTask definitions_background_task = {
 
 /* --- reading the libvirt guests that other nodes have published */
 
-/* Appends a node's published domains, apart from those whose UUIDs are in `except`. */
+/* Appends a node's published domains, apart from those whose UUIDs are in the sorted list `except`. */
 static int add_domains(json_object *rows, const char *node, const StrList *except, Inventory *v)
 {
         AUTO(inventory_deinit) Inventory found = { 0 };
 
         TRY(inventory_add_json(&found, rows));
         INVENTORY_EACH (g, &found) {
-                if (strlist_has(except, g->uuid ?: ""))
+                if (sorted_has(except, g->uuid))
                         continue;
                 g->owner = GUEST_LIBVIRT;
                 str_assign(&g->node, node);

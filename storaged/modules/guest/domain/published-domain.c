@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
@@ -385,7 +386,7 @@ void publish_domains_end(Core *c)
 typedef struct Round {
         json_object *before, *after;
         StrList under_ha;
-        StrList uuids; /* the UUIDs of all published records */
+        StrList uuids; /* the sorted UUIDs of all published records */
         bool has_read_ha;
         bool awaits_record; /* the previous node of a guest is about to remove its published record */
         uint64_t bytes;     /* the total size of this node's records */
@@ -526,7 +527,7 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
 
         if (r >= 0 && !round->has_read_ha)
                 round->has_read_ha = (r = job_list_ha_domains(j, &round->under_ha, err)) >= 0;
-        if (r < 0 || strlist_has(&round->under_ha, uuid))
+        if (r < 0 || sorted_has(&round->under_ha, uuid))
                 return r == -ESRCH ? 0 : r;
         r = job_record_read(j, &domain_record_kind, uuid, &old, err);
         if (r >= 0 && can_inherit(j, name, old))
@@ -568,8 +569,7 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
                     *row = json_ensure(round->after, name, json_object_new_object);
         const uint64_t beside = stat_other_files(job_get_core(j), name, known);
         const bool is_redefined = json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode;
-        const bool is_withdrawn =
-                json_get(known, "uuid") && !strlist_has(&round->uuids, json_get_string(known, "uuid"));
+        const bool is_withdrawn = json_get(known, "uuid") && !sorted_has(&round->uuids, json_get_string(known, "uuid"));
         int bytes = (int) json_get_int(known, "bytes", 0);
         const bool is_active = domain_query(job_get_core(j), "run", name).inode != 0;
         /* Once the guest has started here, this node takes over its published record from any other node. */
@@ -611,6 +611,7 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (r >= 0 && names.n > 0)
                 r = job_in_io_thread(j, list_records, &round.uuids, err);
+        strlist_sort(&round.uuids);
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = publish_one(j, &round, names.items[i], err);
         if (r < 0)

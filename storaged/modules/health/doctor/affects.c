@@ -68,6 +68,12 @@ static int add_resource(void *affects, const char *id, const char *name, const c
         return add_fate(affects, &(Guest) { .id = (char *) id, .name = (char *) name, .node = (char *) node }, fate);
 }
 
+static void note_listed(json_object *listed, const char *id)
+{
+        if (id)
+                JSON_SET(listed, J_BOOLEAN(id, true));
+}
+
 /*
  * Lists what became of the lost node's guests. Returns NULL if a record can't be read, because a partial list would be
  * mistaken for a complete one.
@@ -75,15 +81,20 @@ static int add_resource(void *affects, const char *id, const char *name, const c
 static json_object *list_fates(Job *j, const char *lost)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *affects = json_array();
+        AUTO_JSON *affects = json_array(), *listed = json_empty_object();
         AUTO(inventory_deinit) Inventory others = { 0 };
 
         if (job_ha_each_fate(j, lost, add_resource, affects, &ignored) < 0 ||
             job_stranded_collect(j, &others, &ignored) < 0 || job_read_configs(j, lost, &others, &ignored) < 0)
                 return NULL;
-        INVENTORY_EACH (g, &others)
-                if (str_eq(g->node, lost) && !g->is_template && !json_find_row(affects, "guest", g->id))
-                        alloc_check(add_fate(affects, g, FATE_STRANDED) >= 0);
+        JSON_EACH (row, affects)
+                note_listed(listed, json_get_string(row, "guest"));
+        INVENTORY_EACH (g, &others) {
+                if (!str_eq(g->node, lost) || g->is_template || json_get(listed, g->id))
+                        continue;
+                alloc_check(add_fate(affects, g, FATE_STRANDED) >= 0);
+                note_listed(listed, g->id);
+        }
         return TAKE(affects);
 }
 

@@ -21,6 +21,7 @@
 #include "modules/san/multipath-config.h"
 #include "modules/san/record-kinds.h"
 #include "wire/command-name.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/vg-record.h"
 
@@ -118,7 +119,7 @@ void check_cluster_directory(Doctor *d)
 typedef struct Found {
         Doctor *d;
         StrList members;
-        StrList volumes; /* that were reported */
+        json_object *volumes; /* the keys are the volumes that were reported */
         unsigned n;
 } Found;
 
@@ -219,11 +220,9 @@ void check_locks(Doctor *d)
 static int check_holder(void *userdata, const char *node, const char *volume)
 {
         Found *found = userdata;
-        int r = strlist_has(&found->members, node) || found->volumes.n >= DOCTOR_ROWS_MAX
-                        ? 0
-                        : held_add_once(&found->volumes, volume);
+        const bool has_room = (unsigned) json_object_object_length(found->volumes) < DOCTOR_ROWS_MAX;
 
-        if (r > 0)
+        if (has_room && !strlist_has(&found->members, node) && held_note_once(found->volumes, volume))
                 doctor_row(found->d, "warning", "LEASE_OF_UNKNOWN_NODE", volume,
                            doctor_action(found->d,
                                          PUBLIC_MSG(DO_NAME_DEAD_NODE,
@@ -234,18 +233,18 @@ static int check_holder(void *userdata, const char *node, const char *volume)
                            PUBLIC_MSG(LEASE_OF_STRANGER,
                                       "'%s' is held by node '%s', which is not a member of the cluster", volume, node),
                            volume, node);
-        return r;
+        return 0;
 }
 
 static int read_leases(Core *c, void *data, struct storaged_error *err)
 {
         Found *found = data;
+        AUTO_JSON *volumes = found->volumes = json_empty_object();
         int r = held_each(c, check_holder, found, err);
 
-        if (r >= 0 && found->volumes.n == 0)
+        if (r >= 0 && json_object_object_length(volumes) == 0)
                 doctor_row(found->d, "ok", "LEASES", NULL, NULL,
                            MSG(ALL_LEASES_BELONG_MEMBERS_CLUSTER, "all leases belong to members of the cluster"));
-        strlist_deinit(&found->volumes);
         return r;
 }
 

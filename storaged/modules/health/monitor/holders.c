@@ -17,13 +17,15 @@
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 #include "wire/guest.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 #define DEBOUNCE_USEC (200 * USEC_PER_MSEC)
 #define AGAIN_USEC (10 * USEC_PER_SEC)
 
 typedef struct Search {
-        StrList online, members, volumes;
+        StrList online, members;
+        json_object *seen; /* for held_note_once() */
         DeadHolders result;
 } Search;
 
@@ -46,7 +48,7 @@ static void search_deinit(Search *s)
 {
         strlist_deinit(&s->online);
         strlist_deinit(&s->members);
-        strlist_deinit(&s->volumes);
+        json_object_put(s->seen);
         dead_holders_deinit(&s->result);
 }
 
@@ -111,11 +113,9 @@ static int add_if_dead(void *search, const char *node, const char *volume)
 {
         Search *s = search;
         AUTO(dead_lease_deinit) DeadLease l = { .is_member = strlist_has(&s->members, node) };
-        int r;
 
-        r = strlist_has(&s->online, node) ? 0 : held_add_once(&s->volumes, volume);
-        if (r <= 0)
-                return r;
+        if (strlist_has(&s->online, node) || !held_note_once(s->seen, volume))
+                return 0;
         (void) snprintf(l.node, sizeof(l.node), "%s", node);
         str_assign(&l.volume, volume);
         TRY(record_name(volid_get_file_name(volume), &l.file));
@@ -126,7 +126,7 @@ static int add_if_dead(void *search, const char *node, const char *volume)
 
 static int read_all(Job *j, Monitor *m, struct storaged_error *err)
 {
-        AUTO(search_deinit) Search s = { 0 };
+        AUTO(search_deinit) Search s = { .seen = json_empty_object() };
         Core *c = m->core;
         DeadHolders *h = m->holders, old;
         unsigned changes = h->changes;
