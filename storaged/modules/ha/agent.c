@@ -17,6 +17,7 @@
 #include "base/macro.h"
 #include "base/parse.h"
 #include "base/procfs.h"
+#include "base/sorted.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -39,6 +40,12 @@
 #define EXPLAINED_ROWS_MAX 500 /* limits the rows with an explanation, so that the report fits into one file */
 #define STARTS_AT_ONCE 8
 #define START_TURN_USEC (30 * USEC_PER_SEC) /* after this time, a hung start no longer keeps other starts waiting */
+/*
+ * Each node inspects every resource of the cluster when storaged starts. Without a limit, a large cluster's inspections
+ * would take all of a node's jobs and helper processes.
+ */
+#define INSPECTIONS_AT_ONCE 100
+#define INSPECTION_TURN_USEC (5 * USEC_PER_SEC) /* like START_TURN_USEC */
 #define MEASURE_USEC (60 * USEC_PER_SEC)
 /* The memory that is reserved for the host. An eighth of all memory is reserved instead if that is less. */
 #define HOST_MEMORY_MAX (UINT64_C(2) << 30)
@@ -264,11 +271,38 @@ static bool must_stop_for_shutdown(const HaAgent *a, const LocalResource *r)
         return a->is_stopping && r->role.is_managed && r->process.pid > 0 && !r->migration.is_active;
 }
 
+static bool has_failover_order(const LocalResource *r)
+{
+        return r->role.is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
+               r->answer.order != r->record.order && !r->record.is_queued;
+}
+
+/* The jobs that are under way, apart from those that seem to hang. */
+typedef struct Turns {
+        unsigned n_starts, n_inspections;
+} Turns;
+
+static bool is_inspection(enum ha_step step)
+{
+        return step == HA_STEP_WAIT || step == HA_STEP_REPORT;
+}
+
+/* Begins a job, unless it is an inspection that has to wait for its turn. The end of each job causes a new round. */
+static void begin_in_turn(LocalResource *r, enum ha_step step, Turns *turns)
+{
+        const bool is_urgent = has_failover_order(r) || r->process.is_starting || r->record.target != HA_NONE;
+
+        if (is_inspection(step) && !is_urgent && turns->n_inspections >= INSPECTIONS_AT_ONCE)
+                return;
+        local_resource_begin(r, step);
+        turns->n_inspections += is_inspection(step) && r->job.is_running;
+}
+
 /*
  * Begins the resource's next job, if one is due. `s` is NULL if HA's stored records can't be used. Returns the time
  * until the agent has to look at the resource again, or 0 if it need not.
  */
-static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, unsigned *n_starts)
+static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, Turns *turns)
 {
         enum ha_step step = HA_STEP_WAIT;
         HaLocal local;
@@ -282,36 +316,58 @@ static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, unsi
         if (must_stop_for_shutdown(a, r)) {
                 local_resource_begin(r, HA_STEP_STOP);
         } else if (r->inspection.is_stale || r->process.is_starting) {
-                local_resource_begin(r, HA_STEP_WAIT);
+                begin_in_turn(r, HA_STEP_WAIT, turns);
         } else if (s && !a->is_stopping) {
                 step = ha_agent_next(&r->record, &s->nodes[s->self], s->self, &local);
-                if (step == HA_STEP_START && ++*n_starts > STARTS_AT_ONCE)
+                if (step == HA_STEP_START && ++turns->n_starts > STARTS_AT_ONCE)
                         return 0;
                 if (step != HA_STEP_WAIT && step != HA_STEP_RELEASE)
-                        local_resource_begin(r, step);
+                        begin_in_turn(r, step, turns);
                 else if (r->sync.retry_usec > now_usec() && !local_resource_has_new_firmware(r))
                         return MAX(r->sync.retry_usec - now_usec(), 1);
                 else if (local_resource_needs_sync(r) || local_resource_has_new_firmware(r))
-                        local_resource_begin(r, HA_STEP_WAIT);
+                        begin_in_turn(r, HA_STEP_WAIT, turns);
         }
         return r->migration.is_active ? MIGRATION_POLL_USEC : 0;
 }
 
-static void drive_all(Core *c, HaAgent *a, const HaStore *s)
+static Turns count_turns(const HaAgent *a)
+{
+        const uint64_t now = now_usec();
+        const LocalResource *r;
+        Turns turns = { 0 };
+
+        LIST_FOREACH (r, &a->local_resources, entry) {
+                if (!r->job.is_running)
+                        continue;
+                turns.n_starts += r->job.step == HA_STEP_START && now < r->job.begun_usec + START_TURN_USEC;
+                turns.n_inspections += is_inspection(r->job.step) && now < r->job.begun_usec + INSPECTION_TURN_USEC;
+        }
+        return turns;
+}
+
+/* Drives either the resources that this node owns, or the others. Returns the time until the next round. */
+static uint64_t drive_some(HaAgent *a, const HaStore *s, bool are_owned, Turns *turns)
 {
         uint64_t next = PERIOD_USEC;
-        unsigned n_starts = 0;
         LocalResource *r;
 
-        LIST_FOREACH (r, &a->local_resources, entry)
-                n_starts += r->job.is_running && r->job.step == HA_STEP_START &&
-                            now_usec() < r->job.begun_usec + START_TURN_USEC;
         LIST_FOREACH (r, &a->local_resources, entry) {
-                uint64_t usec = drive(a, r, s, &n_starts);
+                uint64_t usec = r->role.is_owner == are_owned ? drive(a, r, s, turns) : 0;
 
                 next = usec > 0 ? MIN(next, usec) : next;
         }
-        background_task_schedule(c, &ha_agent_background_task, next);
+        return next;
+}
+
+static void drive_all(Core *c, HaAgent *a, const HaStore *s)
+{
+        Turns turns = count_turns(a);
+
+        background_task_schedule(c, &ha_agent_background_task, drive_some(a, s, true, &turns));
+        background_task_schedule(c, &ha_agent_background_task, drive_some(a, s, false, &turns));
+        if (turns.n_inspections >= INSPECTIONS_AT_ONCE)
+                background_task_schedule(c, &ha_agent_background_task, INSPECTION_TURN_USEC);
 }
 
 /* --- writing this node's report for the manager */
@@ -328,29 +384,34 @@ bool ha_agent_is_behind(const Core *c)
         return false;
 }
 
-static bool is_ha_guest(const HaAgent *a, pid_t pid)
+/* Lists the processes of HA's guests by their names in /proc, sorted. */
+static void list_ha_processes(const HaAgent *a, StrList *ret)
 {
         const LocalResource *r;
 
-        LIST_FOREACH (r, &a->local_resources, entry)
-                if (r->process.pid == pid && r->role.is_managed)
-                        return true;
-        return false;
+        LIST_FOREACH (r, &a->local_resources, entry) {
+                AUTO(freep) char *name = xasprintf("%d", r->process.pid);
+
+                if (r->role.is_managed)
+                        strlist_append(ret, name);
+        }
+        strlist_sort(ret);
 }
 
 static uint64_t measure_memory(const HaAgent *a)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT, of_ha = STRLIST_INIT;
         struct sysinfo info = { 0 };
         uint64_t total = sysinfo(&info) < 0 ? 0 : (uint64_t) info.totalram * info.mem_unit, pid, pages;
         uint64_t used = MIN(total / 8, HOST_MEMORY_MAX) + procfs_get_memory("Hugetlb:");
 
+        list_ha_processes(a, &of_ha);
         (void) fs_list_dir("/proc", &names);
         for (size_t i = 0; i < names.n; i++) {
                 AUTO(freep) char *path = NULL, *statm = NULL;
 
                 if (parse_u64(names.items[i], &pid) < 0 || !guest_process_is_qemu((pid_t) pid) ||
-                    is_ha_guest(a, (pid_t) pid))
+                    sorted_has(&of_ha, names.items[i]))
                         continue;
                 path = xasprintf("/proc/%s/statm", names.items[i]);
                 if (fs_read_file(path, 256, &statm, NULL) >= 0 && strchr(statm, ' ')) {
@@ -440,12 +501,6 @@ static bool has_leftover_state(const Core *c)
 
         return (ha_module_state(c)->agent && !LIST_EMPTY(&ha_module_state(c)->agent->local_resources)) ||
                (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.is_in_charge);
-}
-
-static bool has_failover_order(const LocalResource *r)
-{
-        return r->role.is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
-               r->answer.order != r->record.order && !r->record.is_queued;
 }
 
 /*

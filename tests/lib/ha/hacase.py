@@ -23,6 +23,11 @@ from tests.lib.cluster.clusterfs import ClusterfsTest, FsNode, clusterfs_is_poss
 from tests.lib.guests.qemuguest import QEMU, counter_image, counts
 
 PATIENCE = 90
+# A cheap service-control for thousands of resources: every unit exists, and is stopped.
+STOPPED_UNITS = """#!/bin/sh
+[ "$1" = show ] || exit 1
+printf '%s\\n' LoadState=loaded ActiveState=inactive UnitFileState=disabled MainPID=0 "ExecStartPre=pvesm ha-gate $2" MemoryMax=infinity
+"""
 
 
 def process_state(pid):
@@ -132,7 +137,7 @@ class HaCase(ClusterfsTest):
         shim = os.path.join(self.tmp, "watchdog.so")
         run("cc", "-shared", "-fPIC", "-o", shim, os.path.join(REPO, "tests/lib/ha/watchdog.c"))
         self.env = {"LD_PRELOAD": shim, "ASAN_OPTIONS": "verify_asan_link_order=0"}
-        self.n1, self.n2, self.n3 = [*self.nodes, None][:3]
+        self.n1, self.n2, self.n3 = [*self.nodes, None, None][:3]
         self.guests, self.resets, self.doubles = {}, [], set()
         self.images = Path(self.tmp, "images")
         self.images.mkdir()
