@@ -19,3 +19,9 @@ $(B)/tests/bench/limit $(B)/tests/lib/guests/virtio-load: $(B)/%: %.c
 
 # The guest's driver for the figures of guest I/O, and for tests/system/thin.
 bench test-binaries contract-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/guests/virtio-load
+
+# storaged recognizes a guest by the name of its program.
+bench: $(B)/tests/bench/qemu-system-stand-in
+$(B)/tests/bench/qemu-system-stand-in: tests/bench/qemu-stand-in.c
+	$(Q)mkdir -p $(@D)
+	$(Q)$(CC) $(CPPFLAGS_OURS) $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) $(LDFLAGS) -o $@ $<

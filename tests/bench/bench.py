@@ -391,12 +391,22 @@ class Bench:
     def failover_tuned(self):
         self.failover("token 1000 ms, watchdog 7 s", is_tuned=True)
 
-    def scale(self, part="Size"):
-        program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "scale_figures.py")
-        env = {**os.environ, "GUESTS": "300" if self.quick else "3000"}
-        with subprocess.Popen([sys.executable, "-u", program, part], env=env, stdout=subprocess.PIPE, text=True) as child:
+    @staticmethod
+    def run_figures(file, *words, **variables):
+        """Runs a benchmark that needs namespaces of its own, and records its lines of JSON."""
+        argv = [sys.executable, "-u", os.path.join(os.path.dirname(os.path.abspath(__file__)), file), *words]
+        with subprocess.Popen(argv, env={**os.environ, **variables}, stdout=subprocess.PIPE, text=True) as child:
             for line in child.stdout:
                 record(**json.loads(line)) if line.startswith("{") else print(line, end="", flush=True)
+
+    def scale(self, part="Size"):
+        self.run_figures("scale_figures.py", part, GUESTS="300" if self.quick else "3000")
+
+    def many_guests(self):
+        self.run_figures("many_guests_figures.py", GUESTS="500" if self.quick else "5000")
+
+    def many_nodes(self):
+        self.run_figures("many_nodes_figures.py", NODES="8" if self.quick else "32")
 
     def sick(self):
         self.scale("Sick")
@@ -434,7 +444,7 @@ def client(path, k, seconds):
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
              "login", "lvm", "sharedlvm", "plugin", "rbd", "copy", "copylab", "copyrbd", "thin", "guestio", "oldgroup",
-             "mirror", "guestmigrate", "guestbackup", "scale", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
+             "mirror", "guestmigrate", "guestbackup", "scale", "many_guests", "many_nodes", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("--output", metavar="FILE", default=os.path.join(BUILD, "bench.json"), help="where to write the figures")

@@ -207,9 +207,13 @@ class ClusterTest(DaemonTest):
             text = CONF.format(state=os.path.join(n.root, "corosync"), quorum=self.quorum,
                                nodes="".join(NODE.format(ip=m.ip, name=m.name, id=m.id) for m in self.nodes))
             with open(n.conf, "w", encoding="utf-8") as f:
-                f.write(text)
+                f.write(self.adjust_conf(text))
             if self.together:
                 n.start_corosync()
+
+    def adjust_conf(self, text):
+        """Returns the text of a node's corosync.conf. A subclass may change it."""
+        return text
 
     def wrong_clock(self, seconds):
         """The environment for a storaged whose clock is wrong by that much. Another call also sets the clock of those that run."""
