@@ -13,12 +13,16 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/alloc.h"
+#include "base/fs.h"
 #include "base/message.h"
+#include "base/str.h"
 
 #define GROUP_KERNEL 1u
 #define MESSAGE_MAX 8192u
 #define BUFFER_BYTES (8 << 20)
 #define AT_ONCE 64u
+#define SYSFS_FILE_MAX 4096u
 
 struct Uevents {
         int fd;
@@ -96,4 +100,14 @@ Uevents *uevents_free(Uevents *u)
         closep(&u->fd);
         free(u);
         return NULL;
+}
+
+bool uevent_is_of_logical_volume(const Uevent *e)
+{
+        AUTO(freep) char *path = NULL, *uuid = NULL;
+
+        if (!str_eq(e->subsystem, "block") || !str_skip(e->name, "dm-"))
+                return false;
+        path = xasprintf("/sys%s/dm/uuid", e->devpath);
+        return fs_read_file(path, SYSFS_FILE_MAX, &uuid, NULL) >= 0 && str_skip(uuid, "LVM-");
 }

@@ -209,11 +209,15 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* Whether the event may announce a new path: a disk is added, or a multipath map changes. */
+/*
+ * Whether the event may announce a new path: a disk is added, or a multipath map changes. A logical volume has no
+ * paths, and a failover activates many of them while the lost node is fenced.
+ */
 static bool may_add_path(const Uevent *e)
 {
         if (str_skip(e->name, "dm-"))
-                return str_eq(e->action, "change") && !str_eq(e->dm_action, "PATH_FAILED");
+                return str_eq(e->action, "change") && !str_eq(e->dm_action, "PATH_FAILED") &&
+                       !uevent_is_of_logical_volume(e);
         return str_skip(e->name, "sd") && str_eq(e->action, "add");
 }
 
