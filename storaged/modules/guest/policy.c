@@ -81,7 +81,7 @@ uint64_t policy_get_position(const ResumePolicy *p, const Guest *g)
         return position_in(p->order_positions, g);
 }
 
-int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
+int policy_compare_ranks(const ResumePolicy *p, const Guest *a, const Guest *b)
 {
         uint64_t x = position_in(p->order_positions, a), y = position_in(p->order_positions, b);
 
@@ -91,7 +91,14 @@ int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
         }
         if (x != y)
                 return x < y ? -1 : 1;
-        return strverscmp(a->id, b->id);
+        return 0;
+}
+
+int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
+{
+        const int by_rank = policy_compare_ranks(p, a, b);
+
+        return by_rank != 0 ? by_rank : strverscmp(a->id, b->id);
 }
 
 int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)

@@ -33,6 +33,8 @@ uint64_t policy_get_position(const ResumePolicy *p, const Guest *g);
  * Returns less than 0 if `a` is resumed first.
  */
 int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b);
+/* The same without the ids. Returns 0 if nobody has set an order between the two guests. */
+int policy_compare_ranks(const ResumePolicy *p, const Guest *a, const Guest *b);
 
 /* Fills a zeroed policy; with the defaults if none is stored. */
 int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err);

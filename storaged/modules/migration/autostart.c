@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Starts the libvirt guests that have autostart set. The progress is stored in a record below /run, which lasts until
- * the next reboot.
+ * the next reboot. Guests that have no order among themselves start together, so that their volumes are activated in
+ * batches. Each change of the record reads and writes it without a wait in between, so no start loses another's change.
  */
 #include "modules/migration/autostart.h"
 
@@ -9,6 +10,7 @@
 #include "base/log.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/job/each.h"
 #include "core/job/record.h"
 #include "core/volume/access.h"
 #include "modules/guest/domain/domain.h"
@@ -21,27 +23,25 @@
 #include "wire/json-struct.h"
 
 #define LINKS "/etc/libvirt/qemu/autostart"
-#define ORDER_USEC                                                                                         \
-        (30 * USEC_PER_SEC) /* how long a guest that waits for its storage may hold up the guests after it \
-                             */
+/* How long a guest that waits for its storage may hold up the guests after it. */
+#define ORDER_USEC (30 * USEC_PER_SEC)
+#define STARTS_AT_ONCE 8
 
 typedef struct Autostart {
         bool is_done;
         uint64_t since_usec; /* when there first was quorum */
-        char *current;       /* the guest whose start has begun */
-        bool is_postponed;   /* the current start has met a temporary obstacle */
+        char *current;       /* what releases before 0.6.0 wrote in place of `starting` */
+        StrList starting;    /* the guests whose start has begun */
+        StrList deferred;    /* those of them whose start has met a temporary obstacle */
         StrList tried;
         StrList queued; /* the UUIDs of the guests whose start was refused for lack of quorum */
 } Autostart;
 
 static const JsonField fields[] = {
-        JSON_BOOL(Autostart, is_done, "done", JSON_ALWAYS),
-        JSON_UINT(Autostart, since_usec, "since"),
-        JSON_STRING(Autostart, current, "current"),
-        JSON_BOOL(Autostart, is_postponed, "postponed"),
-        JSON_STRINGS(Autostart, tried, "tried", JSON_ALWAYS),
-        JSON_STRINGS(Autostart, queued, "queued"),
-        { 0 },
+        JSON_BOOL(Autostart, is_done, "done", JSON_ALWAYS), JSON_UINT(Autostart, since_usec, "since"),
+        JSON_STRING(Autostart, current, "current"),         JSON_STRINGS(Autostart, starting, "starting"),
+        JSON_STRINGS(Autostart, deferred, "deferred"),      JSON_STRINGS(Autostart, tried, "tried", JSON_ALWAYS),
+        JSON_STRINGS(Autostart, queued, "queued"),          { 0 },
 };
 
 static void autostart_deinit(Autostart *a)
@@ -49,35 +49,43 @@ static void autostart_deinit(Autostart *a)
         json_struct_deinit(fields, a);
 }
 
-static int store_all(const Core *c, const Autostart *a, struct storaged_error *err)
+static int store(const Core *c, const Autostart *a, struct storaged_error *err)
 {
         AUTO_JSON *record = json_struct_new(fields, a);
 
         return record ? record_store(&c->paths, &autostart_record_kind, NULL, record, NULL, err) : error_oom(err);
 }
 
+static void add_name(StrList *names, const char *name)
+{
+        if (!strlist_has(names, name))
+                strlist_append(names, name);
+}
+
+/* Returns whether the list had the name. */
+static bool remove_name(StrList *names, const char *name)
+{
+        for (size_t i = 0; i < names->n; i++) {
+                if (!str_eq(names->items[i], name))
+                        continue;
+                free(names->items[i]);
+                VEC_REMOVE(names, i);
+                return true;
+        }
+        return false;
+}
+
 static int load(const Core *c, Autostart *ret, struct storaged_error *err)
 {
         AUTO_JSON *record = NULL;
-        int r = record_load(&c->paths, &autostart_record_kind, NULL, &record, err);
 
-        return r < 0 || !record ? r : json_struct_read(fields, record, ret, err);
-}
-
-/*
- * Stores autostart's progress, but keeps the stored queue of guests that wait for quorum. That queue may have changed
- * since the background task read it.
- */
-static int store(const Core *c, const Autostart *a, struct storaged_error *err)
-{
-        AUTO(autostart_deinit) Autostart stored = { 0 };
-        Autostart next = *a;
-        int r = load(c, &stored, err);
-
-        next.queued = stored.queued;
-        if (r < 0)
-                return r;
-        return store_all(c, &next, err);
+        TRY(record_load(&c->paths, &autostart_record_kind, NULL, &record, err));
+        if (record)
+                TRY(json_struct_read(fields, record, ret, err));
+        if (ret->current)
+                add_name(&ret->starting, ret->current);
+        free(TAKE(ret->current));
+        return 0;
 }
 
 static bool is_queued(const Core *c, const char *uuid)
@@ -96,7 +104,7 @@ int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err)
                 return 0;
         strlist_append(&a.queued, uuid);
         background_task_schedule(c, &autostart_background_task, 0);
-        return store_all(c, &a, err);
+        return store(c, &a, err);
 }
 
 static int dequeue(const Core *c, const char *uuid, struct storaged_error *err)
@@ -104,14 +112,7 @@ static int dequeue(const Core *c, const char *uuid, struct storaged_error *err)
         AUTO(autostart_deinit) Autostart a = { 0 };
 
         TRY(load(c, &a, err));
-        for (size_t i = 0; i < a.queued.n; i++) {
-                if (!str_eq(a.queued.items[i], uuid))
-                        continue;
-                free(a.queued.items[i]);
-                VEC_REMOVE(&a.queued, i);
-                return store_all(c, &a, err);
-        }
-        return 0;
+        return remove_name(&a.queued, uuid) ? store(c, &a, err) : 0;
 }
 
 void autostart_cancel(const Core *c, const char *guest)
@@ -152,7 +153,7 @@ int autostart_check(const Core *c, const char *name, struct storaged_error *err)
         AUTO(autostart_deinit) Autostart a = { 0 };
 
         TRY(load(c, &a, err));
-        if (a.is_done || str_eq(a.current, name) || strlist_has(&a.tried, name))
+        if (a.is_done || strlist_has(&a.starting, name) || strlist_has(&a.tried, name))
                 return 0;
         TRY(list_links(c, &links, err));
         if (has_link(&links, name))
@@ -175,17 +176,33 @@ void autostart_note_refusal(const Core *c, const char *name, int code)
                 return;
         if (load(c, &a, NULL) < 0)
                 return;
-        if ((a.is_done && a.queued.n == 0) || !str_eq(a.current, name))
+        if ((a.is_done && a.queued.n == 0) || !strlist_has(&a.starting, name))
                 return;
-        a.is_postponed = true;
+        add_name(&a.deferred, name);
         (void) store(c, &a, NULL); /* if this fails, the start is not repeated */
 }
 
-static bool is_postponed(const Core *c)
+/* Notes that the guest's start begins, so that libvirt's hook admits it. */
+static int note_start(const Core *c, const char *name, struct storaged_error *err)
 {
         AUTO(autostart_deinit) Autostart a = { 0 };
 
-        return load(c, &a, NULL) >= 0 && a.is_postponed;
+        TRY(load(c, &a, err));
+        add_name(&a.starting, name);
+        (void) remove_name(&a.deferred, name);
+        return store(c, &a, err);
+}
+
+/* Returns whether the guest's start has met a temporary obstacle. The guest then waits for its turn again. */
+static bool take_deferred(const Core *c, const char *name)
+{
+        AUTO(autostart_deinit) Autostart a = { 0 };
+
+        if (load(c, &a, NULL) < 0 || !remove_name(&a.deferred, name))
+                return false;
+        (void) remove_name(&a.starting, name);
+        (void) store(c, &a, NULL); /* if this fails, `virsh start` may start the guest before its turn */
+        return true;
 }
 
 /*
@@ -210,45 +227,41 @@ static int is_due(Job *j, const Guest *g, struct storaged_error *err)
 }
 
 /* Notes that the guest needs no further start. */
-static int finish(const Core *c, Autostart *a, const Guest *g, struct storaged_error *err)
+static int finish(const Core *c, const Guest *g, struct storaged_error *err)
 {
-        if (!strlist_has(&a->tried, g->name))
-                strlist_append(&a->tried, g->name);
-        TRY(store(c, a, err));
-        return dequeue(c, g->uuid, err);
-}
+        AUTO(autostart_deinit) Autostart a = { 0 };
 
-static bool is_waiting(const Core *c, const Autostart *a, const StrList *links, const Guest *g)
-{
-        if (g->owner != GUEST_LIBVIRT)
-                return false;
-        return is_queued(c, g->uuid) || (has_link(links, g->name) && !strlist_has(&a->tried, g->name));
+        TRY(load(c, &a, err));
+        add_name(&a.tried, g->name);
+        (void) remove_name(&a.starting, g->name);
+        (void) remove_name(&a.deferred, g->name);
+        (void) remove_name(&a.queued, g->uuid);
+        return store(c, &a, err);
 }
 
 /*
  * Starts one guest. Returns 1 if the guest has to wait, and `err` says why. A start that libvirt refuses is not
  * repeated.
  */
-static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct storaged_error *err)
+static int start(Job *j, const Guest *g, uint64_t delay_s, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         const char *cause = is_queued(c, g->uuid) ? "its start was queued" : "it has autostart";
         int r;
 
-        str_assign(&a->current, g->name);
-        TRY(store(c, a, err));
+        TRY(note_start(c, g->name, err));
         r = job_domain_start(j, g->name, err);
         if (r == -ECONNREFUSED || r == -ECANCELED)
                 return r;
         if (r < 0 && !membership_is_quorate(c->members))
                 return r;
-        if (r < 0 && is_postponed(c))
+        if (r < 0 && take_deferred(c, g->name))
                 return 1;
         if (r < 0)
                 log_error("autostart: %s", err->text);
         else
                 log_info("guest %s: started, because %s", g->name, cause);
-        TRY(finish(c, a, g, err));
+        TRY(finish(c, g, err));
         return job_sleep(j, r < 0 ? 0 : delay_s * USEC_PER_SEC, err);
 }
 
@@ -274,74 +287,132 @@ static int compare_guests(const void *a, const void *b, void *policy)
         return policy_compare(policy, a, b);
 }
 
+/* One attempt to start all guests that are due. */
+typedef struct Pass {
+        Autostart before; /* the record when the pass began */
+        StrList links;
+        ResumePolicy policy;
+        Inventory all;                 /* this node's guests, in the order of their starts */
+        const Guest *together;         /* the first of the guests that are being started together */
+        struct storaged_error waiting; /* names the first guest that has to wait */
+        struct storaged_error failure; /* the reason why no further start begins */
+} Pass;
+
+static void pass_deinit(Pass *p)
+{
+        autostart_deinit(&p->before);
+        strlist_deinit(&p->links);
+        policy_deinit(&p->policy);
+        inventory_deinit(&p->all);
+}
+
+static bool is_waiting(const Core *c, const Pass *p, const Guest *g)
+{
+        if (g->owner != GUEST_LIBVIRT)
+                return false;
+        return is_queued(c, g->uuid) || (has_link(&p->links, g->name) && !strlist_has(&p->before.tried, g->name));
+}
+
+/* Returns 1 if the guest has to wait, and `err` says why. */
+static int start_if_due(Job *j, const Pass *p, const Guest *g, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+
+        if (!is_waiting(c, p, g))
+                return 0;
+        if (TRY(is_due(j, g, err)) == 0)
+                return finish(c, g, err);
+        if (migration_get_role(c, g->name) != MIGRATION_NONE) {
+                (void) error_set(err, -EAGAIN, MSG(MIGRATION_NOT_ENDED_YET, "its migration has not ended yet"));
+                return 1;
+        }
+        if (job_guest_check_storages(j, g, err) < 0 || check_not_fenced(j, g, err) < 0)
+                return 1;
+        return start(j, g, p->policy.delay_s, err);
+}
+
+/* Keeps a failure in the pass, because returning it would cancel the starts that run beside this one. */
+static int visit_guest(Job *j, size_t i, void *pass, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Pass *p = pass;
+        const Guest *g = &p->together[i];
+        const int r = p->failure.code < 0 ? 0 : start_if_due(j, p, g, &why);
+
+        if (r < 0 && p->failure.code == 0)
+                (void) error_set(&p->failure, r, "%s", why.text);
+        if (r > 0 && p->waiting.code == 0)
+                (void) error_set(&p->waiting, -EAGAIN, MSG(ON_GUEST, "guest %s: %s"), g->name, why.text);
+        return job_check_stop(j, err);
+}
+
+/* Counts the guests from `first` on that may start together: they have the same rank, and no delay is set. */
+static size_t count_together(const ResumePolicy *policy, const Guest *first, size_t n_left)
+{
+        size_t n = 1;
+
+        while (n < n_left && policy->delay_s == 0 && policy_compare_ranks(policy, first, first + n) == 0)
+                n++;
+        return n;
+}
+
 /* Starts all guests that are due. Returns -EAGAIN if a guest has to wait; `err` names the first such guest. */
-static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged_error *err)
+static int start_all(Job *j, Pass *p, struct storaged_error *err)
 {
         const InventoryQuery q = { .depth = INVENTORY_ALL };
-        struct storaged_error why = STORAGED_ERROR_INIT, waiting = STORAGED_ERROR_INIT;
-        AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO(policy_deinit) ResumePolicy policy = { 0 };
-        int r = 0;
+        Inventory *all = &p->all;
 
-        TRY(job_inventory_here(j, &q, &guests, err));
-        TRY(job_read_policy(j, &policy, err));
-        VEC_EACH (uuid, &a->queued)
-                if (!inventory_find_named(&guests, *uuid))
+        TRY(job_inventory_here(j, &q, all, err));
+        TRY(job_read_policy(j, &p->policy, err));
+        VEC_EACH (uuid, &p->before.queued)
+                if (!inventory_find_named(all, *uuid))
                         TRY(dequeue(job_get_core(j), *uuid, err));
-        if (guests.guests.n > 0)
-                qsort_r(guests.guests.items, guests.guests.n, sizeof(Guest), compare_guests, &policy);
-        INVENTORY_EACH (g, &guests) {
-                if (r < 0 || (waiting.code < 0 && now_usec() < a->since_usec + ORDER_USEC))
+        if (all->guests.n > 0)
+                qsort_r(all->guests.items, all->guests.n, sizeof(Guest), compare_guests, &p->policy);
+        for (size_t i = 0, n; i < all->guests.n; i += n) {
+                if (p->waiting.code < 0 && now_usec() < p->before.since_usec + ORDER_USEC)
                         break;
-                if (!is_waiting(job_get_core(j), a, links, g))
-                        continue;
-                r = is_due(j, g, err);
-                if (r == 0)
-                        r = finish(job_get_core(j), a, g, err);
-                if (r <= 0)
-                        continue;
-                if (migration_get_role(job_get_core(j), g->name) != MIGRATION_NONE) {
-                        (void) error_set(&why, -EAGAIN,
-                                         MSG(MIGRATION_NOT_ENDED_YET, "its migration has not ended yet"));
-                } else if (job_guest_check_storages(j, g, &why) >= 0 && check_not_fenced(j, g, &why) >= 0) {
-                        r = start(j, a, g, policy.delay_s, err);
-                        if (r <= 0)
-                                continue;
-                        why = *err;
-                }
-                if (waiting.code == 0)
-                        (void) error_set(&waiting, -EAGAIN, MSG(ON_GUEST, "guest %s: %s"), g->name, why.text);
+                p->together = &all->guests.items[i];
+                n = count_together(&p->policy, p->together, all->guests.n - i);
+                TRY(job_each(j, n, STARTS_AT_ONCE, visit_guest, p, err));
+                if (p->failure.code < 0)
+                        return error_set(err, p->failure.code, "%s", p->failure.text);
         }
-        if (r < 0)
-                return r;
-        return waiting.code < 0 ? error_set(err, -EAGAIN, "%s", waiting.text) : 0;
+        return p->waiting.code < 0 ? error_set(err, -EAGAIN, "%s", p->waiting.text) : 0;
+}
+
+static int note_done(const Core *c, struct storaged_error *err)
+{
+        AUTO(autostart_deinit) Autostart a = { 0 };
+
+        TRY(load(c, &a, err));
+        a.is_done = true;
+        return store(c, &a, err);
 }
 
 static int autostart_run(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList links = STRLIST_INIT;
-        AUTO(autostart_deinit) Autostart a = { 0 };
+        AUTO(pass_deinit) Pass p = { 0 };
+        Autostart *a = &p.before;
         Core *c = job_get_core(j);
 
         (void) data;
-        TRY(load(c, &a, err));
-        if (a.is_done && a.queued.n == 0)
+        TRY(load(c, a, err));
+        if (a->is_done && a->queued.n == 0)
                 return 0;
-        a.is_postponed = false;
-        if (!a.is_done)
-                TRY(list_links(c, &links, err));
-        if (links.n > 0 || a.queued.n > 0) {
+        if (!a->is_done)
+                TRY(list_links(c, &p.links, err));
+        if (p.links.n > 0 || a->queued.n > 0) {
                 if (c->is_late || !membership_is_settled(c->members) || !membership_is_quorate(c->members))
                         return BACKGROUND_E_AGAIN;
                 if (!inventory_has_file(c, "/run/libvirt/libvirt-sock") &&
                     !inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
                         return error_set(err, -ECONNREFUSED, MSG(LIBVIRT_NOT_RUN, "libvirt does not run"));
-                a.since_usec = a.since_usec ?: now_usec();
-                TRY(store(c, &a, err));
-                TRY(start_all(j, &a, &links, err));
+                a->since_usec = a->since_usec ?: now_usec();
+                TRY(store(c, a, err));
+                TRY(start_all(j, &p, err));
         }
-        a.is_done = true;
-        return store(c, &a, err);
+        return note_done(c, err);
 }
 
 const BackgroundTask autostart_background_task = {

@@ -353,6 +353,32 @@ class ColdStart(Migrating):
         self.assertEqual([self.boots(name) for name in (*names, "manual")], [1, 1, 1, 0])
         self.virsh(n1, "start", "web")
 
+    def test_guests_without_an_order_start_together_and_none_holds_up_the_others(self):
+        """libvirt hangs in the start of `a-hanging`, and refuses that of `b-broken`."""
+        n1, libvirtd = self.n1, self.libvirtds[self.n1]
+        pipe = os.path.join(self.tmp, "pipe")
+        os.mkfifo(pipe)
+        self.add_guest("a-hanging", devices=f"<serial type='file'><source path='{pipe}'/></serial>")
+        self.add_guest("b-broken", devices="<interface type='bridge'><source bridge='missing0'/></interface>")
+        for name in ("c", "d", "z-first"):
+            self.add_guest(name)
+        for name in self.volids:
+            self.virsh(n1, "autostart", name)
+        n1.d.pvesm("guest", "policy", "set", "--order", "z-first")
+        n1.d.stop()
+        libvirtd.stop()
+        os.unlink(n1.root + "/run/storaged/autostart.json")
+        libvirtd.start()
+        n1.start()
+        wait_until(lambda: self.runs("c") and self.runs("d"), "the guests after the one that hangs run", PATIENCE, 0.1)
+        wait_until(lambda: "autostart: guest b-broken" in n1.d.log, "the failure is logged", PATIENCE, 0.1)
+        self.assertNotIn("guest a-hanging", n1.d.log)
+        self.assertEqual(min(("c", "d", "z-first"), key=self.runs), "z-first")
+        self.addCleanup(os.close, os.open(pipe, os.O_RDWR))
+        wait_until(lambda: "guest a-hanging: started" in n1.d.log, "the last one starts", PATIENCE, 0.1)
+        self.assertEqual([self.boots(name) for name in self.volids], [1, 0, 1, 1, 1])
+        self.assertEqual([self.held(name) for name in ("b-broken", "c")], [[], [("n1", 1)]])
+
 
 if __name__ == "__main__":
     main(namespace=True)
