@@ -381,15 +381,13 @@ class Bench:
         from tests.bench import thin_figures  # pylint: disable=import-outside-toplevel
         thin_figures.figures(self, record)
 
-    def failover(self, name="defaults", **setup):
+    def failover(self):
         from tests.bench import failover_figures  # pylint: disable=import-outside-toplevel
-        failover_figures.figures(record, name, **setup)
-
-    def failover20(self):
-        self.failover("20 guests", guests=20)
+        failover_figures.figures(self, record)
 
     def failover_tuned(self):
-        self.failover("token 1000 ms, watchdog 7 s", is_tuned=True)
+        from tests.bench import failover_figures  # pylint: disable=import-outside-toplevel
+        failover_figures.tuned_figures(record)
 
     @staticmethod
     def run_figures(file, *words, **variables):
@@ -444,7 +442,7 @@ def client(path, k, seconds):
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
              "login", "lvm", "sharedlvm", "plugin", "rbd", "copy", "copylab", "copyrbd", "thin", "guestio", "oldgroup",
-             "mirror", "guestmigrate", "guestbackup", "scale", "many_guests", "many_nodes", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
+             "mirror", "guestmigrate", "guestbackup", "scale", "many_guests", "many_nodes", "sick", "failover", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("--output", metavar="FILE", default=os.path.join(BUILD, "bench.json"), help="where to write the figures")
