@@ -12,12 +12,14 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/blockdev.h"
 #include "base/try.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/store.h"
 #include "common-lvm/stray.h"
+#include "common-lvm/unfinished.h"
 
 /* --- who has it open */
 
@@ -126,6 +128,8 @@ int lvm_forget(Lvm *l, const char *name, struct storaged_error *err)
 }
 
 /* --- activation */
+
+#define LVS_PER_COMMAND 48u /* liblvm2cmd splits a command line into at most 64 words */
 
 static const char *mode_option(const Lvm *l, uint32_t mode)
 {
@@ -279,6 +283,47 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
                                                       "LVM says it is active, but the kernel has no device for it"),
                                  l->storage, name);
         return r;
+}
+
+bool lvm_is_plain_to_activate(const Lvm *l, const VgLv *lv)
+{
+        DmDevice d;
+
+        if (vg_is_shared(&l->state) || lv->is_moving || !lvm_is_ours(l, lv) || unfinished_is(lv))
+                return false;
+        return dm_lookup(l->vg, lv->name, &d, NULL) == 0 && !d.exists;
+}
+
+static int activate_with_one_command(Lvm *l, char *const *names, size_t n, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf paths = STRBUF_INIT;
+        int r;
+
+        for (size_t i = 0; i < n; i++)
+                strbuf_addf(&paths, " %s/%s", l->vg, names[i]);
+        if (strbuf_error(&paths) < 0)
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_ACTIVATE_VOLUME, "activate a volume"), err, "lvchange -y -ay -K%s",
+                    paths.data);
+        for (size_t i = 0; i < n; i++) {
+                const VgLv *lv = vg_find(&l->state, names[i]);
+                DmDevice d;
+
+                if (!lv || dm_lookup(l->vg, names[i], &d, NULL) < 0 || !d.exists)
+                        continue;
+                /* A command that has failed does not say which tables are complete, so they all get a refresh. */
+                l->state.lvs[lv - l->state.lvs].is_loaded = r == 0;
+                if (d.is_read_only)
+                        clear_read_only(l, names[i]);
+        }
+        return r;
+}
+
+int lvm_activate_together(Lvm *l, const StrList *names, struct storaged_error *err)
+{
+        for (size_t i = 0; i < names->n; i += LVS_PER_COMMAND)
+                TRY(activate_with_one_command(l, names->items + i, MIN(names->n - i, LVS_PER_COMMAND), err));
+        return 0;
 }
 
 int lvm_deactivate(Lvm *l, const char *name, struct storaged_error *err)

@@ -26,6 +26,7 @@ void lvm_stop_common(Lvm *l)
 {
         vg_deinit(&l->state);
         lvm_cmd_deinit(&l->cmd);
+        strlist_deinit(&l->prepared);
         free(l->path);
         free(l->storage);
         free(l->vg);

@@ -6,6 +6,7 @@
 #include <storaged/cleanup.h>
 #include <storaged/plugin.h>
 
+#include "base/str.h"
 #include "common-lvm/cmd.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/vg.h"
@@ -50,6 +51,7 @@ struct Lvm {
         uint64_t guarded_report;  /* state.number when the devices file was last completed */
         uint64_t hinted_bytes;    /* the size of the VG when the hints of the host's LVM were last dropped */
         MdaState surveyed;        /* the metadata that all devices were last found to match (stray.c) */
+        StrList prepared;         /* the volumes that the last batch has activated, until their own calls come */
         LvmCmd cmd;
         Vg state; /* the VG when it was last read */
 };
@@ -129,6 +131,10 @@ enum LvmHold { LVM_NOT_HELD = 0, LVM_HELD_BEFORE, LVM_HELD_NOW };
 
 int lvm_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *userdata, STORAGED_ERR);
 int lvm_activate(Lvm *l, const char *name, uint32_t mode, STORAGED_ERR);
+/* Whether lvm_activate() would only have to run LVM: the LV has no device, is not being moved, and takes no lock. */
+bool lvm_is_plain_to_activate(const Lvm *l, const VgLv *lv);
+/* Activates such LVs with one scan of the group. After a failure, some of them may be active. */
+int lvm_activate_together(Lvm *l, const StrList *names, STORAGED_ERR);
 /* Gives the device of an active LV the table that the metadata describes, and resumes it if it is suspended. */
 int lvm_refresh(Lvm *l, const char *name, STORAGED_ERR);
 /* The same, except for a stray device (stray.h): a new table would take data away from its guest. */

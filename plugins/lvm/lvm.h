@@ -45,6 +45,7 @@ int lvm_wipe(Lvm *l, json_object **ret, STORAGED_ERR);
 int lvm_reap(Lvm *l, const char *volumes, STORAGED_ERR);
 
 /* --- onoff.c */
+int lvm_prepare_activations(void *self, const struct storaged_volname *const *vols, size_t n, STORAGED_ERR);
 int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR);
 int lvm_deactivate_volume(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 

@@ -4,7 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/stray.h"
 #include "lvm/layers/chain.h"
@@ -174,6 +176,46 @@ static int activate_loose(Lvm *l, const char *name, struct storaged_error *err)
         return lvm_activate(l, name, STORAGED_ACTIVATION_SHARED, err);
 }
 
+typedef struct PlainLayers {
+        const Lvm *l;
+        StrList names;
+} PlainLayers;
+
+static int add_plain_layer(void *userdata, const VgLv *lv, const char *snap)
+{
+        PlainLayers *layers = userdata;
+
+        (void) snap;
+        if (!lvm_is_plain_to_activate(layers->l, lv))
+                return 1;
+        strlist_append(&layers->names, lv->name);
+        return 0;
+}
+
+/* Appends the LVs of a guest's disk and of its snapshots, if all are plain to activate. Returns whether it has. */
+static bool list_plain_layers(Lvm *l, STORAGED_VOL, StrList *names)
+{
+        const VgLv *top = vg_find(&l->state, vol->name);
+        PlainLayers layers = { l, STRLIST_INIT };
+        bool is_plain = top && vol->vmid != 0 && !vol->is_base && add_plain_layer(&layers, top, NULL) == 0;
+
+        if (is_plain && str_eq(vol->format, "qcow2"))
+                is_plain = lvm_each_snapshot(l, vol, add_plain_layer, &layers) == 0;
+        for (size_t i = 0; is_plain && i < layers.names.n; i++)
+                strlist_append(names, layers.names.items[i]);
+        strlist_deinit(&layers.names);
+        return is_plain;
+}
+
+/* Saves a scan of the group for each snapshot. After a failure, lvm_activate() repeats the step and reports it. */
+static void activate_layers_together(Lvm *l, STORAGED_VOL)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        if (list_plain_layers(l, vol, &names) && names.n > 1)
+                (void) lvm_activate_together(l, &names, &(struct storaged_error) STORAGED_ERROR_INIT);
+}
+
 static int activate_volume(Lvm *l, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
 {
         ChainWalk w = { l, mode, err };
@@ -188,9 +230,9 @@ static int activate_volume(Lvm *l, STORAGED_VOL, const char *snap, uint32_t mode
                 return activate_snapshot(l, vol, snap, err)
                                ?: template_of(l, vol->name, base) ? template_hold(l, base, err)
                                                                   : 0;
-        r = chain_reconcile(l, vol, mode == STORAGED_ACTIVATION_EXCLUSIVE, err);
-        if (r == 0)
-                r = lvm_activate(l, vol->name, mode, err);
+        TRY(chain_reconcile(l, vol, mode == STORAGED_ACTIVATION_EXCLUSIVE, err));
+        activate_layers_together(l, vol);
+        r = lvm_activate(l, vol->name, mode, err);
         if (r == 0 && strcmp(vol->format, "qcow2") == 0)
                 r = lvm_each_snapshot(l, vol, walk_link, &w);
         if (r == 0 && template_of(l, vol->name, base))
@@ -203,13 +245,18 @@ static int activate_volume(Lvm *l, STORAGED_VOL, const char *snap, uint32_t mode
         return r;
 }
 
-/* A conversion holds the storage's lock from its check for active volumes until the new locks have started. */
-static int await_conversion(Lvm *l, struct storaged_error *err)
+static bool may_be_converted(const Lvm *l)
 {
         char path[PATH_MAX];
 
         (void) snprintf(path, sizeof(path), "%s/etc/pve/priv/lock/" VG_LOCK_NAME, l->host->root);
-        return access(path, F_OK) == 0 ? lvm_cmd_check_lock(&l->cmd, err) : 0;
+        return access(path, F_OK) == 0;
+}
+
+/* A conversion holds the storage's lock from its check for active volumes until the new locks have started. */
+static int await_conversion(Lvm *l, struct storaged_error *err)
+{
+        return may_be_converted(l) ? lvm_cmd_check_lock(&l->cmd, err) : 0;
 }
 
 /* A conversion that begins meanwhile may not see the device yet. Then a second activation takes its lock. */
@@ -222,9 +269,44 @@ static int activate_without_locks(Lvm *l, STORAGED_VOL, const char *snap, uint32
         return r == 0 && vg_is_shared(&l->state) ? activate_volume(l, vol, snap, mode, err) : r;
 }
 
-int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
+/*
+ * Only creates the devices. Each volume's own call then finds them as it would after an interrupted activation, makes
+ * its checks and repairs, and needs no command of LVM.
+ */
+int lvm_prepare_activations(void *self, const struct storaged_volname *const *vols, size_t n,
+                            struct storaged_error *err)
 {
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         Lvm *l = self;
+
+        strlist_deinit(&l->prepared);
+        TRY(vg_reload(&l->state, &l->cmd, l->vg, err));
+        if (may_be_converted(l))
+                return 0;
+        for (size_t i = 0; i < n; i++) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+                if (stray_refuse_activation(l, vols[i]->name, &ignored) == 0 && list_plain_layers(l, vols[i], &names))
+                        strlist_append(&l->prepared, vols[i]->name);
+        }
+        TRY(lvm_activate_together(l, &names, err));
+        return lvm_fault(l, "batch.activated", err);
+}
+
+/* Removes the volume from the last batch. Returns whether it was there. */
+static bool take_prepared(Lvm *l, const char *name)
+{
+        for (size_t i = 0; i < l->prepared.n; i++) {
+                if (!str_eq(l->prepared.items[i], name))
+                        continue;
+                l->prepared.items[i][0] = '\0'; /* the next batch frees the list */
+                return true;
+        }
+        return false;
+}
+
+static int check_and_activate(Lvm *l, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
+{
         int r = vg_reload(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0)
@@ -235,6 +317,18 @@ int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mod
         r = vg_is_shared(&l->state) ? activate_volume(l, vol, snap, mode, err)
                                     : activate_without_locks(l, vol, snap, mode, err);
         l->cmd.asks_for_lock = false;
+        return r;
+}
+
+int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
+{
+        Lvm *l = self;
+        const bool was_prepared = take_prepared(l, vol->name);
+        const int r = check_and_activate(l, vol, snap, mode, err);
+
+        /* After a refusal, the daemon gives the lease back, so the batch's devices must not stay. */
+        if (r < 0 && was_prepared)
+                (void) lvm_deactivate_volume(l, vol, NULL, &(struct storaged_error) STORAGED_ERROR_INIT);
         return r;
 }
 

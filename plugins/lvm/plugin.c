@@ -603,6 +603,7 @@ static struct storaged_plugin lvm_plugin = {
         .free = lvm_free,
         .resize = lvm_resize,
         .path = lvm_path,
+        .prepare_activations = lvm_prepare_activations,
         .activate_volume = lvm_activate_volume,
         .deactivate_volume = lvm_deactivate_volume,
         .holders = lvm_holders,

@@ -6,6 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
+
 void queue_init(Queue *q)
 {
         q->head = NULL;
@@ -51,6 +54,23 @@ void queue_push_front(Queue *q, Queued *item, bool is_calling)
         *at = item;
         if (!item->next)
                 q->tail = &item->next;
+}
+
+json_object *queue_form_batch(Queue *q)
+{
+        AUTO_JSON *volumes = NULL;
+
+        if (!q->head || !q->head->call.joins_batch)
+                return NULL;
+        volumes = json_array();
+        for (Queued *item = q->head; item; item = item->next) {
+                if (item->call.joins_batch)
+                        json_array_append(volumes, json_object_get(json_get(item->args, "volume")));
+                item->call.joins_batch = false;
+        }
+        if (json_count_rows(volumes) < 2)
+                return NULL;
+        return JSON_OBJECT(J_VALUE("volumes", TAKE(volumes)));
 }
 
 Queued *queue_pop(Queue *q)

@@ -24,6 +24,11 @@ Queued *queued_new(const StorageCall *call);
 void queue_push(Queue *q, Queued *item);
 /* Before all others; `is_calling`: after the head, which is running. */
 void queue_push_front(Queue *q, Queued *item, bool is_calling);
+/*
+ * If the head and at least one other call are activations that have not joined a batch yet, makes them all one batch.
+ * Returns the arguments of "prepare_activations" for it as a new reference, or else NULL.
+ */
+json_object *queue_form_batch(Queue *q);
 /* The caller must finish it. NULL: the queue is empty. */
 Queued *queue_pop(Queue *q);
 /* Frees it and calls its `done` with the rest, as worker_done_fn describes. */

@@ -407,32 +407,61 @@ static void on_activated(void *userdata, const char *body, size_t len, const str
         runtime_advance(rt);
 }
 
+/* A failure of the batch fails none of its activations, unless the storage has stopped answering. */
+static void on_batch_prepared(void *userdata, const char *body, size_t len, const struct storaged_error *err)
+{
+        StorageRuntime *rt = userdata;
+
+        (void) body, (void) len;
+        rt->is_calling = false;
+        if (err && err->code != -EOPNOTSUPP)
+                log_full(LOG_INFO, 0, &(LogContext) { .storage = rt->id }, "activating volumes one by one: %s",
+                         err->text);
+        if (err && rt->status.state == STORAGE_UNRESPONSIVE)
+                queue_fail(&rt->queue, err);
+        runtime_advance(rt);
+}
+
+/*
+ * Starts what the head of the queue needs next: the storage's activation, the preparation of a batch, or the call
+ * itself. No activation waits for a batch to fill. A batch consists of those that have come while the worker was busy.
+ */
+static int runtime_call_worker(StorageRuntime *rt, struct storaged_error *err)
+{
+        const Queued *q = rt->queue.head;
+        const bool activates_storage = q->call.needs_activation && !rt->is_activated;
+        AUTO_JSON *batch = activates_storage ? NULL : queue_form_batch(&rt->queue);
+        WorkerCall call = { .fd = -1, .timeout_usec = q->call.timeout_usec, .userdata = rt };
+
+        if (activates_storage) {
+                call.op = "activate";
+                call.timeout_usec = ACTIVATE_TIMEOUT_USEC;
+                call.done = on_activated;
+        } else if (batch) {
+                call.op = "prepare_activations";
+                call.args = batch;
+                call.done = on_batch_prepared;
+        } else {
+                call.op = q->op;
+                call.args = q->args;
+                call.fd = q->fd;
+                call.done = on_call_done;
+                call.progress = on_call_progress;
+                call.ask = on_call_ask;
+        }
+        return worker_call(rt->pool_client.worker, &call, err);
+}
+
 /* Gives the next call to the worker, if there is one and the worker is free. */
 static void runtime_advance(StorageRuntime *rt)
 {
         while (rt->queue.head && !rt->is_calling) {
                 struct storaged_error err = STORAGED_ERROR_INIT;
-                Queued *q = rt->queue.head;
-                bool activate = q->call.needs_activation && !rt->is_activated;
-                WorkerCall call = { .op = q->op,
-                                    .args = q->args,
-                                    .fd = q->fd,
-                                    .timeout_usec = q->call.timeout_usec,
-                                    .done = on_call_done,
-                                    .progress = on_call_progress,
-                                    .ask = on_call_ask,
-                                    .userdata = rt };
                 int r = runtime_get_worker(rt, &err);
 
                 if (r == POOL_CLIENT_E_WAITING)
                         return;
-                if (activate)
-                        call = (WorkerCall) { .op = "activate",
-                                              .fd = -1,
-                                              .timeout_usec = ACTIVATE_TIMEOUT_USEC,
-                                              .done = on_activated,
-                                              .userdata = rt };
-                if (r >= 0 && worker_call(rt->pool_client.worker, &call, &err) >= 0) {
+                if (r >= 0 && runtime_call_worker(rt, &err) >= 0) {
                         rt->is_calling = true;
                         return;
                 }

@@ -40,6 +40,7 @@ typedef struct StorageCall {
         int fd;                /* a copy is sent to the worker; borrowed; -1: none */
         uint64_t timeout_usec; /* without progress; 0: none */
         bool needs_activation;
+        bool joins_batch;         /* an activation that the plugin may prepare together with others that wait */
         bool sees_all_attributes; /* as in WorkerSpec; only for a worker for this one call */
         bool is_pure;             /* it only computes, so it is answered even if the storage hangs */
         worker_done_fn done;      /* called exactly once if the call was accepted, maybe before that function returns */

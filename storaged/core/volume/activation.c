@@ -48,6 +48,13 @@ static int on_ask(void *userdata, enum worker_question question, json_object *re
         return error_set(err, -ENOLCK, "storage '%s': " MSG(WAITING_LOCK, "waiting for its lock"), v->storage);
 }
 
+/* Only an activation under a lease joins a batch, so that no volume becomes active on a node that is not its holder. */
+static bool may_join_batch(const VolumeJob *v, const char *op, json_object *args)
+{
+        return str_eq(op, volume_ops[VOLUME_ACTIVATE].name) && !json_get(args, "snapshot") &&
+               !str_eq(json_get_string(args, "mode"), "read-only") && lease_holds(&v->records->lease, v->core->node);
+}
+
 int activation_call(Job *j, VolumeJob *v, const VolumeOp *as, const char *op, json_object *args, json_object **ret,
                     struct storaged_error *err)
 {
@@ -62,6 +69,7 @@ int activation_call(Job *j, VolumeJob *v, const VolumeOp *as, const char *op, js
                                             .fd = -1,
                                             .timeout_usec = as->timeout_s * USEC_PER_SEC,
                                             .needs_activation = volume_op_needs_activation(as, s),
+                                            .joins_batch = may_join_batch(v, op, owned),
                                             .ask = on_ask,
                                             .userdata = v },
                            ret, err);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Calls about a single volume: create, change, snapshot, copy and free it. */
 #include "host/worker/call.h"
+#include "wire/json-rows.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -159,6 +160,26 @@ int call_inode(Call *c)
         }
         jsonw_object_end(c->reply);
         return 0;
+}
+
+/* A name that can't be parsed is left out. The volume's own call reports it. */
+int call_prepare_activations(Call *c)
+{
+        json_object *names = json_get(c->args, "volumes");
+        const size_t n_names = json_count_rows(names);
+        AUTO(freep) struct storaged_volname *parsed = calloc(n_names + 1, sizeof(*parsed));
+        AUTO(freep) const struct storaged_volname **vols = calloc(n_names + 1, sizeof(struct storaged_volname *));
+        size_t n = 0;
+
+        if (!parsed || !vols)
+                return error_set(c->err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_EACH (name, names) {
+                if (volname_parse_leased(c->ops->naming, json_object_get_string(name) ?: "", &parsed[n], NULL) < 0)
+                        continue;
+                vols[n] = &parsed[n];
+                n++;
+        }
+        return c->ops->prepare_activations(c->self, vols, n, c->err);
 }
 
 int call_activate_volume(Call *c)

@@ -89,6 +89,7 @@ int call_alloc(Call *c);
 int call_free(Call *c);
 int call_resize(Call *c);
 int call_path(Call *c);
+int call_prepare_activations(Call *c);
 int call_activate_volume(Call *c);
 int call_deactivate_volume(Call *c);
 int call_inode(Call *c);

@@ -69,6 +69,7 @@ static const struct {
         { CALL(free, free), true },
         { CALL(resize, resize), true },
         { CALL(path, path), true },
+        { CALL(prepare_activations, prepare_activations), true },
         { CALL(activate_volume, activate_volume), true },
         { CALL(deactivate_volume, deactivate_volume), true },
         { CALL(inode, path), true },

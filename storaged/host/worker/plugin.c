@@ -70,6 +70,7 @@ const PluginOperation plugin_operations[] = {
         { OP(prepare_merge), false, false },
         { OP(check_rollback), false, false },
         { OP(check_delete_snapshot), false, false },
+        { OP(prepare_activations), false, false },
         { 0 },
 };
 

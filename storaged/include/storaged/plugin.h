@@ -642,6 +642,13 @@ struct storaged_plugin {
         int (*check_rollback)(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
         /* The same for `delete_snapshot`. */
         int (*check_delete_snapshot)(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+        /*
+         * Called when several calls of activate_volume wait, none of them for a snapshot or read-only. This node holds
+         * their leases. The plugin may do at once what would be slow for each, and should leave out a volume that needs
+         * more than the usual steps. activate_volume is then called for each of them, whatever the result was here. It
+         * makes all its checks, and if it fails, it undoes what was done here for its volume.
+         */
+        int (*prepare_activations)(void *self, const struct storaged_volname *const *vols, size_t n, STORAGED_ERR);
         /* append only */
 };
 
