@@ -57,7 +57,7 @@ CLI_OBJ := $(CLI_SRC:%.c=$(B)/obj/%.o)
 PLUGINS := $(patsubst plugins/%/plugin.mk,%,$(wildcard plugins/*/plugin.mk))
 PLUGIN_COMMON_SRC := $(wildcard plugins/common/*.c plugins/common-tree/*.c plugins/common-file/*.c)
 # Our plugins share these parts with the daemon (tools/check-layers); plugins/plugin.map keeps them inside the .so.
-PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/alloc base/parse base/procfs base/shell base/str base/textfile base/untrusted wire/backup-name wire/image/image-probe wire/image/image-qcow2 wire/image/image-vmdk wire/json wire/json-build wire/json-literal wire/json-rows wire/on-remove wire/vg-record wire/wwid)
+PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/alloc base/parse base/procfs base/shell base/str base/textfile base/untrusted wire/backup-name wire/image/image-probe wire/image/image-qcow2 wire/image/image-vmdk wire/image/layout wire/json wire/json-build wire/json-literal wire/json-rows wire/on-remove wire/vg-record wire/wwid)
 # What the storages of Ceph share: a connection, its limits, monitors' commands. Linked by them alone.
 CEPH_COMMON_SRC := $(wildcard plugins/common-ceph/*.c)
 CEPH_COMMON_OBJ := $(CEPH_COMMON_SRC:%.c=$(B)/obj/%.o)

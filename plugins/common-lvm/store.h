@@ -111,7 +111,10 @@ int lvm_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, STORAGED_E
 /* The same with additional options for lvcreate. */
 int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, STORAGED_ERR, const char *fmt, ...)
         __attribute__((format(printf, 6, 7)));
-/* The size of an LV that can hold a full qcow2 image of that virtual size. */
+/*
+ * The size of an LV that can hold a full qcow2 image of that virtual size. It suffices for each layout that such an
+ * image can get, and all releases agree on it, because they recognize a full-size volume by it.
+ */
 uint64_t lvm_qcow2_image_bytes(uint64_t bytes);
 /* The same with room for dirty bitmaps, which the LVs of 0.3.0 and of Proxmox VE lack. */
 uint64_t lvm_qcow2_bytes(uint64_t bytes);

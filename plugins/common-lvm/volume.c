@@ -21,10 +21,10 @@
 #include "common-lvm/stray.h"
 #include "common-lvm/unfinished.h"
 #include "common-lvm/writer.h"
+#include "wire/image/layout.h"
 
 #define BITMAP_BYTE_COVERS (512u << 10)
-#define BITMAPS_ROOM 64 /* those of a month, twice: QEMU stores them all anew before it frees the old ones */
-#define QCOW2_CLUSTER (128u << 10)
+#define BITMAPS_ROOM 64       /* those of a month, twice: QEMU stores them all anew before it frees the old ones */
 #define UDEV_WAIT_MSEC 180000 /* udev's own limit for one event */
 #define UDEV_POLL_MSEC 5
 #define MIB (1u << 20)
@@ -327,23 +327,15 @@ int lvm_new_name(Lvm *l, uint32_t vmid, uint32_t format, const char *wanted, cha
 
 uint64_t lvm_qcow2_image_bytes(uint64_t bytes)
 {
-        uint64_t clusters = (bytes + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER;
-        uint64_t l2 = (clusters * 16 + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER; /* extended L2 entries have 16 bytes */
-        uint64_t l1 = (l2 * 8 + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER;
-        uint64_t refs = clusters + l2 + l1 + 4;
-        uint64_t blocks = (refs * 2 + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER +
-                          1; /* 16 bits for each cluster, including the refcount blocks */
-        uint64_t table = (blocks * 8 + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER;
-
-        return (clusters + l2 + l1 + blocks + table + 4) * QCOW2_CLUSTER;
+        return layout_get_full_size(LAYOUT_CLUSTER_MIN, bytes);
 }
 
 /* Each bitmap has a table and its bits. Small disks, such as those of EFI and cloud-init, get no room for them. */
 uint64_t lvm_qcow2_bytes(uint64_t bytes)
 {
-        uint64_t clusters = 1 + (bytes / BITMAP_BYTE_COVERS + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER;
+        uint64_t clusters = 1 + (bytes / BITMAP_BYTE_COVERS + LAYOUT_CLUSTER_MIN - 1) / LAYOUT_CLUSTER_MIN;
 
-        return lvm_qcow2_image_bytes(bytes) + (bytes < 1024 * MIB ? 0 : BITMAPS_ROOM * clusters * QCOW2_CLUSTER);
+        return lvm_qcow2_image_bytes(bytes) + (bytes < 1024 * MIB ? 0 : BITMAPS_ROOM * clusters * LAYOUT_CLUSTER_MIN);
 }
 
 bool lvm_wants_skip_flag(const Lvm *l, const char *name)

@@ -13,6 +13,7 @@
 #include "lvm/layers/layer.h"
 #include "lvm/share.h"
 #include "lvm/thin.h"
+#include "wire/image/layout.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
@@ -62,7 +63,7 @@ int free_space_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userda
                 .size = sizeof(disk), .name = path, .fd = -EBADF, .image = path, .format = "qcow2", .self = &t
         };
         const VgLv *lv;
-        uint64_t bytes = 0;
+        ImageInfo image = { 0 };
 
         TRY(lvm_device_path(l, name, path, sizeof(path), err));
         TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
@@ -71,8 +72,9 @@ int free_space_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userda
                 disk.make_room = make_room;
                 t.size = lv->bytes;
                 TRY(thin_end(l, name, &t.start, err));
-                TRY(lvm_qcow2_size(l, name, &bytes, err));
-                t.start += lvm_qcow2_image_bytes(bytes) - bytes;
+                TRY(lvm_qcow2_header(l, name, &image, err));
+                disk.cluster_bytes = image.cluster_bytes;
+                t.start += layout_get_full_size(image.cluster_bytes, image.bytes) - image.bytes;
         }
         return fn(userdata, &disk);
 }

@@ -119,15 +119,14 @@ int grow_list(Lvm *l, json_object **ret, struct storaged_error *err)
  * Returns the size up to which the LV may grow, or 0 if that is unknown. The qcow2 header does not tell how much space
  * internal snapshots and bitmaps may need, so an image that has them is always allowed to double in size.
  */
-static uint64_t measure_limit(const Lvm *l, const char *name, uint64_t size)
+static uint64_t measure_limit(const Lvm *l, const ImageInfo *image, uint64_t size)
 {
-        ImageInfo image;
         uint64_t full;
 
-        if (places_read_header(l, NULL, name, &image) < 0)
+        if (image->cluster_bytes == 0)
                 return 0;
-        full = lvm_round_up(l, lvm_qcow2_bytes(image.bytes));
-        return image.n_snapshots > 0 || image.has_bitmaps ? 2 * MAX(full, size) : full;
+        full = lvm_round_up(l, lvm_qcow2_bytes(image->bytes));
+        return image->n_snapshots > 0 || image->has_bitmaps ? 2 * MAX(full, size) : full;
 }
 
 /*
@@ -180,6 +179,7 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
         uint64_t end = 0, written = 0;
         bool is_traced = false;
         DmDevice device = { 0 };
+        ImageInfo image = { 0 };
 
         TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
         /*
@@ -190,8 +190,10 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
         TRY(dm_lookup(l->vg, vol.name, &device, err));
         if (storaged_config_get_bool(args, "trace"))
                 is_traced = read_trace(l, vol.name, storaged_config_get_bool(args, "anew"), end, &written);
-        *ret = JSON_OBJECT(J_UINT("end", MAX(end, written)), J_UINT("limit", measure_limit(l, vol.name, device.bytes)),
-                           J_UINT("flushed", end), J_UINT("size", device.bytes), J_BOOL01("traced", is_traced));
+        (void) places_read_header(l, NULL, vol.name, &image); /* after a failure, its values are reported as unknown */
+        *ret = JSON_OBJECT(J_UINT("end", MAX(end, written)), J_UINT("limit", measure_limit(l, &image, device.bytes)),
+                           J_UINT("flushed", end), J_UINT("size", device.bytes), J_UINT("cluster", image.cluster_bytes),
+                           J_BOOL01("traced", is_traced));
         return 0;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 /* Shared by the parts of the lvm plugin, in addition to common-lvm. */
 #include "common-lvm/store.h"
+#include "wire/image/image.h"
 
 /* --- plugin.c: finishes or undoes interrupted operations; l->state must be current, and is current afterwards */
 int lvm_clean_up(Lvm *l, STORAGED_ERR);
@@ -20,6 +21,8 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
                STORAGED_ERR);
 /* The virtual size of a qcow2 image on an active LV. All its data must be in the image and its chain. */
 int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
+/* Reads the whole header of that image. */
+int lvm_qcow2_header(Lvm *l, const char *name, ImageInfo *ret, STORAGED_ERR);
 /* Makes the LV at least that large. */
 int lvm_extend(Lvm *l, const VgLv *lv, uint64_t bytes, STORAGED_ERR);
 /* The same, but also into the reserve of the thin disks. */

@@ -30,6 +30,7 @@
 #include "lvm/leftovers.h"
 #include "lvm/locks/lost.h"
 #include "lvm/free-space.h"
+#include "lvm/share.h"
 #include "lvm/space.h"
 #include "lvm/thin.h"
 #include "wire/on-remove.h"

@@ -3,6 +3,8 @@
 
 #include <sys/param.h>
 
+#include "wire/image/layout.h"
+
 #define QEMU_L2_CACHE (UINT64_C(32) << 20)
 
 uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least)
@@ -31,9 +33,9 @@ uint64_t share_ahead(uint64_t size, uint64_t end, uint64_t ahead)
         return size < end + ahead / 2 ? end + ahead : size;
 }
 
-uint64_t share_for_tables(uint64_t bytes, uint64_t step)
+uint64_t share_for_tables(uint64_t cluster, uint64_t bytes, uint64_t step)
 {
-        uint64_t tables = howmany(bytes, SHARE_TABLE_COVERS) * SHARE_TABLE_BYTES;
+        uint64_t tables = layout_get_tables_size(cluster, bytes);
 
         return tables > QEMU_L2_CACHE && tables <= step / 2 ? tables : 0;
 }

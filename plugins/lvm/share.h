@@ -6,8 +6,7 @@
  */
 #include <stdint.h>
 
-#define SHARE_TABLE_COVERS (UINT64_C(1) << 30) /* the bytes of the virtual disk that one L2 table maps */
-#define SHARE_TABLE_BYTES (UINT64_C(128) << 10)
+#define THIN_STEP_DEFAULT_MIB 1024
 
 /*
  * Returns how many of the `wanted` bytes a guest gets. To leave space for other guests, the limit is a quarter of
@@ -28,4 +27,4 @@ uint64_t share_ahead(uint64_t size, uint64_t end, uint64_t ahead);
  * Normally all tables are preallocated. That is not done if they fit in QEMU's default cache, or if they would take
  * more than half of `step`, the amount by which thin LVs grow.
  */
-uint64_t share_for_tables(uint64_t bytes, uint64_t step);
+uint64_t share_for_tables(uint64_t cluster, uint64_t bytes, uint64_t step);

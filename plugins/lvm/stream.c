@@ -135,9 +135,10 @@ static int receive_image(void *userdata, const struct storaged_disk *disk)
 
 static int import_qcow2(Lvm *l, const char *name, struct storaged_stream *s, struct storaged_error *err)
 {
-        int r = layer_format(l, name, "", (s->bytes + 511) / 512 * 512, err);
+        const uint64_t bytes = (s->bytes + 511) / 512 * 512;
 
-        return r < 0 ? r : free_space_write(l, name, receive_image, &(Import) { l->host, s, err }, err);
+        TRY(layer_format(l, name, "", bytes, layer_choose_cluster(l, l->is_thin, bytes), err));
+        return free_space_write(l, name, receive_image, &(Import) { l->host, s, err }, err);
 }
 
 /* Refresh the state: another node may have changed the group while we waited for the lock. */

@@ -4,7 +4,6 @@
 #include "common-lvm/reserve.h"
 #include "lvm/lvm.h"
 
-#define THIN_STEP_DEFAULT_MIB 1024
 #define INFLATING_TAG "storaged-inflating" /* on the top layer of a disk whose inflation is unfinished */
 /* A file name for qemu-img that opens an image without its backing file. The format takes the VG and the LV. */
 #define THIN_IMAGE_ALONE                                                                                           \

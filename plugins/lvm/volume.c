@@ -46,22 +46,29 @@ static ssize_t read_header(void *userdata, void *buf, size_t n, uint64_t offset)
         return pread_lv(userdata, buf, n, offset);
 }
 
-int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
+int lvm_qcow2_header(Lvm *l, const char *name, ImageInfo *ret, struct storaged_error *err)
 {
         AUTO(closep) int fd = -EBADF;
         char path[PATH_MAX];
-        ImageInfo info;
         int r;
 
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
         if (fd < 0)
                 return error_set(err, -errno, MSG(CANT_OPEN, "cannot open %s: %s"), path, strerror(errno));
-        r = image_qcow2_read(read_header, &fd, &info);
+        r = image_qcow2_read(read_header, &fd, ret);
         if (r < 0)
                 return error_set(err, -EIO,
                                  MSG(VOLUME_NO_VALID_QCOW2_IMAGE, "volume %s:%s has no valid qcow2 image: %s"),
                                  l->storage, name, strerror(-r));
+        return 0;
+}
+
+int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
+{
+        ImageInfo info = { 0 };
+
+        TRY(lvm_qcow2_header(l, name, &info, err));
         *ret = info.bytes;
         return 0;
 }
@@ -69,7 +76,7 @@ int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_erro
 /* An empty image fits into its new LV, so only the array can lack space for it. */
 static int format_new_volume(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
 {
-        int r = layer_format(l, name, "", bytes, err);
+        int r = layer_format(l, name, "", bytes, layer_choose_cluster(l, l->is_thin, bytes), err);
 
         if (r < 0 && strstr(err->text, strerror(ENOSPC)))
                 return lvm_cmd_blame_array(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err);

@@ -392,11 +392,17 @@ static int take_root(Core *c, struct storaged_error *err)
         return 0;
 }
 
+static bool have_all_nodes_release(void *core, const char *release)
+{
+        return !releases_find_before(core, release);
+}
+
 static int open_workers_and_logins(Core *c, const DaemonOptions *o)
 {
         WorkerLimits limits = { o->max_workers, o->max_abandoned };
 
         TRY(worker_pool_new(&c->workers, c->event, o->worker_path, &limits));
+        worker_pool_set_release_check(c->workers, have_all_nodes_release, c);
         TRY(access_open(c));
         TRY(cluster_files_open(c, (const ClusterFileType *const[]) { &storage_aliases_file, NULL }));
         return login_open(c, o->worker_path);

@@ -332,6 +332,12 @@ void worker_pool_set_group_check(WorkerPool *p, worker_group_fn fn, void *userda
         p->check_group_userdata = userdata;
 }
 
+void worker_pool_set_release_check(WorkerPool *p, worker_release_fn fn, void *userdata)
+{
+        p->check_release = fn;
+        p->check_release_userdata = userdata;
+}
+
 void worker_pool_watch(WorkerPool *p, void (*fn)(void *userdata), void *userdata)
 {
         p->on_end = fn;

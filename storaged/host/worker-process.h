@@ -39,6 +39,8 @@ struct WorkerPool {
         void *on_end_userdata;
         worker_group_fn check_group;
         void *check_group_userdata;
+        worker_release_fn check_release;
+        void *check_release_userdata;
 };
 
 /* Starts a process, which the pool then owns. When it ends, `owner` is told, unless it was freed before. */

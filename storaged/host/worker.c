@@ -261,7 +261,7 @@ static int answer_question(Worker *w, const Frame *f, json_object *answer, struc
 {
         const WorkerPool *pool = w->pool;
         AUTO_JSON *body = NULL;
-        const char *group;
+        const char *group, *release;
 
         if (!w->has_call || f->call != w->call_number)
                 return error_set(err, -ECANCELED, MSG(CALL_CANCELLED, "this call was cancelled"));
@@ -270,6 +270,10 @@ static int answer_question(Worker *w, const Frame *f, json_object *answer, struc
         group = json_get_string(body, "group");
         if (group)
                 return pool->check_group ? pool->check_group(pool->check_group_userdata, group, err) : 0;
+        release = json_get_string(body, "release");
+        if (release)
+                return pool->check_release && pool->check_release(pool->check_release_userdata, release) ? 0
+                                                                                                         : -EOPNOTSUPP;
         return w->ask ? w->ask(w->call_userdata, read_question(body), answer, err) : 0;
 }
 

@@ -38,6 +38,9 @@ void worker_pool_watch(WorkerPool *p, void (*fn)(void *userdata), void *userdata
 /* Sets the function that answers the host service may_change_group, for all workers. Without one the answer is yes. */
 typedef int (*worker_group_fn)(void *userdata, const char *group, struct storaged_error *err);
 void worker_pool_set_group_check(WorkerPool *p, worker_group_fn fn, void *userdata);
+/* The same for the host service have_all_nodes_release. Without a function the answer is no. */
+typedef bool (*worker_release_fn)(void *userdata, const char *release);
+void worker_pool_set_release_check(WorkerPool *p, worker_release_fn fn, void *userdata);
 /* From now on, workers of this plugin keep only the capabilities that its self-description declares. */
 int worker_pool_learn(WorkerPool *p, const char *plugin_path, json_object *description);
 

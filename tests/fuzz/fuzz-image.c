@@ -81,7 +81,7 @@ static void check_place(Input *in, uint64_t offset, uint64_t n)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-        Input in = { .data = data, .n = n, .read_max = READ_MAX };
+        Input in = { .data = data, .n = n, .read_max = IMAGE_COUNTS_READ };
         uint64_t end = 0;
         ImageInfo info;
         ImageSnapshot last = { 0 };
@@ -90,6 +90,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         if (image_qcow2_end(read_input, &in, &end) == 0 && (end == 0 || end > INT64_MAX))
                 abort();
         in.n_reads = 0;
+        in.read_max = READ_MAX;
         check(image_qcow2_read(read_input, &in, &info), &info);
         check(image_vmdk_read(read_input, &in, &info), &info);
         check(image_probe(read_input, &in, &info), &info);

@@ -25,6 +25,7 @@
 #include "lvm/layers/replace.h"
 #include "lvm/space.h"
 #include "lvm/layers/template.h"
+#include "wire/image/layout.h"
 
 #define SUFFIX ".qcow2"
 
@@ -151,15 +152,16 @@ int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, struct storaged
 static int prepare_overlay(Lvm *l, STORAGED_VOL, const char *name, const char *backing, bool is_live,
                            struct storaged_error *err)
 {
-        uint64_t bytes = 0;
-        int r = lvm_qcow2_size(l, vol->name, &bytes, err);
+        ImageInfo top = { 0 };
+        int r = lvm_qcow2_header(l, vol->name, &top, err);
+        const uint64_t bytes = top.bytes, cluster = layout_inherit_cluster(top.cluster_bytes, bytes);
 
         if (r == 0)
                 r = layer_is_thin(l, vol->name) ? thin_make(l, name, vol->vmid, bytes, vol->name, l->thin_step, err)
                                                 : unfinished_make(l, name, vol->vmid, bytes, vol->name, err);
         if (r < 0)
                 return r;
-        r = template_pass_on(l, vol->name, name, err) ?: layer_format(l, name, backing, bytes, err);
+        r = template_pass_on(l, vol->name, name, err) ?: layer_format(l, name, backing, bytes, cluster, err);
         if (r == 0 && !is_live)
                 r = layer_copy_bitmaps(l, vol->name, name, err);
         if (r == 0)
@@ -311,7 +313,7 @@ static int rollback_now(Lvm *l, STORAGED_VOL, const Link *to, struct storaged_er
         enum LvmHold hold = LVM_NOT_HELD;
         int r = lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
 
-        r = r ?: layer_format(l, vol->name, to->lv, to->bytes, err);
+        r = r ?: layer_format(l, vol->name, to->lv, to->bytes, layout_inherit_cluster(to->cluster, to->bytes), err);
         r = r ?: lvm_fault(l, "rollback.emptied", err);
         if (r == 0 && layer_is_thin(l, vol->name))
                 r = layer_allow_size(l, vol->name, to->bytes, err);

@@ -14,12 +14,14 @@
 #include "common-lvm/dm.h"
 #include "lvm/places.h"
 #include "lvm/share.h"
+#include "wire/image/layout.h"
 
 /*
  * The offset of the autoclear bits in a qcow2 header. If these bits are cleared, QEMU treats the image's bitmaps as
  * invalid.
  */
 #define AUTOCLEAR_OFFSET 88
+#define LARGE_CLUSTERS_RELEASE "0.6.0"
 
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX])
 {
@@ -117,7 +119,7 @@ uint64_t layer_get_table_bytes(const Lvm *l, const char *name)
 {
         ImageInfo image;
 
-        return places_read_header(l, NULL, name, &image) == 0 ? image.cluster_bytes : SHARE_TABLE_BYTES;
+        return places_read_header(l, NULL, name, &image) == 0 ? image.cluster_bytes : LAYOUT_CLUSTER_MIN;
 }
 
 void layer_name_for_scan(const Lvm *l, const char *name, bool is_alone, char ret[static PATH_MAX])
@@ -132,7 +134,7 @@ void layer_name_for_scan(const Lvm *l, const char *name, bool is_alone, char ret
  * Makes QEMU allocate all L2 tables of a new image, by discarding a range in each. The image is opened without its
  * backing file, so the discards change nothing else.
  */
-static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storaged_error *err)
+static int write_tables(Lvm *l, const char *path, uint64_t bytes, uint64_t cluster, struct storaged_error *err)
 {
         char image[PATH_MAX + 192];
         const char *const argv[] = { "qemu-io", "-d", "unmap", image, NULL };
@@ -147,10 +149,9 @@ static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storage
                         "json:{\"driver\":\"qcow2\",\"backing\":null,\"l2-cache-entry-size\":%" PRIu64
                         ",\"file\":{\"driver\":\"host_device\",\"cache\":{\"direct\":true,\"no-flush\":true},"
                         "\"filename\":\"%s\"}}",
-                        SHARE_TABLE_BYTES, path);
-        for (uint64_t at = 0; is_ready && at < bytes; at += SHARE_TABLE_COVERS)
-                is_ready = dprintf(commands, "discard -q %" PRIu64 " %" PRIu64 "\n", at,
-                                   MIN(bytes - at, SHARE_TABLE_BYTES)) > 0;
+                        cluster, path);
+        for (uint64_t at = 0; is_ready && at < bytes; at += layout_get_table_coverage(cluster))
+                is_ready = dprintf(commands, "discard -q %" PRIu64 " %" PRIu64 "\n", at, MIN(bytes - at, cluster)) > 0;
         if (!is_ready || dprintf(commands, "flush\n") < 0 || lseek(commands, 0, SEEK_SET) < 0)
                 return error_set(err, -errno, MSG(CANNOT_WRITE_TABLES, "cannot write the tables of %s: %s"), path,
                                  strerror(errno));
@@ -166,33 +167,61 @@ static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storage
  * Preallocates the L2 tables of a thin image, but only if they fit in its LV, because a rollback must not need more
  * space. A full-size volume needs no preallocated tables.
  */
-static int add_tables(Lvm *l, const char *name, const char *path, uint64_t bytes, struct storaged_error *err)
+static int add_tables(Lvm *l, const char *name, const char *path, uint64_t bytes, uint64_t cluster,
+                      struct storaged_error *err)
 {
-        uint64_t tables = share_for_tables(bytes, l->thin_step);
+        uint64_t tables = share_for_tables(cluster, bytes, l->thin_step);
         DmDevice d;
 
         if (tables == 0)
                 return 0;
         TRY(dm_lookup(l->vg, name, &d, err));
-        if (d.bytes >= bytes || d.bytes < tables + tables / 64 + 8 * SHARE_TABLE_BYTES)
+        if (d.bytes >= bytes || d.bytes < tables + tables / 64 + 8 * cluster)
                 return 0;
-        return write_tables(l, path, bytes, err);
+        return write_tables(l, path, bytes, cluster, err);
 }
 
-int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, struct storaged_error *err)
+static bool have_all_nodes_release(const Lvm *l, const char *release)
 {
-        char path[PATH_MAX], size[32];
+        const struct storaged_host *h = l->host;
+
+        if (h->size <= offsetof(struct storaged_host, have_all_nodes_release) || !h->have_all_nodes_release)
+                return false;
+        return h->have_all_nodes_release(h->handle, release);
+}
+
+/*
+ * Larger clusters wait until all nodes are upgraded. An older release underestimates the space that a write takes in
+ * them, so it would not notice that the guest has reached the end of its volume.
+ */
+uint64_t layer_choose_cluster(const Lvm *l, bool is_thin, uint64_t bytes)
+{
+        const uint64_t cluster = is_thin ? layout_choose_cluster(bytes) : LAYOUT_CLUSTER_MIN;
+
+        if (cluster == LAYOUT_CLUSTER_MIN || have_all_nodes_release(l, LARGE_CLUSTERS_RELEASE))
+                return cluster;
+        l->host->log(
+                l->host->handle, STORAGED_LOG_INFO,
+                "storage \"%s\": a new large disk gets small qcow2 clusters, which make its writes slower, because "
+                "not all nodes are known to run storaged " LARGE_CLUSTERS_RELEASE " or newer",
+                l->storage);
+        return LAYOUT_CLUSTER_MIN;
+}
+
+int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, uint64_t cluster,
+                 struct storaged_error *err)
+{
+        char path[PATH_MAX], size[32], options[LAYOUT_OPTIONS_SIZE];
         /* The backing file is a name without a directory, so it stays valid if the VG is renamed. */
-        const char *const overlay[] = { "qemu-img", "create", "-q", "-u",          "-f", "qcow2", "-b", backing,
-                                        "-F",       "qcow2",  "-o", LAYER_OPTIONS, path, size,    NULL };
-        const char *const alone[] = {
-                "qemu-img", "create", "-q", "-f", "qcow2", "-o", LAYER_OPTIONS, path, size, NULL
-        };
+        const char *const overlay[] = { "qemu-img", "create", "-q", "-u",    "-f", "qcow2", "-b", backing,
+                                        "-F",       "qcow2",  "-o", options, path, size,    NULL };
+        const char *const alone[] = { "qemu-img", "create", "-q", "-f", "qcow2", "-o", options, path, size, NULL };
 
         (void) snprintf(size, sizeof(size), "%" PRIu64, bytes);
+        layout_print_options(cluster, options);
         TRY(lvm_device_path(l, name, path, sizeof(path), err));
         TRY(qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err));
-        return add_tables(l, name, path, bytes, err);
+        return add_tables(l, name, path, bytes, cluster, err);
 }
 
 static int write_zeroes(int fd, uint64_t offset, size_t n)

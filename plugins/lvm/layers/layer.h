@@ -8,7 +8,6 @@
 #include "common/bitmaps.h"
 #include "lvm/thin.h"
 
-#define LAYER_OPTIONS "cluster_size=128k,extended_l2=on"
 /* Marks a snapshot that is being deleted by committing its child into it. Its original content is lost. */
 #define DELETING_TAG "storaged-deleting"
 #define LOOSE_TAG "storaged-loose" /* a snapshot that QEMU had open, so it could not be trimmed yet */
@@ -47,11 +46,13 @@ uint64_t layer_get_table_bytes(const Lvm *l, const char *name);
  * backing file is left out.
  */
 void layer_name_for_scan(const Lvm *l, const char *name, bool is_alone, char ret[static PATH_MAX]);
+/* Returns the cluster size for the first layer of a new disk or linked clone. */
+uint64_t layer_choose_cluster(const Lvm *l, bool is_thin, uint64_t bytes);
 /*
  * Writes an empty image to an active LV. A large thin image gets all its L2 tables at once. `backing` is another LV, or
- * "".
+ * "". `cluster` comes from layer_choose_cluster() or layout_inherit_cluster().
  */
-int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, STORAGED_ERR);
+int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, uint64_t cluster, STORAGED_ERR);
 /*
  * Empties an overlay that nobody has open, so that it shows its backing file. Its clusters leak, and its bitmaps become
  * invalid.

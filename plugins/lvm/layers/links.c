@@ -61,7 +61,7 @@ static void complain(Links *all, const char *fmt, ...)
 }
 
 static bool read_on(Lvm *l, const Places *places, const char *lv, Links *all, char ret[static LVM_NAME_MAX],
-                    uint64_t *ret_bytes, bool *ret_has_inner)
+                    uint64_t *ret_bytes, uint64_t *ret_cluster, bool *ret_has_inner)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         ImageInfo info = { 0 };
@@ -81,6 +81,7 @@ static bool read_on(Lvm *l, const Places *places, const char *lv, Links *all, ch
                         l->vg, lv, info.has_data_file ? MSG(DATA_FILE, "a data file") : info.backing);
         else {
                 *ret_bytes = info.bytes;
+                *ret_cluster = info.cluster_bytes;
                 *ret_has_inner = info.n_snapshots > 0;
                 return true;
         }
@@ -194,7 +195,7 @@ bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX])
         ret[0] = '\0';
         if (!none || places_read(l, true, &places, NULL) < 0)
                 return false;
-        read_on(l, &places, lv, none, ret, &none->bytes, &none->has_inner);
+        read_on(l, &places, lv, none, ret, &none->bytes, &none->cluster, &none->has_inner);
         return !none->why[0];
 }
 
@@ -210,11 +211,12 @@ static int read_headers(Lvm *l, STORAGED_VOL, const Places *places, Links *all, 
         }
         (void) snprintf(top, sizeof(top), "%s", lvm_get_present_name(l, vol->name));
         for (size_t i = 0; i < all->n; i++)
-                all->links[i].is_sound = read_on(l, places, all->links[i].lv, all, all->links[i].on,
-                                                 &all->links[i].bytes, &all->links[i].has_inner);
+                all->links[i].is_sound =
+                        read_on(l, places, all->links[i].lv, all, all->links[i].on, &all->links[i].bytes,
+                                &all->links[i].cluster, &all->links[i].has_inner);
         (void) template_of(l, top, all->base);
         if (!lv || !vg_has_tag(lv->tags, ROLLBACK_TAG))
-                read_on(l, places, top, all, all->on, &all->bytes, &all->has_inner);
+                read_on(l, places, top, all, all->on, &all->bytes, &all->cluster, &all->has_inner);
         else if (!layer_get_tag(lv, ROLLBACK_TO_TAG, all->on))
                 stand_on_newest(all);
         links_sort(all);

@@ -18,6 +18,7 @@ typedef struct Link {
         bool has_inner;        /* the image has internal snapshots */
         bool is_deleting;      /* the LV has DELETING_TAG */
         uint64_t bytes;        /* virtual size */
+        uint64_t cluster;      /* the size of the image's clusters */
         int64_t time_ms;       /* only for display */
 } Link;
 
@@ -26,6 +27,7 @@ typedef struct Links {
         size_t n;
         char on[LVM_NAME_MAX];   /* the LV of the volume's own backing file */
         uint64_t bytes;          /* the virtual size of the volume, or 0 if its qcow2 header is invalid */
+        uint64_t cluster;        /* the size of the clusters in the volume's own image */
         bool has_inner;          /* the volume has snapshots inside its image */
         bool has_bitmaps;        /* the volume's own image has bitmaps */
         bool has_old_bitmaps;    /* one of the snapshots has bitmaps */

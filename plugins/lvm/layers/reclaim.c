@@ -14,6 +14,7 @@
 #include "lvm/places.h"
 #include "lvm/share.h"
 #include "lvm/space.h"
+#include "wire/image/layout.h"
 #include "wire/json.h"
 
 #define GAIN_MIN_PERCENT 5 /* a smaller gain is not worth copying the layer */
@@ -24,14 +25,17 @@
  */
 static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_error *err)
 {
-        char image[PATH_MAX];
-        const char *const argv[] = { "qemu-img", "measure",     "--output=json", "-O", "qcow2",
-                                     "-o",       LAYER_OPTIONS, image,           NULL };
+        const uint64_t cluster = layout_inherit_cluster(k->cluster, k->bytes);
+        char image[PATH_MAX], options[LAYOUT_OPTIONS_SIZE];
+        const char *const argv[] = {
+                "qemu-img", "measure", "--output=json", "-O", "qcow2", "-o", options, image, NULL
+        };
         const struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1 };
         struct storaged_proc_result result = { .size = sizeof(result) };
         AUTO_JSON *report = NULL;
         uint64_t bytes;
 
+        layout_print_options(cluster, options);
         layer_name_for_scan(l, k->lv, true, image);
         TRY(l->host->proc_run(l->host->handle, &proc, &result, err));
         report = result.out && result.status == 0 ? json_tokener_parse(result.out) : NULL;
@@ -43,7 +47,7 @@ static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_er
         /*
          * Add space for all L2 tables, because the copy gets them preallocated even if the original layer lacks them.
          */
-        *ret = space_used_now(l, k->lv) + share_for_tables(k->bytes, l->thin_step);
+        *ret = space_used_now(l, k->lv) + share_for_tables(cluster, k->bytes, l->thin_step);
         *ret = MIN(*ret, bytes);
         return 0;
 }
@@ -76,7 +80,7 @@ static int replace_by_copy(Lvm *l, STORAGED_VOL, const Link *k, uint64_t bytes, 
         TRY(thin_make(l, copy, vol->vmid, k->bytes, vol->name, bytes, err));
         TRY(unfinished_end(l, copy, err));
         TRY(template_pass_on(l, vol->name, copy, err));
-        TRY(layer_format(l, copy, k->on, k->bytes, err));
+        TRY(layer_format(l, copy, k->on, k->bytes, layout_inherit_cluster(k->cluster, k->bytes), err));
         TRY(lvm_fault(l, "reclaim.made", err));
         TRY(run_convert(l, k, copy, err));
         return replace_layer(l, vol, k->lv, copy, err);
@@ -110,7 +114,7 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
 
 static int reclaim_layers(Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)
 {
-        Link top = { .bytes = all->bytes };
+        Link top = { .bytes = all->bytes, .cluster = all->cluster };
 
         TRY(thin_trim(l, vol->name, l->thin_step, err));
 

@@ -160,7 +160,7 @@ int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLN
 static int format_clone(Lvm *l, const char *base, const char *name, uint64_t bytes, struct storaged_error *err)
 {
         TRY(layer_change(l, name, err, "--addtag " CLONE_TAG "%s", base));
-        TRY(layer_format(l, name, base, bytes, err));
+        TRY(layer_format(l, name, base, bytes, layer_choose_cluster(l, layer_is_thin(l, name), bytes), err));
         TRY(lvm_fault(l, "clone.created", err));
         TRY(lvm_deactivate(l, name, err));
         return unfinished_end(l, name, err);

@@ -51,11 +51,27 @@ bool releases_are_announced(const Core *c)
         return !releases_find_unannounced(c);
 }
 
+static bool has_release(const Core *c, const char *node, const char *release)
+{
+        const char *recorded = json_get_string(json_get(c->node_records, node), "release");
+
+        return recorded && strverscmp(recorded, release) >= 0;
+}
+
 bool release_is_current(const Core *c, const char *node)
 {
-        const char *release = json_get_string(json_get(c->node_records, node), "release");
+        return str_eq(node, c->node) || has_release(c, node, STORAGED_VERSION);
+}
 
-        return str_eq(node, c->node) || (release && strverscmp(release, STORAGED_VERSION) >= 0);
+const char *releases_find_before(const Core *c, const char *release)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local && !has_release(c, m->name, release) && !release_is_absent(c, m->name))
+                        return m->name;
+        return NULL;
 }
 
 const char *releases_find_older(const Core *c)

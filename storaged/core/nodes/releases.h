@@ -36,6 +36,11 @@ bool release_is_current(const Core *c, const char *node);
  * none.
  */
 const char *releases_find_older(const Core *c);
+/*
+ * Returns a member that last ran a release before this one, which must be 0.6.0 or later. Returns NULL if there is
+ * none. Members on which storaged has never run don't count.
+ */
+const char *releases_find_before(const Core *c, const char *release);
 
 /*
  * Returns -EOPNOTSUPP, with advice on the upgrade, if the node last reported a release of storaged that is too old.

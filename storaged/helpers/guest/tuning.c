@@ -13,6 +13,7 @@
 #include "base/procfs.h"
 #include "wire/image/image.h"
 #include "wire/image/l2-cache.h"
+#include "wire/image/layout.h"
 #include "wire/json-literal.h"
 
 #define CGROUP_FILE_MAX 65536
@@ -35,6 +36,13 @@ bool tuning_find_disk(json_object *disks, const char *path, char ret[static GUES
                 return false;
         memcpy(ret, device, sizeof(device));
         return true;
+}
+
+uint64_t tuning_read_cluster(json_object *node)
+{
+        const uint64_t cluster = json_get_uint(json_get(node, "image"), "cluster-size", L2_CACHE_ANY_CLUSTER);
+
+        return MIN(cluster, LAYOUT_CLUSTER_MAX);
 }
 
 static uint64_t read_cgroup_limit(const char *cgroup)
@@ -77,10 +85,22 @@ static L2CacheRequest *share_memory(const Tuning *t)
                 const TuningLayer *layer = &t->layers.items[i];
 
                 if (!layer->own_options)
-                        requests[i] = (L2CacheRequest) { .image_bytes = layer->bytes, .depth = layer->depth };
+                        requests[i] = (L2CacheRequest) { .image_bytes = layer->bytes,
+                                                         .cluster = layer->cluster,
+                                                         .depth = layer->depth };
         }
         l2_cache_grant(requests, t->layers.n, budget);
         return requests;
+}
+
+bool tuning_has_memory(const Tuning *t)
+{
+        AUTO(freep) L2CacheRequest *requests = share_memory(t);
+
+        for (size_t i = 0; i < t->layers.n; i++)
+                if (!requests[i].is_granted)
+                        return false;
+        return true;
 }
 
 /* Returns a hash of the disk's layers and of the decisions about them, or 0 if the guest does not use the disk. */
@@ -117,7 +137,7 @@ static int tune_layer(const Tuning *t, const TuningLayer *layer, bool is_granted
 
         if (layer->own_options)
                 return layer->own_options[0] ? reopen_layer(t, layer, layer->own_options, err) : 0;
-        if (l2_cache_get_extra(layer->bytes) == 0 || (is_granted && layer->has_full_cache))
+        if (l2_cache_get_extra(layer->bytes, layer->cluster) == 0 || (is_granted && layer->has_full_cache))
                 return 0;
         /* A layer beyond the memory limit is reopened too, because a snapshot or move may have enlarged its cache. */
         options = xasprintf("l2-cache-size=%" PRIu64, is_granted ? IMAGE_L2_CACHE_MAX : L2_CACHE_DEFAULT);

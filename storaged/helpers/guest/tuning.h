@@ -20,6 +20,7 @@ typedef struct TuningLayer {
         char node[32];                  /* the name of QEMU's qcow2 node */
         unsigned depth;                 /* the number of layers above it */
         uint64_t bytes;
+        uint64_t cluster;          /* the size of its clusters, or L2_CACHE_ANY_CLUSTER */
         const char *detect_zeroes; /* the setting that a reopen has to repeat, or NULL */
         const char *own_options;   /* the administrator's cache options, or NULL; "" if the node already has them */
         bool has_full_cache;       /* the layer is known to have a cache for all its tables */
@@ -39,5 +40,9 @@ void tuning_deinit(Tuning *t);
 bool tuning_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE]);
 /* Returns whether `path` is one of the devices in `disks`, and if so writes its DEVICE to `ret`. `path` may be NULL. */
 bool tuning_find_disk(json_object *disks, const char *path, char ret[static GUEST_DEVICE_SIZE]);
+/* Returns the cluster size in a row of query-named-block-nodes. `node` may be NULL. */
+uint64_t tuning_read_cluster(json_object *node);
+/* Whether the caches of all layers fit into the memory limit. */
+bool tuning_has_memory(const Tuning *t);
 /* Reopens the layers of the changed disks. Returns the operation's answer. */
 json_object *tuning_apply(const Tuning *t, json_object *disks);

@@ -25,6 +25,7 @@
 #include "base/fault.h"
 #include "base/message.h"
 #include "base/try.h"
+#include "host/worker/space-count.h"
 
 #define THREADS 8
 #define THREADS_READING_BACK 4
@@ -88,7 +89,7 @@ struct Engine {
         uint64_t unflushed;
         bool is_written;
         Pace pace;
-        uint64_t requested_space; /* the bytes of space that were requested from the target */
+        SpaceCount requested_space; /* the space that was requested from the target */
         struct storaged_error space_error;
 
         Pace check_pace; /* limits the rate of reading back; protected by check.take_mutex */
@@ -364,20 +365,20 @@ static bool grain_differs(const Thread *t, const Piece *k, size_t n, size_t at)
  * Asks the target's plugin for n more bytes of space. The mutex is held meanwhile, because the plugin talks to the
  * daemon on the socket that also carries the progress.
  */
-static int request_space(Engine *e, const Disk *d, size_t n)
+static int request_space(Engine *e, const Disk *d, size_t n, uint64_t offset)
 {
         int r;
 
         if (!d->needs_room)
                 return 0;
         (void) pthread_mutex_lock(&e->mutex);
-        e->requested_space += roundup(n, COPY_BLOCK);
+        space_count_add(&e->requested_space, MAX(d->cluster_bytes, COPY_BLOCK), offset, n);
         if (e->result != 0)
                 r = e->result;
         else if (e->space_error.code != 0)
                 r = e->space_error.code;
         else
-                r = d->plugin->make_room(d->plugin->self, e->requested_space, &e->space_error);
+                r = d->plugin->make_room(d->plugin->self, e->requested_space.bytes, &e->space_error);
         (void) pthread_mutex_unlock(&e->mutex);
         return r;
 }
@@ -386,7 +387,7 @@ static int write_range(Engine *e, Disk *d, const uint8_t *data, size_t n, uint64
 {
         if (d->ops->zero && bytes_are_zero(data, n) && d->ops->zero(d, n, offset) >= 0)
                 return 0;
-        return request_space(e, d, n) ?: d->ops->write(d, data, n, offset);
+        return request_space(e, d, n, offset) ?: d->ops->write(d, data, n, offset);
 }
 
 /* Writes the runs of zeroes and of data separately, so that the zeroes take no space. */

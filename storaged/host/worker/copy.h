@@ -5,7 +5,7 @@
 #include "host/worker/disk.h"
 #include "host/worker/pace.h"
 
-#define COPY_BLOCK (128u << 10) /* the largest cluster of our qcow2 images */
+#define COPY_BLOCK (128u << 10) /* the smallest cluster of our thin disks */
 
 typedef enum CopyContent {
         COPY_TO_ANYTHING, /* the target's content is unknown, so every byte is written or zeroed */

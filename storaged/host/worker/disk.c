@@ -45,6 +45,7 @@ int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, 
         d->plugin = spec;
         d->name = spec->name;
         d->needs_room = spec->size > offsetof(struct storaged_disk, make_room) && spec->make_room;
+        d->cluster_bytes = spec->size > offsetof(struct storaged_disk, cluster_bytes) ? spec->cluster_bytes : 0;
         if (spec->image)
                 return disk_open_image(d, spec->image, spec->format, spec->snapshot, is_writable, err);
         if (is_writable ? !spec->write : !spec->read)

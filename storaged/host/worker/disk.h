@@ -50,8 +50,9 @@ struct Disk {
         bool is_shared;     /* QEMU may write to the disk meanwhile; set before opening */
         bool is_sequential; /* the disk takes one read or write at a time, with growing offsets */
         bool is_device, is_file;
-        bool has_metadata; /* the disk has metadata that is cached until the disk is closed */
-        bool needs_room;   /* space must be requested with the plugin's make_room() before a write */
+        bool has_metadata;      /* the disk has metadata that is cached until the disk is closed */
+        bool needs_room;        /* space must be requested with the plugin's make_room() before a write */
+        uint64_t cluster_bytes; /* the unit in which that space is allocated, or 0 */
 
         /* The state of disk-file.c. */
         int fd, direct_fd;

@@ -267,18 +267,15 @@ static int service_may_commit(void *handle, struct storaged_error *err)
         return judge_answer(answer.data, answer.len, err);
 }
 
-/* Works for a cancelled call, too, because it has to clean up. */
-static int service_may_change_group(void *handle, const char *group, struct storaged_error *err)
+/* Asks the daemon about a value, and returns 0 if it agrees. Works for a cancelled call, because it has to clean up. */
+static int ask_about(Services *s, const char *key, const char *value, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf answer = STRBUF_INIT;
         AUTO_JSON *question = json_object_new_object();
-        Services *s = handle;
         const char *text;
         int r;
 
-        if (s->socket < 0)
-                return 0;
-        if (json_add_string(question, "group", group) < 0)
+        if (json_add_string(question, key, value) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         text = json_text(question);
         r = frame_send(s->socket, FRAME_ASK, s->call, text, strlen(text), -1);
@@ -290,6 +287,23 @@ static int service_may_change_group(void *handle, const char *group, struct stor
                         MSG(NOT_CONFIRM_LOCK_STILL_HOLDS, "storaged did not confirm that the lock still holds: %s"),
                         strerror(-r));
         return judge_answer(answer.data, answer.len, err);
+}
+
+static int service_may_change_group(void *handle, const char *group, struct storaged_error *err)
+{
+        Services *s = handle;
+
+        if (s->socket < 0)
+                return 0;
+        return ask_about(s, "group", group, err);
+}
+
+static bool service_have_all_nodes_release(void *handle, const char *release)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Services *s = handle;
+
+        return s->socket >= 0 && ask_about(s, "release", release, &ignored) == 0;
 }
 
 /* A program that a plugin runs: the plugin gets its output, and we decide whether it may continue. */
@@ -458,6 +472,7 @@ void services_init(Services *s, int socket, int log_level, uint32_t naming)
                         .stream_receive = service_stream_receive,
                         .get_rate = service_get_rate,
                         .may_change_group = service_may_change_group,
+                        .have_all_nodes_release = service_have_all_nodes_release,
                 },
                 .socket = socket,
                 .log_level = log_level,

@@ -88,6 +88,9 @@ struct storaged_disk {
          * all data up to and including that write, in whole blocks of 128 KiB. It may use the host's services.
          */
         int (*make_room)(void *self, uint64_t bytes, struct storaged_error *err);
+        /* For make_room: the target's unit of allocation, if that is larger than 128 KiB. The host then counts in it.
+         */
+        uint64_t cluster_bytes;
 };
 
 typedef int (*storaged_disk_fn)(void *userdata, const struct storaged_disk *disk);
@@ -175,6 +178,11 @@ struct storaged_host {
          * another part may; `err` names the missing node and the remedy.
          */
         int (*may_change_group)(void *handle, const char *group, struct storaged_error *err);
+        /*
+         * Whether all nodes that have ever run storaged, including offline ones, last ran this release or a newer one.
+         * Ask before storing something that an older release would mishandle. `release` is "0.6.0" or later.
+         */
+        bool (*have_all_nodes_release)(void *handle, const char *release);
         /* append only */
 };
 

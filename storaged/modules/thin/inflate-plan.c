@@ -181,19 +181,15 @@ static int add_obstacles(Job *j, const char *storage, const char *volname, json_
 static int check_releases(const Core *c, const char *storage, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, storage);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
+        const char *older = releases_find_before(c, "0.6.0");
 
-        if (s && !s->is_shared)
+        if (!older || (s && !s->is_shared))
                 return 0;
-        for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && !release_is_current(c, m->name) && !release_is_absent(c, m->name))
-                        return error_set(err, -EOPNOTSUPP,
-                                         MSG(INFLATE_OLDER_RELEASE,
-                                             "node '%s' runs an older release, which could shrink the disks of storage "
-                                             "'%s' again: upgrade storaged on it"),
-                                         m->name, storage);
-        return 0;
+        return error_set(err, -EOPNOTSUPP,
+                         MSG(INFLATE_OLDER_RELEASE,
+                             "node '%s' runs an older release, which could shrink the disks of storage "
+                             "'%s' again: upgrade storaged on it"),
+                         older, storage);
 }
 
 static int check_obstacles(json_object *plan, struct storaged_error *err)

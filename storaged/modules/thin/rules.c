@@ -4,7 +4,9 @@
 
 #include <sys/param.h>
 
-#define IN_FLIGHT (UINT64_C(32) << 20) /* what QEMU may have allocated for requests that have not ended */
+#include "wire/image/layout.h"
+
+#define WRITES_IN_FLIGHT 128
 /*
  * Keep free space for this many seconds of writes. That covers the reboot of a node that blocks changes to the volume
  * group.
@@ -15,6 +17,20 @@
  * The longest time that an extension is assumed to take. A longer delay is an outage, which no spare space can cover.
  */
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC)
+
+uint64_t thin_get_write_cost(const ThinFill *f)
+{
+        /* Until the header has been read, assume the largest clusters that a disk of this size can have. */
+        const uint64_t cluster = f->cluster ?: layout_choose_cluster(f->limit);
+
+        return 2 * MAX(cluster, LAYOUT_CLUSTER_MIN);
+}
+
+/* Returns the bytes that QEMU may have allocated for requests that have not ended. */
+static uint64_t get_in_flight(const ThinFill *f)
+{
+        return WRITES_IN_FLIGHT * thin_get_write_cost(f);
+}
 
 /*
  * Estimates the bytes that the image uses. If QEMU does not answer, each write since the last measurement is assumed to
@@ -33,7 +49,7 @@ static uint64_t get_urgent_margin(const ThinFill *f, const ThinPace *p)
          * Limit the estimate by the image's size, because a burst of writes to a nearly empty image does not predict
          * later writes.
          */
-        uint64_t by_rate = 2 * MIN(meanwhile, f->end + f->written) + MIN(IN_FLIGHT, p->step / 4);
+        uint64_t by_rate = 2 * MIN(meanwhile, f->end + f->written) + MIN(get_in_flight(f), p->step / 4);
 
         return MAX(p->step / 2, MIN(by_rate, get_used(f) / 4 + p->step));
 }
@@ -123,12 +139,13 @@ bool thin_needs_poll(const ThinFill *f, const ThinPace *p)
 
         if (!f->is_exact)
                 distance = MIN(distance, get_urgent_margin(f, p) / 4);
-        return threshold > 0 && f->n_writes > 0 && f->written + f->n_writes * THIN_WRITE_COST >= distance;
+        return threshold > 0 && f->n_writes > 0 && f->written + f->n_writes * thin_get_write_cost(f) >= distance;
 }
 
 bool thin_may_overflow(const ThinFill *f)
 {
-        return f->size >= f->limit && f->end + f->written + f->n_writes * THIN_WRITE_COST + IN_FLIGHT >= f->size;
+        return f->size >= f->limit &&
+               f->end + f->written + f->n_writes * thin_get_write_cost(f) + get_in_flight(f) >= f->size;
 }
 
 void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec)

@@ -11,8 +11,6 @@
 
 #define THIN_POLL_USEC (200 * USEC_PER_MSEC)
 #define THIN_POLL_IDLE_USEC (750 * USEC_PER_MSEC)
-/* The space that even the smallest write may allocate: a qcow2 cluster and a table. */
-#define THIN_WRITE_COST (UINT64_C(256) << 10)
 
 /* How a storage's thin disks grow on this node. */
 typedef struct ThinPace {
@@ -32,6 +30,7 @@ typedef struct ThinTrend {
 typedef struct ThinFill {
         uint64_t size, limit;       /* the device's size now, and at most */
         uint64_t end;               /* the offset up to which the image at least extends, or QEMU has tried to write */
+        uint64_t cluster;           /* the size of the image's clusters; 0 until the image has been measured */
         uint64_t highest;           /* how far QEMU says that it has written */
         uint64_t above;             /* the data in a backup's overlays, which will be merged into the image */
         uint64_t rate;              /* the recent peak of the writes, in bytes a second */
@@ -65,6 +64,8 @@ uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p);
 uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end);
 /* Estimates the time until the guest would be paused. */
 uint64_t thin_get_usec_left(const ThinFill *f);
+/* Returns the space that even the smallest write may allocate: a qcow2 cluster and a table. */
+uint64_t thin_get_write_cost(const ThinFill *f);
 /* Returns true if the guest's writes since its last poll may have passed the offset at which the disk has to grow. */
 bool thin_needs_poll(const ThinFill *f, const ThinPace *p);
 /* Whether the next write may pass the end of a device that has its full size, as after clusters have leaked. */

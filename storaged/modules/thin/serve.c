@@ -196,6 +196,7 @@ static void measure(Job *j, const ThinDisk *was)
         flushed = MIN(json_get_uint(answer, "flushed", 0), d->fill.size);
         d->has_shrunk |= flushed > 0 && flushed < d->measured_end;
         d->measured_end = flushed ?: d->measured_end;
+        d->fill.cluster = json_get_uint(answer, "cluster", 0) ?: d->fill.cluster;
         d->measured_limit = json_get_uint(answer, "limit", d->measured_limit);
         if (d->guest && d->measured_limit > d->fill.limit)
                 thin_poll_guest(d->guest, now_usec());

@@ -15,7 +15,7 @@
 /* Whether QEMU's default cache may be too small. The limit of a device is a little above the size of its disk. */
 static bool is_large(const ThinDisk *d)
 {
-        return l2_cache_get_extra(d->fill.limit) > 0;
+        return l2_cache_get_extra(d->fill.limit, d->fill.cluster) > 0;
 }
 
 static bool is_due(const ThinDisk *d, uint64_t now)

@@ -90,15 +90,17 @@ static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
  * reports those writes. The thin disk must grow for them in advance, because the later merge of the overlay can't wait
  * for space.
  */
-static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
+static void count_overlays(const ThinDisk *d, uint64_t now)
 {
+        const uint64_t step = d->storage->pace.step;
+        ThinGuest *g = d->guest;
         uint64_t written;
 
         if (thin_guest_get_agent(g) != AGENT_LIBVIRT || now - g->counted_usec < OVERLAY_POLL_USEC)
                 return;
         g->counted_usec = now;
         written = guest_process_get_written((pid_t) g->process.pid);
-        if ((written - g->written) / PAGE * THIN_WRITE_COST >= step && fault_point("thin.poll") == 0) {
+        if ((written - g->written) / PAGE * thin_get_write_cost(&d->fill) >= step && fault_point("thin.poll") == 0) {
                 g->written = written;
                 thin_poll_guest(g, now);
         }
@@ -134,7 +136,7 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
         if (lacks_events && (d->is_cached || d->fill.is_blind))
                 count_cached(thin_module_state(c)->watch, d, now);
         if (d->guest)
-                count_overlays(d->guest, d->storage->pace.step, now);
+                count_overlays(d, now);
         d->n_reads = stats[STAT_READS];
         d->n_writes = stats[STAT_WRITES];
         d->n_sectors = stats[STAT_SECTORS_WRITTEN];

@@ -285,7 +285,7 @@ int image_qcow2_snapshots(ImageReadFn read, void *userdata, ImageSnapshotFn fn, 
 /* The offset just after the last byte of a range that is not zero; 0: there is none. */
 static int find_last_set(ImageReadFn read, void *userdata, uint64_t begin, uint64_t n, uint64_t *ret)
 {
-        uint8_t part[QCOW2_HEAD];
+        uint8_t part[IMAGE_COUNTS_READ];
 
         while (n > 0) {
                 size_t k = n < sizeof(part) ? (size_t) n : sizeof(part);

@@ -15,7 +15,7 @@
 #define IMAGE_FORMAT_MAX 16
 #define IMAGE_SNAPSHOT_NAME_MAX 256
 #define IMAGE_SNAPSHOTS_MAX 65536u
-#define IMAGE_COUNTS_READ (128u << 10) /* the largest read of image_qcow2_used() */
+#define IMAGE_COUNTS_READ (128u << 10) /* the largest read of image_qcow2_used(), _end() and _lacking() */
 /*
  * The most that QEMU may use for the tables of an image that we have it open; it takes only what the image needs. With
  * its default, a large image can lose writes if anybody resumes the guest after a failed one (decision 0076).

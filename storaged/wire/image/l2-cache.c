@@ -7,17 +7,16 @@
 
 #include <sys/param.h>
 
-#define TABLE_BYTES (UINT64_C(128) << 10)
-#define TABLE_COVERS (UINT64_C(1) << 30)
+#include "wire/image/layout.h"
 
-uint64_t l2_cache_get_size(uint64_t image_bytes)
+uint64_t l2_cache_get_size(uint64_t image_bytes, uint64_t cluster)
 {
-        return howmany(image_bytes, TABLE_COVERS) * TABLE_BYTES;
+        return layout_get_tables_size(MAX(cluster, LAYOUT_CLUSTER_MIN), image_bytes);
 }
 
-uint64_t l2_cache_get_extra(uint64_t image_bytes)
+uint64_t l2_cache_get_extra(uint64_t image_bytes, uint64_t cluster)
 {
-        return MAX(l2_cache_get_size(image_bytes), L2_CACHE_DEFAULT) - L2_CACHE_DEFAULT;
+        return MAX(l2_cache_get_size(image_bytes, cluster), L2_CACHE_DEFAULT) - L2_CACHE_DEFAULT;
 }
 
 uint64_t l2_cache_get_budget(uint64_t node_memory, uint64_t guest_memory, uint64_t limit)
@@ -36,7 +35,7 @@ void l2_cache_grant(L2CacheRequest *requests, size_t n, uint64_t budget)
                 deepest = MAX(deepest, requests[i].depth);
         for (unsigned depth = 0; depth <= deepest; depth++)
                 for (size_t i = 0; i < n; i++) {
-                        uint64_t extra = l2_cache_get_extra(requests[i].image_bytes);
+                        uint64_t extra = l2_cache_get_extra(requests[i].image_bytes, requests[i].cluster);
 
                         if (requests[i].depth != depth)
                                 continue;

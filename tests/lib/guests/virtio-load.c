@@ -3,11 +3,11 @@
  * Plays a guest's virtio-blk driver from outside QEMU, so that it runs at native speed without KVM. virtioguest.py sets
  * the device up. Requests go through the guest's shared memory, and notifications through QEMU's qtest socket.
  *
- *      virtio-load MEMORY_FD QTEST_FD read|verify|write|flush BYTES DEPTH SECONDS < OFFSETS
+ *      virtio-load MEMORY_FD QTEST_FD read|verify|write|series|flush BYTES DEPTH SECONDS < OFFSETS
  *
  * It cycles through the offsets for SECONDS, or passes them once if that is 0. Then it prints the number of requests
- * and their time. A write begins with the complement of its offset, which `verify` checks. `flush` follows each write
- * with a flush.
+ * and their time. A write begins with the complement of its offset, which `verify` checks. `series` follows the last
+ * write with a flush, whose time is included. `flush` follows each write with a flush.
  */
 #include <err.h>
 #include <inttypes.h>
@@ -106,7 +106,8 @@ static void run(int qtest, const char *mode, unsigned depth, double seconds)
 {
         static uint64_t offsets[OFFSETS_MAX];
         const bool verifies = strcmp(mode, "verify") == 0, flushes = strcmp(mode, "flush") == 0;
-        const unsigned type = flushes || strcmp(mode, "write") == 0 ? VIRTIO_BLK_T_OUT : VIRTIO_BLK_T_IN;
+        const bool is_series = strcmp(mode, "series") == 0;
+        const unsigned type = flushes || is_series || strcmp(mode, "write") == 0 ? VIRTIO_BLK_T_OUT : VIRTIO_BLK_T_IN;
         const size_t n_offsets = fread(offsets, sizeof(*offsets), OFFSETS_MAX, stdin);
         const double begun = now();
         uint16_t position = ring.used->idx;
@@ -124,13 +125,18 @@ static void run(int qtest, const char *mode, unsigned depth, double seconds)
                 else if (seconds > 0 ? now() - begun < seconds : n < n_offsets)
                         submit(slot, type, offsets[n++ % n_offsets]);
         }
+        if (is_series) {
+                submit(0, VIRTIO_BLK_T_FLUSH, 0);
+                (void) wait_for(qtest, position, false);
+        }
         printf("%u %f\n", n, now() - begun);
 }
 
 int main(int argc, char **argv)
 {
         if (argc != 7)
-                errx(2, "usage: virtio-load MEMORY_FD QTEST_FD read|verify|write|flush BYTES DEPTH SECONDS < OFFSETS");
+                errx(2, "usage: virtio-load MEMORY_FD QTEST_FD read|verify|write|series|flush BYTES DEPTH SECONDS < "
+                        "OFFSETS");
         memory = mmap(NULL, MEMORY_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, (int) strtol(argv[1], NULL, 10), 0);
         if (memory == MAP_FAILED)
                 err(1, "can't map the guest's memory");

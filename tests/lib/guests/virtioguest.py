@@ -4,21 +4,25 @@ import array
 import json
 import os
 import pathlib
-import re
 import socket
 import struct
 import subprocess
 import tempfile
+import types
 
-from tests.lib.base.harness import BUILD, REPO, GiB, die_with_parent, run, start_time
+from tests.lib.base.harness import BUILD, die_with_parent, run, start_time
 from tests.lib.guests.qemuguest import QEMU, Monitor
 
-LAYER_OPTIONS = re.search(r'LAYER_OPTIONS "(.*)"', pathlib.Path(REPO, "plugins/lvm/layers/layer.h").read_text("utf-8"))[1]
 # What a driver does with the legacy virtio device in PCI slot 4.
 DEVICE_SETUP = ("outl 0xcf8 0x80002010", "outl 0xcfc 0xc000",  # its ports
                 "outl 0xcf8 0x80002004", "outw 0xcfc 5",  # allow port access and DMA
                 "outb 0xc012 3", "outl 0xc004 0x200",  # the feature "flush", which turns on the write cache
                 "outw 0xc00e 0", "outl 0xc008 0x100", "outb 0xc012 7")  # the ring is at 1 MiB
+
+
+def thin_layout(size, cluster=0):
+    """Asks the product's code for the layout of a new thin disk, or of a layer with these clusters. thin-layout.c names the fields."""
+    return types.SimpleNamespace(**json.loads(run(os.path.join(BUILD, "tests/lib/guests/thin-layout"), str(size), str(cluster)).out))
 
 
 class LoopDevice:
@@ -44,14 +48,17 @@ class LoopDevice:
         run("qemu-img", "create", "-q", "-f", "qcow2", "-o", options, *below, self.file_path, str(size), timeout=600)
         self.file.truncate(self.size)
 
-    def format_thin(self, size, backing=None):
-        """Does what layer_format() of the LVM plugin does with the default step."""
-        self.format(size, LAYER_OPTIONS, backing)
-        if 256 * GiB < size <= 4096 * GiB:
-            image = {"driver": "qcow2", "backing": None, "l2-cache-entry-size": 128 << 10, "file": {"filename": self.file_path}}
-            subprocess.run(["qemu-io", "-t", "unsafe", "-d", "unmap", "json:" + json.dumps(image)], check=True, stdout=subprocess.DEVNULL,
-                           text=True, input="".join(f"discard -q {at} 128k\n" for at in range(0, size, GiB)))
-        os.fsync(self.file)
+    def format_thin(self, size, backing=None, cluster=0):
+        """Does what layer_format() of the LVM plugin does with the default step. The file keeps the blocks that it has."""
+        layout = thin_layout(size, cluster)
+        below = ("-u", "-b", backing.path, "-F", "qcow2") if backing else ()
+        run("qemu-img", "create", "-q", "-f", "qcow2", "-o", layout.options, *below, self.path, str(size))
+        if layout.has_tables:
+            file = {"driver": "host_device", "filename": self.path, "cache": {"direct": True, "no-flush": True}}
+            image = {"driver": "qcow2", "backing": None, "l2-cache-entry-size": layout.cluster, "file": file}
+            subprocess.run(["qemu-io", "-d", "unmap", "json:" + json.dumps(image)], check=True, stdout=subprocess.DEVNULL, text=True,
+                           input="".join(f"discard -q {at} {layout.cluster}\n" for at in range(0, size, layout.table_coverage)))
+        os.fsync(self.fd)
 
     def close(self):
         os.close(self.fd)

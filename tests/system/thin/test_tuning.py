@@ -25,6 +25,13 @@ class TuningCase(DaemonTest):
         device.format_thin(SIZE, backing)
         return device
 
+    def huge_disk(self):
+        """Its tables fit into the memory limit only because its clusters are large. It begins without them."""
+        device = LoopDevice(self.tmp, GiB)
+        self.addCleanup(device.close)
+        device.format_thin(40 << 40)
+        return device
+
     def loaded(self, read, *devices):
         """The bytes that QEMU loads from each device when it needs a table for the first time."""
         before = [device.counters()[1] for device in devices]
@@ -133,6 +140,10 @@ class Qemu(TuningCase):
         self.assertEqual(guest.tune(top, fingerprint)["uncached"], 1)
         self.assertEqual(self.caches(guest, top), [PARTIAL])
 
+    def test_large_clusters_need_less_memory(self):
+        top = self.huge_disk()
+        self.assertEqual(self.with_drive(top).tune(top)["uncached"], 0)
+
     def test_paused_and_migrating_guests_are_left_alone(self):
         top = self.disk()
         guest = self.with_drive(top)
@@ -227,6 +238,11 @@ class Libvirt(TuningCase):
         self.virsh("blockjob", "g", "vda", "--pivot")
         self.tune(top, fingerprint)
         self.assertEqual(self.caches(top, base), [FULL] * 2)
+
+    def test_large_clusters_need_less_memory(self):
+        top = self.huge_disk()
+        self.start_on(top)
+        self.assertEqual(self.tune(top)["uncached"], 0)
 
     def pin(self, *devices):
         """Has libvirt open the layers again, as at the beginning and the end of a live snapshot."""

@@ -360,6 +360,29 @@ static void a_thin_target_gets_its_room_before_each_write(void **state)
         assert_string_equal(err.text, "the group is full");
 }
 
+static void a_thin_target_gets_room_for_each_cluster_once(void **state)
+{
+        Memory from, to;
+        const struct storaged_disk plugin = { .self = &to, .make_room = make_room };
+        Copy c = { &from.disk, &to.disk, COPY_TO_ZEROES, 4096 };
+
+        (void) state;
+        memory_init(&from, 32 * MIB, 32 * MIB);
+        memory_init(&to, 32 * MIB, 0);
+        to.disk.plugin = &plugin;
+        to.disk.needs_room = true;
+        to.disk.cluster_bytes = MIB;
+        room = 0;
+        room_limit = 32 * MIB;
+        for (uint64_t at = 0; at < 32 * MIB;
+             at += 4 * MIB) /* two writes in a cluster, of which one reaches into the next */
+                from.data[at] = from.data[at + MIB - 1] = from.data[at + MIB] = 1;
+        assert_int_equal(run(&c), 0);
+        assert_int_equal(room, 16 * MIB);
+        memory_deinit(&from);
+        memory_deinit(&to);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -370,6 +393,7 @@ int main(void)
                 cmocka_unit_test(failures_end_all_threads),
                 cmocka_unit_test(sparse_streams_are_checked),
                 cmocka_unit_test(a_thin_target_gets_its_room_before_each_write),
+                cmocka_unit_test(a_thin_target_gets_room_for_each_cluster_once),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -46,14 +46,16 @@ static void a_temp_extension_stays_within_the_spare_space_and_the_limit(void **s
 
 static void only_large_disks_get_their_tables_at_once(void **state)
 {
-        const uint64_t mib = 1 << 20, gib = 1 << 30;
+        const uint64_t small = 128 << 10, mib = 1 << 20, gib = 1 << 30;
 
         (void) state;
-        assert_int_equal(share_for_tables(256 * gib, gib), 0);
-        assert_int_equal(share_for_tables(256 * gib + 512, gib), 257 * SHARE_TABLE_BYTES);
-        assert_int_equal(share_for_tables(4096 * gib, gib), 512 * mib);
-        assert_int_equal(share_for_tables(4097 * gib, gib), 0);
-        assert_int_equal(share_for_tables(8192 * gib, 2 * gib), gib);
+        assert_int_equal(share_for_tables(small, 256 * gib, gib), 0);
+        assert_int_equal(share_for_tables(small, 256 * gib + 512, gib), 257 * small);
+        assert_int_equal(share_for_tables(small, 4096 * gib, gib), 512 * mib);
+        assert_int_equal(share_for_tables(small, 4097 * gib, gib), 0);
+        assert_int_equal(share_for_tables(small, 8192 * gib, 2 * gib), gib);
+        assert_int_equal(share_for_tables(mib, 32768 * gib, gib), 512 * mib);
+        assert_int_equal(share_for_tables(mib, 32769 * gib, gib), 0);
 }
 
 int main(void)

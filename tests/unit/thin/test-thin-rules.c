@@ -147,6 +147,18 @@ static void small_writes_count_as_whole_clusters(void **state)
         assert_true(thin_needs_poll(&f, &pace));
 }
 
+static void larger_clusters_bring_the_poll_forward(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 16384 * GIB, .end = GIB, .n_writes = 512, .is_exact = true };
+
+        (void) state;
+        assert_true(thin_needs_poll(&f, &pace)); /* the header has not been read yet */
+        f.cluster = MIB;
+        assert_true(thin_needs_poll(&f, &pace));
+        f.cluster = 128 << 10;
+        assert_false(thin_needs_poll(&f, &pace));
+}
+
 static void without_an_answer_all_writes_count_as_new(void **state)
 {
         ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB, .written = 512 * MIB };
@@ -209,9 +221,11 @@ static void room_stays_if_its_need_is_unknown(void **state)
 static void the_memory_for_tables_is_bounded(void **state)
 {
         (void) state;
-        assert_int_equal(l2_cache_get_extra(256 * GIB), 0);
-        assert_int_equal(l2_cache_get_extra(256 * GIB + 512), 128 << 10);
-        assert_int_equal(l2_cache_get_extra(1024 * GIB), 96 * MIB);
+        assert_int_equal(l2_cache_get_extra(256 * GIB, L2_CACHE_ANY_CLUSTER), 0);
+        assert_int_equal(l2_cache_get_extra(256 * GIB + 512, 128 << 10), 128 << 10);
+        assert_int_equal(l2_cache_get_extra(1024 * GIB, 64 << 10), 96 * MIB);
+        assert_int_equal(l2_cache_get_extra(16384 * GIB, L2_CACHE_ANY_CLUSTER), 2016 * MIB);
+        assert_int_equal(l2_cache_get_extra(16384 * GIB, MIB), 224 * MIB);
         assert_int_equal(l2_cache_get_budget(512 * GIB, 8 * GIB, UINT64_MAX), 4 * GIB);
         assert_int_equal(l2_cache_get_budget(4 * GIB, GIB, UINT64_MAX), GIB);
         assert_int_equal(l2_cache_get_budget(512 * GIB, 8 * GIB, 9 * GIB), 256 * MIB);
@@ -266,6 +280,7 @@ int main(void)
                 cmocka_unit_test(a_burst_causes_one_small_extension),
                 cmocka_unit_test(a_terabyte_takes_few_segments),
                 cmocka_unit_test(small_writes_count_as_whole_clusters),
+                cmocka_unit_test(larger_clusters_bring_the_poll_forward),
                 cmocka_unit_test(without_an_answer_all_writes_count_as_new),
                 cmocka_unit_test(a_hundred_slow_guests_rarely_need_the_groups_lock),
                 cmocka_unit_test(only_a_large_trim_reduces_a_volume),

@@ -284,7 +284,10 @@ xmlNode *disk_xml_get_format(const xmlNode *layer)
         return driver ?: xml_child(layer, "format");
 }
 
-/* A <metadata_cache> of storaged has room for the tables, and this much for the reference counts. */
+/*
+ * A <metadata_cache> of storaged has room for the tables of any layout, because a move may change the layout. QEMU uses
+ * only the memory that the image needs. This much is added for the reference counts.
+ */
 #define CACHE_SPARE (UINT64_C(1) << 20)
 /* These few extra bytes mark a size as storaged's, so that it is still recognized after the disk was enlarged. */
 #define CACHE_MARK 77
@@ -307,7 +310,7 @@ bool disk_xml_has_own_cache(const xmlNode *layer, uint64_t disk_bytes)
 
 bool disk_xml_cache_tables(xmlNode *layer, const xmlNode *top, uint64_t disk_bytes)
 {
-        uint64_t size = l2_cache_get_size(disk_bytes) + CACHE_SPARE + CACHE_MARK;
+        uint64_t size = l2_cache_get_size(disk_bytes, L2_CACHE_ANY_CLUSTER) + CACHE_SPARE + CACHE_MARK;
         xmlNode *format = disk_xml_get_format(layer);
         AUTO(freep) char *text = NULL;
 
@@ -315,7 +318,7 @@ bool disk_xml_cache_tables(xmlNode *layer, const xmlNode *top, uint64_t disk_byt
                 return true;
         if (disk_xml_has_own_cache(top, disk_bytes))
                 size = disk_xml_get_cache(top);
-        else if (l2_cache_get_extra(disk_bytes) == 0)
+        else if (l2_cache_get_extra(disk_bytes, L2_CACHE_ANY_CLUSTER) == 0)
                 return true;
         text = xasprintf("%" PRIu64, size);
         xml_remove(xml_child(format, "metadata_cache"));

@@ -11,6 +11,7 @@
 #include "helpers/guest/tuning.h"
 #include "wire/image/l2-cache.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 /* Whether the guest runs, and neither a migration, a backup nor a block job is under way. */
 static bool can_reopen(virDomain *domain, xmlDoc *live)
@@ -34,7 +35,7 @@ static bool can_reopen(virDomain *domain, xmlDoc *live)
 static bool has_full_cache(const xmlNode *disk, uint64_t bytes)
 {
         return !xml_child(xml_child(disk, "backingStore"), "source") &&
-               disk_xml_get_cache(disk) > l2_cache_get_size(bytes);
+               disk_xml_get_cache(disk) > l2_cache_get_size(bytes, L2_CACHE_ANY_CLUSTER);
 }
 
 /* Adds `top`, which is the layer of a thin disk, and the layers below it. `layer` has the disk's device and size. */
@@ -73,6 +74,17 @@ static int add_disk(Tuning *t, virDomain *domain, xmlNode *disk, json_object *di
         return 0;
 }
 
+/* Asks QEMU for the layers' cluster sizes, which libvirt does not report. Larger clusters need less memory. */
+static int read_clusters(Tuning *t, virDomain *domain, struct storaged_error *err)
+{
+        AUTO_JSON *nodes = NULL;
+
+        TRY(domain_list_nodes(domain, &nodes, err));
+        VEC_EACH (layer, &t->layers)
+                layer->cluster = tuning_read_cluster(json_find_row(nodes, "node-name", layer->node));
+        return 0;
+}
+
 static int run_line(void *domain, const char *line, struct storaged_error *err)
 {
         return domain_run_qmp(domain, "human-monitor-command", JSON_OBJECT(J_STRING("command-line", line)), NULL, err);
@@ -89,6 +101,9 @@ int tune_domain(virDomain *domain, pid_t pid, json_object *disks, json_object **
         t.guest_memory = (uint64_t) virDomainGetMaxMemory(domain) << 10;
         DISK_EACH (disk, live)
                 TRY(add_disk(&t, domain, disk, disks, err));
+        /* The question taints the guest, so it is asked only if the answer can change the result. */
+        if (!tuning_has_memory(&t))
+                TRY(read_clusters(&t, domain, err));
         *ret = tuning_apply(&t, disks);
         return 0;
 }

@@ -1,0 +1,104 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Large thin disks get larger clusters once all nodes are upgraded, and keep their layout and their data (decision 0180)."""
+import json
+import os
+
+from tests.lab.labkit import san
+from tests.lib.base.harness import main, run, wait_until
+from tests.lib.lab.labguest import GUEST
+from tests.lib.lab.labthin import MIB, PATIENCE, Filler, ThinCase
+
+
+class Layout(ThinCase):
+    KIND = "tl"
+    UP = ("--nodes", "2", "--luns", "2", "--size", "2048", "--lock", "none", "--cluster", "--storaged")
+
+    def clusters(self, volume):
+        """The cluster size in KiB of each layer, from the top down."""
+        chain = self.run_on(1, f"pvesm activate {volume} >&2; qemu-img info -U --backing-chain --output=json $(pvesm path {volume})")
+        return [layer["cluster-size"] >> 10 for layer in json.loads(chain[chain.index("["):])]
+
+    def stopped_clusters(self, volume):
+        found = self.clusters(volume)
+        self.run_on(1, f"pvesm deactivate {volume}")
+        return found
+
+    def free_at_the_end(self, vmid):
+        listed = f"(pvesm list ibm; pvesm list two) 2>/dev/null | grep -o '^[^ ]*-{vmid}-disk[^ ]*'"
+        self.addCleanup(self.on, 1, f"for v in $({listed}); do pvesm deactivate $v; pvesm free $v; done")
+
+    def test_a_running_guest_keeps_its_data_through_growth_snapshots_merges_and_a_move(self):
+        self.on_lun(2, (1, 2), f"pvesm lun create-vg {os.path.basename(san.device(2))} --vgname two --locking none")
+        self.run_on(1, f"pvesm add lvm two --vgname two --shared 1 --thin 1 --thin-step {self.STEP}")
+        self.free_at_the_end(100)
+        guest = Filler(self, self.alloc(1, 100, "4T"), 300)
+        self.addCleanup(self.on, 1, f"{GUEST} end {guest.name}")
+        self.assertEqual(self.clusters(guest.volume), [512])
+        guest.start(1)
+        wait_until(lambda: self.extensions(1, guest), "the disk grows", PATIENCE, 1)
+        for name in "first", "second":
+            self.run_on(1, f"pvesm snapshot add {guest.volume} {name}")
+        self.assertEqual(self.clusters(guest.volume), [512] * 3)
+        for name in "second", "first":  # QEMU merges a lower layer in steps of 512 KiB, which would take a lab node too long
+            self.run_on(1, f"pvesm snapshot remove {guest.volume} {name}")
+        self.assertEqual(guest.said(), "", "the guest had finished before the merges did")
+        self.run_on(1, f"pvesm move {guest.volume} two --delete 1")
+        guest.volume, guest.disk = guest.volume.replace("ibm", "two"), guest.disk.replace("ibm", "two")
+        self.assertEqual(self.clusters(guest.volume), [512])
+        guest.finish()
+
+    def test_a_stopped_disk_keeps_scattered_data_through_an_import_merges_and_a_reclaim(self):
+        """Each write takes a cluster of 1 MiB, which is eight blocks of the copy engine."""
+        source, volume = f"{self.lab.share}/scattered.qcow2", "ibm:vm-101-disk-0.qcow2"
+        run("qemu-img", "create", "-f", "qcow2", source, "9T")
+        run("qemu-io", *(f"-cwrite -P 7 {i}M 4k" for i in range(300)), source)
+        self.free_at_the_end(101)
+        self.run_on(1, "pvesm move /share/scattered.qcow2 ibm --vmid 101")
+        self.assertEqual(self.stopped_clusters(volume), [1024])
+
+        def change(command):
+            run("qemu-io", "-c", command, source)
+            self.run_on(1, f"pvesm activate {volume}; qemu-io -d unmap -c '{command}' $(pvesm path {volume}); pvesm deactivate {volume}")
+
+        self.run_on(1, f"pvesm snapshot add {volume} first; pvesm snapshot rollback {volume} first")
+        self.assertEqual(self.stopped_clusters(volume), [1024] * 2)
+        change("write -P 8 2k 4k")
+        self.run_on(1, f"pvesm snapshot remove {volume} first")
+        change("write -zu 1M 200M")
+        self.run_on(1, f"pvesm reclaim {volume}")
+        self.assertLess(self.lv_sizes()[volume[4:]], 150 * MIB)
+        self.assertEqual(self.clusters(volume), [1024])
+        self.run_on(1, f"qemu-img compare -U /share/scattered.qcow2 $(pvesm path {volume})")
+
+    def test_a_new_disk_gets_all_its_large_tables(self):
+        self.run_on(1, "pvesm set ibm --thin-step 272")
+        self.addCleanup(self.run_on, 1, f"pvesm set ibm --thin-step {self.STEP}")
+        self.free_at_the_end(102)
+        volume = self.alloc(1, 102, "2T")
+        self.assertEqual(self.clusters(volume), [256])
+        report = json.loads(self.run_on(1, f"qemu-img check --output=json $(pvesm path {volume})"))
+        self.assertEqual(report["image-end-offset"], (4 + 512) * 256 << 10)
+
+    def test_beside_an_older_node_a_disk_gets_the_old_layout_and_keeps_it(self):
+        for vmid in 105, 104, 103:
+            self.free_at_the_end(vmid)
+        self.run_on(2, "pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")
+        self.run_on(1, "f=$(grep -rl '\"release\"' /etc/pve/priv/storaged | grep n2); r=$(sed -E 's/,? ?\"release\": ?\"[^\"]*\"//' $f);"
+                       'echo "$r" > $f')
+        wait_until(lambda: "older release" in self.on(1, "pvesm inflate ibm --dry-run 2>&1")[1], "n1 takes n2 for an older node", PATIENCE, 1)
+        old = self.alloc(1, 103, "16T")
+        self.restart(2)
+        wait_until(lambda: self.on(1, "pvesm inflate ibm --dry-run 2>&1")[1].count("older release") == 0, "n2 is upgraded", PATIENCE, 1)
+        self.run_on(1, f"pvesm snapshot add {old} first; pvesm snapshot rollback {old} first")
+        self.assertEqual(self.stopped_clusters(old), [128] * 2)
+
+        enlarged = self.alloc(1, 104, "1T")
+        self.run_on(1, f"pvesm resize {enlarged} 3T; pvesm template {enlarged}")
+        clone = self.run_on(1, "pvesm clone ibm:base-104-disk-0.qcow2 105 | grep -o 'ibm:[^ ]*105-disk-0.qcow2'")
+        self.addCleanup(self.on, 1, f"pvesm free {clone}")
+        self.assertEqual(self.stopped_clusters(clone), [512, 128])
+
+
+if __name__ == "__main__":
+    main()
