@@ -1,69 +1,117 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A guest's I/O on a thin disk, in turns with a raw volume and with Proxmox VE's full-size qcow2 volume.
+"""A guest's I/O on a thin disk, in turns with a raw volume: first in memory, and then on a real disk.
 
-Each volume has its own QEMU with a virtio disk. Loop devices stand for the logical volumes, and take 9 GiB in $TMPDIR.
-storaged's own helper tunes the thin disk. The data that is read lies in the lowest layer, which is the worst case.
+The volumes alternate several times within a turn, because a machine's speed drifts within a second (decision 0180).
+Each volume has its own QEMU with a virtio disk. Loop devices stand for the logical volumes, and take up to 5 GiB.
+The thin disk's layout, its options in QEMU and its tuning all come from storaged's own code.
 
-    GUEST_IO_GIB="1024 4096"               only these sizes
-    GUEST_IO_LAYERS="1 6"                  only chains with these numbers of layers
-    GUEST_IO_TRY="l2-cache-size=32M ..."   also thin disks with each of these sets of qcow2 options, instead of the tuning
+    GUEST_IO_MEMORY=/dev/shm GUEST_IO_DISK=/var/tmp     where the volumes are
+    GUEST_IO_CASES="disk, 4 TiB"                        only the cases whose names contain this text
+    GUEST_IO_CLUSTERS="256 1024"                        also thin disks with clusters of so many KiB
 """
 import contextlib
 import json
 import os
+import pathlib
 import random
-import struct
-from typing import Any, Iterable, NamedTuple
+import re
+import tempfile
+import time
+from typing import Any, Iterator, NamedTuple
 
 from tests.bench.copy_figures import Record
-from tests.lib.base.harness import GiB
-from tests.lib.guests.virtioguest import LoopDevice, VirtioGuest
+from tests.lib.base.harness import REPO, GiB, run
+from tests.lib.guests.virtioguest import LoopDevice, VirtioGuest, thin_layout
 
-MIB = 1 << 20
-CLUSTER = 128 << 10
-TURNS = 15
-TURN_SECONDS = 0.06
-SCATTERED, FLUSHED, SEQUENTIAL = 1092, 20, 20  # the first writes of each turn
-DATA_BYTES = 2400 * MIB  # what all these writes allocate on a thin disk
-SHAPES = {1: "plain", 2: "linked clone", 6: "five snapshots"}  # by their number of layers
+MIB, TIB = 1 << 20, 1 << 40
+ROUNDS = 4  # each has new QEMU processes, because the speed of a process depends on where its memory happens to lie
+TURN_SECONDS = 1.0
+PLACES = {"scattered": 16384, "flushed": 8192, "sequential": 1024, "snapshot": 1024}  # how many, each in a MiB of its own
+OLD_CLUSTER_KIB = 128  # of disks that were created before 0.6.0
 
 
 class Work(NamedTuple):
     name: str
-    places: str  # a key of choose_places(), with "old " before it for those of the lowest layer
-    mode: str
+    places: str  # a key of PLACES
+    mode: str  # see virtio-load.c
     target: float | None
     size: int = 4096
     depth: int = 32
-    is_first: bool = False
+    turns: int = 2  # in each round
+    slices: int = 10  # in each turn
+    seconds: float = TURN_SECONDS  # if 0, a turn ends when it has passed its places once
+    is_first: bool = False  # each slice writes to places of its own
 
 
-READ = Work("read", "old scattered", "verify", 0.9)
-WORKS = (
-    Work("first write", "scattered", "write", 0.5, is_first=True),
-    Work("overwrite", "scattered", "write", 0.9),
-    READ,
-    Work("sequential first write", "sequential", "write", 0.9, MIB, 8, is_first=True),
-    Work("sequential overwrite", "sequential", "write", 0.9, MIB, 8),
-    Work("sequential read", "old sequential", "verify", 0.9, MIB, 8),
-    Work("flushed first write", "flushed", "flush", None, depth=1, is_first=True),
-    Work("flushed overwrite", "flushed", "flush", None, depth=1),
-)
+FIRST_WRITE = Work("first write", "scattered", "series", 0.5, turns=1, slices=4, seconds=0, is_first=True)
+OVERWRITE = Work("overwrite", "scattered", "series", 0.9)
+READ = Work("read", "scattered", "verify", 0.9)
+FLUSHED = Work("flushed first write", "flushed", "flush", None, depth=1, turns=1, is_first=True)
+SEQUENTIAL = Work("sequential first write", "sequential", "series", 0.9, MIB, 8, slices=4, seconds=0, is_first=True)
+ON_1_TIB = (FIRST_WRITE, OVERWRITE, READ, FLUSHED)
+ON_LARGE = (FIRST_WRITE, OVERWRITE._replace(target=0.85), READ._replace(target=0.85), FLUSHED)
+THROUGH_SNAPSHOTS = (READ._replace(target=0.8), FIRST_WRITE)
 
 
-def choose_places(size: int, layer: int) -> dict[str, list[int]]:
-    """The offsets that are written while this layer is on top. No two layers share a cluster."""
-    clusters = random.Random(layer).sample(range(4 * GiB + layer * CLUSTER, size, MIB), TURNS * (SCATTERED + FLUSHED))
-    return {"scattered": clusters[TURNS * FLUSHED:], "flushed": clusters[:TURNS * FLUSHED],
-            "sequential": [(layer * 512 + i) * MIB for i in range(TURNS * SEQUENTIAL)]}
+class Case(NamedTuple):
+    medium: str
+    size: int
+    works: tuple[Work, ...]
+    snapshots: int = 0
+    has_full_size: bool = False  # Proxmox VE's full-size volume is measured too
+    has_old_layout: bool = False  # a disk of an older release is measured too
+
+    @property
+    def name(self) -> str:
+        return f"{self.medium}, {self.size // TIB} TiB" + (f" with {self.snapshots} snapshots" if self.snapshots else "")
 
 
-def preallocate(device: LoopDevice, offsets: Iterable[int], size: int) -> None:
-    """Writes to the file behind a loop device, so that no measured request waits for that file to get its blocks."""
-    for offset in offsets:
-        os.pwrite(device.file.fileno(), bytes(size), offset)
-    os.fsync(device.file)
-    os.posix_fadvise(device.file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+CASES = (Case("memory", TIB, ON_1_TIB, has_full_size=True),
+         Case("memory", 4 * TIB, ON_LARGE, has_old_layout=True),
+         Case("memory", 16 * TIB, (*ON_LARGE, SEQUENTIAL)),
+         Case("memory", TIB, THROUGH_SNAPSHOTS, snapshots=5),
+         Case("memory", 16 * TIB, THROUGH_SNAPSHOTS, snapshots=5),
+         Case("disk", TIB, ON_1_TIB),
+         Case("disk", 4 * TIB, ON_LARGE),
+         Case("disk", 16 * TIB, ON_LARGE),
+         Case("disk", TIB, THROUGH_SNAPSHOTS, snapshots=5))
+
+
+class Cost(NamedTuple):
+    """What a number of the guest's requests have taken."""
+    requests: float
+    seconds: float
+    cpu_usec: float
+    device_requests: float
+    device_kib: float
+
+    @property
+    def speed(self) -> float:
+        return self.requests / self.seconds
+
+
+Turn = dict[str, Cost]  # by the names of the volumes
+
+
+def choose_places(size: int) -> dict[str, list[int]]:
+    """Returns the offsets for each kind of work. No two of them share a cluster."""
+    unused = iter(random.Random(size).sample(range(GiB, size, MIB), sum(PLACES.values())))
+    places = {kind: [next(unused) for _ in range(count)] for kind, count in PLACES.items()}
+    return places | {"sequential": [i * MIB for i in range(PLACES["sequential"])]}
+
+
+def get_share(offsets: list[int], i: int, count: int) -> list[int]:
+    return offsets[len(offsets) * i // count:len(offsets) * (i + 1) // count]
+
+
+def read_options() -> tuple[str, str]:
+    """Returns QEMU's options for a disk that `pvesm guest disk add` attaches: those of each layer, and those of the top layer."""
+    source = pathlib.Path(REPO, "storaged/helpers/guest/libvirt/disk-xml.c").read_text("utf-8")
+    (driver,) = re.findall(r"<driver [^>]*/>", source)  # the helper itself would need a running libvirt
+    options = dict(re.findall(r"(\w+)='(\w+)'", driver))
+    direct = "on" if options["cache"] in ("none", "directsync") else "off"
+    aio = options.get("io", "native")  # storaged leaves this open, and Proxmox VE chooses native AIO on LVM
+    return f"cache.direct={direct},discard={options['discard']},file.aio={aio}", f"detect-zeroes={options['detect_zeroes']}"
 
 
 class Volume:
@@ -74,34 +122,46 @@ class Volume:
         self.name, self.folder, self.size = name, folder, size
         self.layers: list[LoopDevice] = []
 
-    def add_layer(self, places: dict[str, list[int]] | None) -> None:
-        """`places`: those that the new layer will get."""
-        raise NotImplementedError
+    def snapshot(self) -> None:
+        """Puts an empty layer on top, if the volume has layers."""
+
+    def empty(self) -> None:
+        """Undoes the writes to the top layer, if they have allocated anything in it."""
 
     def translate(self, offsets: list[int]) -> list[int]:
         return offsets
 
-    def start(self) -> VirtioGuest:
-        """Opens the layers with the options of `pvesm guest disk-xml`, and with native AIO as Proxmox VE has it on LVM."""
+    def start(self) -> None:
         words = []
+        common, of_top = read_options()
         for i, layer in enumerate(self.layers):
-            role = "node-name=top,detect-zeroes=unmap" if layer is self.layers[-1] else f"node-name=layer{i},read-only=on"
+            role = f"node-name=top,{of_top}" if layer is self.layers[-1] else f"node-name=layer{i},read-only=on"
             backing = f",backing=layer{i - 1}" if i else ""
-            words += ["-blockdev", f"driver={self.driver},{role}{backing},cache.direct=on,discard=unmap,file.driver=host_device,"
-                                   f"file.aio=native,file.filename={layer.path}"]
+            words += ["-blockdev", f"driver={self.driver},{role}{backing},{common},file.driver=host_device,file.filename={layer.path}"]
         self.guest = VirtioGuest(self.folder, words)
-        return self.guest
 
-    def measure(self, work: Work, offsets: list[int], seconds: float) -> tuple[float, float, float]:
-        """Returns the requests a second, and the device's requests and KiB for each of them."""
+    def prepare(self) -> None:
+        """Brings a started guest into the state that it has after some minutes."""
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        self.start()
+        with contextlib.closing(self.guest):
+            self.prepare()
+            yield
+
+    def counters(self) -> list[float]:
+        """Returns QEMU's processor time in µs, and the requests and KiB of the devices."""
+        process_clock = ~self.guest.process.pid << 3 | 2  # what clock_getcpuclockid() returns
+        requests, size = (sum(column) for column in zip(*(layer.counters() for layer in self.layers)))
+        return [time.clock_gettime(process_clock) * 1e6, requests, size / 1024]
+
+    def measure(self, work: Work, offsets: list[int], ends_turn: bool = True) -> Cost:
+        """Runs one slice. Only the last slice of a series of writes ends with the flush."""
+        mode = "write" if work.mode == "series" and not ends_turn else work.mode
         before = self.counters()
-        mode = "read" if work.mode == "verify" and self.driver == "raw" else work.mode  # see Raw.translate()
-        count, took = self.guest.load(mode, self.translate(offsets), work.size, work.depth, seconds)
-        requests, size = (now - then for now, then in zip(self.counters(), before))
-        return count / took, requests / count, size / count / 1024
-
-    def counters(self) -> list[int]:
-        return [sum(column) for column in zip(*(layer.counters() for layer in self.layers))]
+        count, took = self.guest.load(mode, self.translate(offsets), work.size, work.depth, work.seconds / work.slices)
+        return Cost(count, took, *(now - then for now, then in zip(self.counters(), before)))
 
     def close(self) -> None:
         for layer in self.layers:
@@ -109,133 +169,146 @@ class Volume:
 
 
 class Raw(Volume):
+    """Has its data as far apart as the thin disk's device has it, because a loop device's file can't have 16 TiB."""
     driver = "raw"
 
-    def add_layer(self, places: dict[str, list[int]] | None) -> None:
-        if not self.layers:
-            self.layers.append(LoopDevice(self.folder, DATA_BYTES + MIB))
-        if places:
-            preallocate(self.layers[0], self.translate(places["scattered"] + places["flushed"]), 4096)
-            preallocate(self.layers[0], self.translate(places["sequential"]), MIB)
+    def __init__(self, folder: str, size: int, places: dict[str, list[int]]) -> None:
+        super().__init__("raw", folder, size)
+        cluster, end = thin_layout(size).cluster, 0
+        self.locations: dict[int, int] = {}
+        for kind, offsets in places.items():
+            for offset in offsets:
+                self.locations[offset] = end
+                end += MIB if kind == "sequential" else cluster
+        self.layers.append(LoopDevice(folder, end))
 
     def translate(self, offsets: list[int]) -> list[int]:
-        """Folds the offsets into as much space as the thin disk's data takes. Some of them then overlap."""
-        return [offset % (DATA_BYTES - CLUSTER) for offset in offsets]
+        return [self.locations[offset] for offset in offsets]
 
 
 class Thin(Volume):
-    def __init__(self, name: str, folder: str, size: int, options: str = "") -> None:
+    def __init__(self, name: str, folder: str, size: int, cluster_kib: int = 0) -> None:
         super().__init__(name, folder, size)
-        self.options = options
+        self.layout = thin_layout(size, cluster_kib << 10)
+        self.snapshot()
 
-    def add_layer(self, places: dict[str, list[int]] | None) -> None:
-        tables = self.size // 8192 + MIB  # with the header
-        layer = LoopDevice(self.folder, tables + DATA_BYTES + GiB)
-        layer.format_thin(self.size, self.layers[-1] if self.layers else None)
-        if places:  # QEMU allocates the clusters in the order of WORKS
-            sequential = tables - MIB + len(places["scattered"]) * CLUSTER
-            preallocate(layer, range(tables, tables + DATA_BYTES, CLUSTER), 4096)
-            preallocate(layer, range(sequential, sequential + (len(places["sequential"]) + 1) * MIB, MIB), MIB)
-        self.layers.append(layer)
+    def snapshot(self) -> None:
+        self.layers.append(LoopDevice(self.folder, self.layout.full_size - self.size + sum(PLACES.values()) * MIB))
+        self.empty()
 
-    def start(self) -> VirtioGuest:
-        guest = super().start()
-        if self.options:
-            for node in "top", *(f"layer{i}" for i in range(len(self.layers) - 1)):
-                refusal = guest.qmp("human-monitor-command", command_line=f'qemu-io {node} "reopen -o {self.options}"')
-                assert not refusal, refusal
-        else:
-            result = guest.tune(self.layers[-1])
-            assert result.get("uncached") == 0, f"the tuning has failed, or this machine has too little memory: {json.dumps(result)}"
-        return guest
+    def empty(self) -> None:
+        self.layers[-1].format_thin(self.size, self.layers[-2] if len(self.layers) > 1 else None, self.layout.cluster)
+
+    def prepare(self) -> None:
+        result = self.guest.tune(self.layers[-1])
+        assert result.get("uncached") == 0, f"the tuning has failed, or this machine has too little memory: {json.dumps(result)}"
+        self.guest.load("read", range(0, self.size, self.layout.table_coverage))  # loads the tables
 
 
 class FullSize(Volume):
-    """Has the options of Proxmox VE's lvm_qcow2_format(), and QEMU's default cache."""
+    """Has the options of Proxmox VE's lvm_qcow2_format(), and QEMU's default cache. All its clusters are allocated from the start."""
 
-    def add_layer(self, places: dict[str, list[int]] | None) -> None:
-        layer = LoopDevice(self.folder, self.size + GiB)
-        if self.layers:
-            layer.format(self.size, "preallocation=metadata,extended_l2=on,cluster_size=128k", self.layers[-1])
-        else:
-            layer.format(self.size, "preallocation=metadata")
-        self.layers.append(layer)
-        if places:
-            preallocate(layer, self.locate(places["scattered"] + places["flushed"]), 4096)
-            preallocate(layer, self.locate(at + part for at in places["sequential"] for part in range(0, MIB, 65536)), 65536)
-
-    def locate(self, offsets: Iterable[int]) -> list[int]:
-        """Looks up where the top layer has preallocated these offsets."""
-        cluster, entry = (CLUSTER, 16) if len(self.layers) > 1 else (64 << 10, 8)
-        with open(self.layers[-1].file_path, "rb", buffering=0) as image:
-            def follow(at: int) -> int:
-                return int(struct.unpack(">Q", os.pread(image.fileno(), 8, at))[0]) & 0x00fffffffffffe00
-
-            l1_table, found = follow(40), []
-            for offset in offsets:
-                table, index = divmod(offset // cluster, cluster // entry)
-                found.append(follow(follow(l1_table + 8 * table) + entry * index) + offset % cluster)
-        return found
+    def __init__(self, folder: str, size: int) -> None:
+        super().__init__("full-size", folder, size)
+        self.layers.append(LoopDevice(folder, size + GiB))
+        self.layers[0].format(size, "preallocation=metadata")
 
 
-def compare(record: Record, label: str, volumes: list[Volume], work: Work, offsets: list[int]) -> None:
-    turns: dict[str, list[tuple[float, float, float]]] = {volume.name: [] for volume in volumes}
-    order, share = random.Random(work.name), len(offsets) // TURNS
-    for turn in range(TURNS):
-        if work.is_first:
-            chosen, seconds = offsets[turn * share:][:share], 0.0
-        else:  # shuffled, because the order of the first writes is sequential on a thin disk's device
-            chosen, seconds = offsets if work.size == MIB else order.sample(offsets, len(offsets)), TURN_SECONDS
-        for volume in order.sample(volumes, len(volumes)):
-            turns[volume.name].append(volume.measure(work, chosen, seconds))
-
-    def ratios(name: str, peer: str) -> list[float]:
-        return [ours[0] / theirs[0] for ours, theirs in zip(turns[name], turns[peer])]
-
-    label += f", {work.name}:"
-    record(f"{label} raw", "1/s", [turn[0] for turn in turns["raw"]], digits=0)
-    record(f"{label} thin, of full-size", "", ratios("thin", "full-size"), 1, at_least=True)
+@contextlib.contextmanager
+def processors_apart(volumes: list[Volume]) -> Iterator[None]:
+    """Gives QEMU's main threads one processor and the guest's driver another. The kernel's own choice changes from turn to turn."""
+    allowed = os.sched_getaffinity(0)
     for volume in volumes:
-        name = volume.name
-        if name != "raw":
-            record(f"{label} {name}, of raw", "", ratios(name, "raw"), work.target if name == "thin" else None, at_least=True)
-        record(f"{label} {name}, device requests", "", [turn[1] for turn in turns[name]])
-        record(f"{label} {name}, device KiB", "KiB", [turn[2] for turn in turns[name]], digits=0)
-        if work.mode == "write":  # QEMU writes its changed tables only now
-            record(f"{label} {name}, the next flush", "ms", [1000 / volume.measure(work._replace(mode="flush"), offsets[:1], 0)[0]])
+        os.sched_setaffinity(volume.guest.process.pid, {max(allowed)})
+    os.sched_setaffinity(0, {min(allowed)})
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, allowed)
 
 
-def measure_chain(record: Record, volumes: list[Volume], size: int, layers: int, is_wanted: bool) -> None:
-    """Adds a layer to each volume, and measures the chains if they are wanted."""
-    label = f"{size // GiB} GiB, " + SHAPES.get(layers, f"{layers} layers")
-    places = choose_places(size, layers) | {"old " + key: offsets for key, offsets in choose_places(size, 1).items()}
-    for volume in volumes:
-        volume.add_layer(places if layers in SHAPES else None)
-        os.fsync(volume.layers[-1].fd)
-        if layers == 1 and not is_wanted:
-            with contextlib.closing(volume.start()):
-                for work in (work for work in WORKS if work.is_first):
-                    volume.measure(work, places[work.places], 0)
-    if not is_wanted:
-        return
-    with contextlib.ExitStack() as guests:
+def take_snapshots(volume: Volume, places: dict[str, list[int]], count: int) -> None:
+    """Puts the data that will be read into the lowest layer, which is the worst case. Each later snapshot gets other data."""
+    for i in range(count):
+        if i > 0 and len(volume.layers) == 1:
+            return
+        volume.start()
+        with contextlib.closing(volume.guest):
+            volume.measure(FIRST_WRITE, places["snapshot"][i::count] if i else places["scattered"])
+        volume.snapshot()
+
+
+def run_turn(volumes: list[Volume], work: Work, offsets: list[int], chance: random.Random) -> Turn:
+    """Returns the cost of all slices for each volume. The volumes' order is reversed after each slice."""
+    slices: dict[str, list[Cost]] = {volume.name: [] for volume in volumes}
+    order = chance.sample(volumes, len(volumes))
+    for i in range(work.slices):
+        # Shuffled, because the order of the first writes is sequential on a thin disk's device.
+        chosen = get_share(offsets, i, work.slices) if work.is_first else chance.sample(offsets, len(offsets))
+        for volume in order:
+            slices[volume.name].append(volume.measure(work, chosen, i == work.slices - 1))
+        order.reverse()
+    return {name: Cost(*map(sum, zip(*costs))) for name, costs in slices.items()}
+
+
+def run_round(volumes: list[Volume], works: tuple[Work, ...], places: dict[str, list[int]], chance: random.Random) -> dict[Work, list[Turn]]:
+    """Starts the guests on empty top layers, and returns the turns of each work."""
+    turns: dict[Work, list[Turn]] = {work: [] for work in works}
+    with contextlib.ExitStack() as stack:
         for volume in volumes:
-            guests.callback(volume.start().close)
-            if volume.driver == "qcow2":
-                took = volume.guest.load("read", range(0, size, GiB // 2))[1]
-                record(f"{label}, first pass over the tables: {volume.name}", "s", [took])
-        for work in WORKS if layers in SHAPES else (READ,):
-            compare(record, label, volumes, work, places[work.places])
+            volume.empty()
+            stack.enter_context(volume.running())
+        stack.enter_context(processors_apart(volumes))
+        for work in works:
+            for i in range(work.turns):
+                offsets = get_share(places[work.places], i, work.turns) if work.is_first else places[work.places]
+                turns[work].append(run_turn(volumes, work, offsets, chance))
+    return turns
+
+
+def report(record: Record, label: str, work: Work, turns: list[Turn]) -> None:
+    record(f"{label} raw", "1/s", [turn["raw"].speed for turn in turns], digits=0)
+    for name in turns[0]:
+        costs = [turn[name] for turn in turns]
+        if name != "raw":
+            ratios = [turn[name].speed / turn["raw"].speed for turn in turns]
+            record(f"{label} {name}, of raw", "", ratios, work.target if name == "thin" else None, at_least=True)
+        record(f"{label} {name}, QEMU's CPU µs a request", "µs", [cost.cpu_usec / cost.requests for cost in costs], digits=1)
+        record(f"{label} {name}, device requests", "requests", [cost.device_requests / cost.requests for cost in costs])
+        record(f"{label} {name}, device KiB", "KiB", [cost.device_kib / cost.requests for cost in costs], digits=0)
+
+
+def make_volumes(case: Case, folder: str, places: dict[str, list[int]]) -> Iterator[Volume]:
+    yield Raw(folder, case.size, places)
+    yield Thin("thin", folder, case.size)
+    if case.has_full_size:
+        yield FullSize(folder, case.size)
+    if case.has_old_layout:
+        yield Thin("thin of 0.5.0", folder, case.size, OLD_CLUSTER_KIB)
+    for kib in os.environ.get("GUEST_IO_CLUSTERS", "").split():
+        yield Thin(f"clusters of {kib} KiB", folder, case.size, int(kib))
+
+
+def measure_case(record: Record, case: Case, parent: str, rounds: int) -> None:
+    places, chance = choose_places(case.size), random.Random(case.name)
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="storaged-bench-", dir=parent))
+        volumes = [stack.enter_context(contextlib.closing(volume)) for volume in make_volumes(case, folder, places)]
+        for volume in volumes:
+            take_snapshots(volume, places, case.snapshots)
+        # This round is not counted. It gives the loop devices' files their blocks, which a logical volume has anyway.
+        run_round(volumes, tuple(work for work in case.works if work.is_first), places, chance)
+        results = [run_round(volumes, case.works, places, chance) for _ in range(rounds)]
+    for work in case.works:
+        report(record, f"{case.name}, {work.name}:", work, [turn for result in results for turn in result[work]])
 
 
 def figures(bench: Any, record: Record) -> None:
-    wanted = [int(word) for word in os.environ.get("GUEST_IO_LAYERS", "1 2 3 4 5 6").split()]
-    for gib in os.environ.get("GUEST_IO_GIB", "1024" if bench.quick else "128 1024 4096").split():
-        size = int(gib) * GiB
-        volumes = [Raw("raw", bench.top, size), Thin("thin", bench.top, size), FullSize("full-size", bench.top, size)]
-        volumes += [Thin(options, bench.top, size, options) for options in os.environ.get("GUEST_IO_TRY", "").split()]
-        with contextlib.ExitStack() as devices:
-            for volume in volumes:
-                devices.callback(volume.close)
-            for layers in range(1, max(wanted) + 1):
-                measure_chain(record, volumes, size, layers, layers in wanted)
+    media = {"memory": os.environ.get("GUEST_IO_MEMORY", "/dev/shm"), "disk": os.environ.get("GUEST_IO_DISK", "/var/tmp")}
+    for medium, parent in media.items():
+        kind = run("stat", "--file-system", "--format=%T", parent).out.strip()
+        if (kind == "tmpfs") != (medium == "memory"):
+            raise ValueError(f"{parent} is on {kind}, so it can't stand for {medium}: name another directory in GUEST_IO_{medium.upper()}")
+    for case in CASES:
+        if os.environ.get("GUEST_IO_CASES", "") in case.name + ",":
+            measure_case(record, case, media[case.medium], 1 if bench.quick else ROUNDS)
