@@ -2,7 +2,7 @@
 $(B)/obj/tests/fuzz/fuzz-%.o: CFLAGS_OURS += -w
 $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/obj/tests/fuzz/replay.o $(B)/libcephcommon.a $(B)/libstoraged.a $(B)/libplugincommon.a
 	$(Q)mkdir -p $(@D)
-	$(link) $(filter %.o,$^) $(filter %.a,$^) $(LIBS_STORAGED) $(LIBS_CEPH) -ldl
+	$(link) $(filter %.o,$^) $(filter %.a,$^) $(LIBS_STORAGED) $(LIBS_CEPH) -ldevmapper -ldl
 
 .PHONY: fuzz-binaries fuzzers check-fuzz check-libfuzzer
 fuzz-binaries: $(FUZZ_SRC:%.c=$(B)/%)
@@ -33,6 +33,6 @@ build-fuzz/libfuzzed.a: $(FUZZ_OBJ)
 build-fuzz/fuzz-%: tests/fuzz/fuzz-%.c build-fuzz/libfuzzed.a
 	$(if $(Q),@echo "  FUZZ    $@")
 	$(Q)clang $(CPPFLAGS_OURS) -Istoraged -Iplugins -I. $(FUZZ_FLAGS) -fsanitize=fuzzer -Wl,--gc-sections -o $@ $< \
-	   $(filter %.o,$^) build-fuzz/libfuzzed.a $(LIBS_STORAGED) $(LIBS_CEPH) -ldl
+	   $(filter %.o,$^) build-fuzz/libfuzzed.a $(LIBS_STORAGED) $(LIBS_CEPH) -ldevmapper -ldl
 
 -include $(shell find build-fuzz/obj -name '*.d' 2>/dev/null)

@@ -217,7 +217,7 @@ int lvm_refresh_unless_stray(Lvm *l, const char *name, const DmDevice *d, struct
  * A killed command may have loaded a table whose extents it never committed. If the table in effect matches the
  * metadata, LVM's refresh loads nothing, and its resume would put that other table into effect. So we drop it first.
  */
-int lvm_refresh(Lvm *l, const char *name, struct storaged_error *err)
+int lvm_prepare_refresh(Lvm *l, const char *name, struct storaged_error *err)
 {
         const VgLv *lv = vg_find(&l->state, name);
         int r;
@@ -227,6 +227,12 @@ int lvm_refresh(Lvm *l, const char *name, struct storaged_error *err)
         if (r < 0)
                 return error_set(err, r, "%s: cannot %s: %s", l->storage,
                                  ACTION_MSG(TO_REFRESH_VOLUME_TABLE, "refresh a volume's table"), strerror(-r));
+        return 0;
+}
+
+int lvm_refresh(Lvm *l, const char *name, struct storaged_error *err)
+{
+        TRY(lvm_prepare_refresh(l, name, err));
         return lvm_cmd(&l->cmd, ACTION_MSG(TO_REFRESH_VOLUME_TABLE, "refresh a volume's table"), err,
                        "lvchange --refresh %s/%s", l->vg, name);
 }

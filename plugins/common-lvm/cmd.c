@@ -7,10 +7,11 @@
  * Each command gets a new handle, because LVM sets flags in a handle that it never resets. After `vgchange
  * --lock-start`, further commands with the same handle would not lock a shared volume group, and after a report they
  * would only take a shared lock (lockd_vg_disable, lockd_vg_default_sh in LVM's toolcontext.h). Then two nodes could
- * write at the same time and destroy the group. A new handle takes 2 ms.
+ * write at the same time and destroy the group.
  *
  * A command that changes a group runs in a child process, so that it can be stopped before it writes: see
- * stop_if_partial() and limit_lock_wait().
+ * stop_if_partial() and limit_lock_wait(). A new handle parses the definitions of all LVM commands, which is a quarter
+ * of such a command's time. So the worker keeps one unused handle, and each child gets a copy of it by fork().
  *
  * LVM has only one exit status for all errors, so a table maps its messages to errno values.
  */
@@ -23,15 +24,18 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <lvm2cmd.h>
 
 #include <storaged/cleanup.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/message.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "common-lvm/child.h"
 #include "common-lvm/disk.h"
 #include "common-lvm/lockspace.h"
@@ -63,6 +67,10 @@ typedef struct Answer {
 } Answer;
 
 static Answer *current;
+
+/* A handle that no command of this process has used; or NULL. LVM's global state allows only one handle at a time. */
+static void *unused_handle;
+static struct utsname unused_handle_host;
 
 /*
  * LVM cuts each line at 4 KiB, and only the tags of a volume can be that long. Keeps the complete ones, so that one
@@ -261,6 +269,28 @@ static int make_line(const LvmCmd *c, const char *command, enum lvm_access kind,
         return 0;
 }
 
+/*
+ * Drops the unused handle if it would be outdated. LVM reads its configuration again only for a command with --config,
+ * and the host's name never.
+ */
+static void check_unused_handle(const LvmCmd *c)
+{
+        struct utsname host = { 0 };
+
+        (void) uname(&host);
+        if (unused_handle && (c->is_hosts || !str_eq(host.nodename, unused_handle_host.nodename)))
+                lvm2_exit(TAKE(unused_handle));
+        unused_handle_host = host;
+}
+
+/* If this fails, the command tries again, and reports why. */
+static void prepare_handle(void)
+{
+        lvm2_log_fn(on_line);
+        if (!unused_handle)
+                unused_handle = lvm2_init();
+}
+
 static void run_line(const void *line, void *answer)
 {
         Answer *a = answer;
@@ -269,7 +299,7 @@ static void run_line(const void *line, void *answer)
         assert(!current); /* liblvm2cmd runs one command at a time */
         current = a;
         lvm2_log_fn(on_line);
-        handle = lvm2_init();
+        handle = unused_handle ? TAKE(unused_handle) : lvm2_init();
         /*
          * Never lvm2_disable_dmeventd_monitoring(): from then on this process would skip suspended devices. multipathd
          * suspends a map for each new path, and a change would mark that LUN as missing for all nodes.
@@ -309,24 +339,51 @@ int lvm_cmd_check_lock(const LvmCmd *c, struct storaged_error *err)
         return c->asks_for_lock && !c->uses_dlm && !c->uses_sanlock ? host->lock(host->handle, true, err) : 0;
 }
 
+static int begin_change(const LvmCmd *c, VgWriter *writer, const char *action, struct storaged_error *err)
+{
+        TRY(lvm_cmd_check_change(c, action, err));
+        TRY(lvm_cmd_check_lock(c, err));
+        return vg_writer_begin(writer, c, action, err);
+}
+
+int lvm_cmd_hold(LvmCmd *c, const char *action, struct storaged_error *err)
+{
+        int r;
+
+        assert(!c->held);
+        c->held = xcalloc(1, sizeof(*c->held));
+        *c->held = VG_WRITER_INIT;
+        r = begin_change(c, c->held, action, err);
+        if (r < 0)
+                lvm_cmd_release(c);
+        return r;
+}
+
+void lvm_cmd_release(LvmCmd *c)
+{
+        if (c->held)
+                vg_writer_deinit(c->held);
+        free(TAKE(c->held));
+}
+
 static int run_change(const LvmCmd *c, const char *action, const char *line, Answer *a, struct storaged_error *err)
 {
-        AUTO(vg_writer_deinit) VgWriter writer = VG_WRITER_INIT;
-        int r = lvm_cmd_check_change(c, action, err);
+        AUTO(vg_writer_deinit) VgWriter own = VG_WRITER_INIT;
+        const bool is_held = c->held && c->held->lock_file;
+        int r;
 
-        if (r == 0)
-                r = lvm_cmd_check_lock(c, err);
-        if (r == 0)
-                r = vg_writer_begin(&writer, c, action, err);
-        if (r < 0)
-                return r;
-        *a = (Answer) { .changed_group = c->group, .has_mark = writer.lock_file != NULL };
+        if (!is_held)
+                TRY(begin_change(c, &own, action, err));
+        *a = (Answer) { .changed_group = c->group, .has_mark = is_held || own.lock_file };
         r = child_run(run_line, line, a, sizeof(*a));
+        if (is_held && (a->awaited_lock[0] || a->was_stopped)) /* other nodes must not wait for what follows */
+                vg_writer_deinit(c->held);
         return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", c->what, action, strerror(-r)) : 0;
 }
 
 static int run_command(const LvmCmd *c, const char *action, const char *command, Answer *a, struct storaged_error *err)
 {
+        const struct storaged_host *host = c->pin.host;
         enum lvm_access kind = LVM_READS;
         AUTO(freep) char *line = NULL;
 
@@ -334,10 +391,15 @@ static int run_command(const LvmCmd *c, const char *action, const char *command,
                 kind = vg_writer_is_needed(c) ? LVM_WRITES_LOCKED : LVM_WRITES;
         if (make_line(c, command, kind, &line) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (host && host->log) /* tests/bench/shared_lvm_figures.py counts these lines */
+                host->log(host->handle, STORAGED_LOG_DEBUG, "%s: running LVM: %.200s", c->what, command);
+        check_unused_handle(c);
         if (kind == LVM_READS || !c->group) {
                 run_line(line, a);
                 return 0;
         }
+        if (!c->is_hosts)
+                prepare_handle();
         for (;;) {
                 int r = run_change(c, action, line, a, err);
 

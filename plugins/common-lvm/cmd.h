@@ -35,6 +35,7 @@ typedef struct LvmCmd {
                            fail */
         const char *group;      /* borrowed: the name of the group that its commands change; or NULL */
         const char *new_device; /* borrowed: LVM may use it besides the group's own devices; or NULL */
+        struct VgWriter *held;  /* owned: the writer lock, between lvm_cmd_hold() and lvm_cmd_release(); or NULL */
         const char *what;       /* borrowed, for error messages: the storage's id, or another description */
 } LvmCmd;
 
@@ -55,6 +56,13 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
 /* The same for a report; free *ret with json_object_put(). */
 int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct storaged_error *err, const char *fmt, ...)
         __attribute__((format(printf, 5, 6)));
+/*
+ * Takes the group's writer lock, if it needs one, for a series of changes. Other nodes wait only 10 s for that lock, so
+ * the caller must release it well before, and must not wait for anything but its commands meanwhile.
+ */
+int lvm_cmd_hold(LvmCmd *c, const char *action, struct storaged_error *err);
+/* Ends that. Further changes take the lock for themselves. */
+void lvm_cmd_release(LvmCmd *c);
 /* The checks of lvm_cmd() for missing devices and a majority, for callers that change something else first. */
 int lvm_cmd_check_change(const LvmCmd *c, const char *action, struct storaged_error *err);
 /* Records that a LUN has refused a write for lack of space. Returns -EDQUOT, as -ENOSPC means the group's space. */

@@ -5,6 +5,7 @@
  */
 #include "common-lvm/extents.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,13 +13,16 @@
 
 #include "base/alloc.h"
 #include "base/str.h"
+#include "wire/json-literal.h"
 
 #define UUID_LETTERS 32
+#define SECTOR 512
 
 typedef struct dm_config_node Node;
 
 struct ExtentMap {
         struct dm_config_tree *tree;
+        const Node *group;
         const Node *pvs, *lvs; /* the first section of each kind, or NULL */
         uint64_t extent;       /* sectors */
         uint64_t seqno;
@@ -93,6 +97,7 @@ ExtentMap *extent_map_parse(const char *text)
                 group = map->tree->root;
         while (group && !find_member(group, "extent_size"))
                 group = group->sib;
+        map->group = group;
         map->extent = to_number(get_value(group, "extent_size"));
         map->seqno = to_number(get_value(group, "seqno"));
         map->pvs = get_first(group, "physical_volumes");
@@ -157,4 +162,153 @@ enum extent_verdict extent_map_judge(const ExtentMap *map, const char *lv_uuid, 
                         return EXTENTS_ELSEWHERE;
         }
         return end > lv_end ? EXTENTS_BEYOND : EXTENTS_OWN;
+}
+
+bool extent_map_locate(const ExtentMap *map, const char *lv_uuid, ExtentRange *ret)
+{
+        const Node *lv = find_by_uuid(map->lvs, lv_uuid), *segment = find_member(lv, "segment1");
+        const struct dm_config_value *area = get_area(segment);
+
+        if (!area || !area->next || to_number(get_value(lv, "segment_count")) != 1)
+                return false;
+        for (const Node *pv = map->pvs; pv; pv = pv->sib) {
+                const uint64_t first = to_number(area->next), n = to_number(get_value(segment, "extent_count"));
+                const uint64_t begin = to_number(get_value(pv, "pe_start"));
+                const uint64_t n_on_pv = to_number(get_value(pv, "pe_count"));
+                const bool fits = n > 0 && n <= n_on_pv && first <= n_on_pv - n;
+
+                if (!str_eq(pv->key, to_text(area)))
+                        continue;
+                if (begin == 0 || !fits)
+                        return false;
+                *ret = (ExtentRange) { .length = n * map->extent,
+                                       .pv_uuid = to_text(get_value(pv, "id")),
+                                       .offset = begin + first * map->extent };
+                return true;
+        }
+        return false;
+}
+
+/* --- the volumes as LVM would report them */
+
+static bool is_among(const char *word, const char *const *words)
+{
+        while (*words && !str_eq(*words, word))
+                words++;
+        return *words != NULL;
+}
+
+/* Whether the list has no other words than these. */
+static bool has_only(const struct dm_config_value *list, const char *const *words)
+{
+        for (const struct dm_config_value *v = list; v; v = v->next)
+                if (v->type != DM_CFG_EMPTY_ARRAY && !is_among(to_text(v), words))
+                        return false;
+        return true;
+}
+
+static bool has_word(const struct dm_config_value *list, const char *word)
+{
+        for (const struct dm_config_value *v = list; v; v = v->next)
+                if (str_eq(to_text(v), word))
+                        return true;
+        return false;
+}
+
+static bool is_plain(const ExtentMap *map, const Node *lv)
+{
+        static const char *const keys[] = {
+                "id", "status", "flags", "tags", "creation_time", "creation_host", "segment_count", NULL
+        };
+        static const char *const states[] = { "READ", "WRITE", "VISIBLE", NULL };
+        static const char *const flags[] = { "ACTIVATION_SKIP", "NOAUTOACTIVATE", NULL };
+        uint64_t n_segments = 0;
+
+        for (const Node *member = lv->child; member; member = member->sib) {
+                if (member->child ? !str_eq(to_text(get_value(member, "type")), "striped")
+                                  : !is_among(member->key, keys))
+                        return false;
+                n_segments += member->child != NULL;
+        }
+        if (n_segments == 0 || n_segments != to_number(get_value(lv, "segment_count")) || !is_linear(map, lv))
+                return false;
+        return has_word(get_value(lv, "status"), "VISIBLE") && has_only(get_value(lv, "status"), states) &&
+               has_only(get_value(lv, "flags"), flags);
+}
+
+/* Adds up a number that each of these sections has. */
+static uint64_t sum_up(const Node *first, const char *key)
+{
+        uint64_t sum = 0;
+
+        for (const Node *n = first; n; n = n->sib)
+                sum += to_number(get_value(n, key));
+        return sum;
+}
+
+static int by_text(const void *a, const void *b)
+{
+        return strcmp(*(char *const *) a, *(char *const *) b);
+}
+
+/* LVM reports the tags in alphabetical order. */
+static char *join_tags(const Node *lv)
+{
+        AUTO(strlist_deinit) StrList tags = STRLIST_INIT;
+
+        for (const struct dm_config_value *v = get_value(lv, "tags"); v; v = v->next)
+                if (v->type == DM_CFG_STRING)
+                        strlist_append(&tags, v->v.str);
+        if (tags.n == 0)
+                return xstrdup("");
+        qsort(tags.items, tags.n, sizeof(*tags.items), by_text);
+        return strlist_join(&tags, ",");
+}
+
+json_object *extent_map_report_volumes(const ExtentMap *map, uint64_t *ret_free_bytes)
+{
+        AUTO_JSON *rows = json_array();
+        uint64_t n_free = sum_up(map->pvs, "pe_count");
+
+        for (const Node *lv = map->lvs; lv; lv = lv->sib) {
+                const struct dm_config_value *flags = get_value(lv, "flags");
+                const uint64_t n_extents = sum_up(lv->child, "extent_count");
+                AUTO(freep) char *tags = join_tags(lv);
+
+                if (!tags || !is_plain(map, lv) || n_extents > n_free)
+                        return NULL;
+                n_free -= n_extents;
+                json_array_append(rows,
+                                  JSON_OBJECT(J_STRING("lv_name", lv->key),
+                                              J_STRING("lv_uuid", to_text(get_value(lv, "id"))),
+                                              J_STRING("lv_tags", tags), J_STRING("lv_layout", "linear"),
+                                              J_UINT("lv_size", n_extents * map->extent * SECTOR),
+                                              J_UINT("lv_time", to_number(get_value(lv, "creation_time"))),
+                                              J_BOOL01("lv_autoactivation", !has_word(flags, "NOAUTOACTIVATE")),
+                                              J_BOOL01("lv_skip_activation", has_word(flags, "ACTIVATION_SKIP"))));
+        }
+        *ret_free_bytes = n_free * map->extent * SECTOR;
+        return TAKE(rows);
+}
+
+/* Leaves out the name that a physical volume has on the node that has written the metadata. */
+static int add_line(const char *line, void *text)
+{
+        if (!str_skip(line + strspn(line, " \t"), "device="))
+                strbuf_addf(text, "%s\n", line);
+        return 1;
+}
+
+char *extent_map_describe_group(const ExtentMap *map)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+
+        strbuf_addf(&text, "%s\n", map->group->key);
+        for (const Node *n = map->group->child; n; n = n->sib) {
+                if (str_eq(n->key, "seqno") || str_eq(n->key, "logical_volumes"))
+                        continue;
+                if (!dm_config_write_one_node(n, add_line, &text))
+                        return NULL;
+        }
+        return strbuf_error(&text) < 0 ? NULL : strdup(text.data);
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Compares what a device maps with the extents that LVM's metadata gives to its volume. Does no I/O. */
+/* Reads from the text of LVM's metadata which volumes a group has, and which extents they have. Does no I/O. */
 #include <stdbool.h>
 #include <stdint.h>
+
+#include <json-c/json.h>
 
 /* A part of a device that lies in one piece on a physical volume. All numbers are sectors. */
 typedef struct ExtentRange {
@@ -28,3 +30,15 @@ void extent_map_freep(ExtentMap **map);
 uint64_t extent_map_get_seqno(const ExtentMap *map);
 /* The UUIDs may lack their dashes, and `lv_uuid` may have a suffix, as in the UUID of a device. */
 enum extent_verdict extent_map_judge(const ExtentMap *map, const char *lv_uuid, const ExtentRange *range);
+/* Finds where a volume lies. Returns false unless it is linear and in one piece. ret->pv_uuid belongs to the map. */
+bool extent_map_locate(const ExtentMap *map, const char *lv_uuid, ExtentRange *ret);
+/*
+ * Returns the group's volumes as the rows of LVM's report (vg.c), and the group's free bytes. Returns NULL unless all
+ * volumes are plain linear ones, with nothing that we don't know.
+ */
+json_object *extent_map_report_volumes(const ExtentMap *map, uint64_t *ret_free_bytes);
+/*
+ * Returns, as a text, all that the metadata says about the group and its physical volumes. That is the same after any
+ * change of logical volumes, on any node. The caller frees it. Returns NULL if memory is short.
+ */
+char *extent_map_describe_group(const ExtentMap *map);

@@ -6,6 +6,8 @@
 
 #include <storaged/cleanup.h>
 
+#define SIGNATURES_ALIGNMENT 4096u
+
 DEFINE_CLEANUP(blkid_probe, blkid_free_probe)
 
 /*
@@ -13,5 +15,9 @@ DEFINE_CLEANUP(blkid_probe, blkid_free_probe)
  * Returns NULL on failure.
  */
 blkid_probe signatures_new_probe(int fd, uint64_t offset, uint64_t bytes);
-/* Does to a new volume what `lvcreate -Wy -Zy` would: wipes all signatures, and zeroes the first 4 KiB. */
-int signatures_wipe(const char *device);
+/*
+ * Does to a new volume what `lvcreate -Wy -Zy` would: wipes all signatures, and zeroes the first 4 KiB. The volume has
+ * `bytes` at `offset` of the device, and nothing outside that range is written. Returns -EINVAL unless both numbers are
+ * multiples of SIGNATURES_ALIGNMENT.
+ */
+int signatures_wipe(const char *device, uint64_t offset, uint64_t bytes);

@@ -86,7 +86,7 @@ int lvm_reach(Lvm *l, struct storaged_error *err)
 
 void lvm_unpin(Lvm *l)
 {
-        vg_forget(&l->state);
+        vg_doubt(&l->state);
         lvm_cmd_deinit(&l->cmd);
 }
 
@@ -129,7 +129,7 @@ int lvm_identify(void *self, const struct storaged_identify_spec *spec, struct s
         int r;
 
         (void) spec;
-        vg_forget(&l->state); /* always read it again: this is rarely called, and must be certain */
+        vg_doubt(&l->state); /* always read it again: this is rarely called, and must be certain */
         r = vg_reload(&l->state, &l->cmd, l->vg, err);
         if (r < 0)
                 return r;

@@ -103,12 +103,9 @@ int lvm_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, ST
 /* Checks the requested name, or picks the next free vm-<vmid>-disk-<n>. */
 int lvm_new_name(Lvm *l, uint32_t vmid, uint32_t format, const char *wanted, char ret[static LVM_NAME_MAX],
                  STORAGED_ERR);
-/*
- * Creates an LV of at least that size. Afterwards a thick one has no old signatures and is exclusively active on this
- * node; a thin one is empty and inactive.
- */
+/* Creates an inactive LV of at least that size. A thick one has no old signatures, and a thin one is empty. */
 int lvm_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, STORAGED_ERR);
-/* The same with additional options for lvcreate. */
+/* The same with additional options for lvcreate, but a thick LV is exclusively active on this node afterwards. */
 int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, STORAGED_ERR, const char *fmt, ...)
         __attribute__((format(printf, 6, 7)));
 /*
@@ -140,7 +137,9 @@ bool lvm_is_plain_to_activate(const Lvm *l, const VgLv *lv);
 int lvm_activate_together(Lvm *l, const StrList *names, STORAGED_ERR);
 /* Gives the device of an active LV the table that the metadata describes, and resumes it if it is suspended. */
 int lvm_refresh(Lvm *l, const char *name, STORAGED_ERR);
-/* The same, except for a stray device (stray.h): a new table would take data away from its guest. */
+/* What lvm_refresh() does before `lvchange --refresh`, for a caller that refreshes several LVs in one command. */
+int lvm_prepare_refresh(Lvm *l, const char *name, STORAGED_ERR);
+/* The same as lvm_refresh(), except for a stray device (stray.h): a new table would take data away from its guest. */
 int lvm_refresh_unless_stray(Lvm *l, const char *name, const DmDevice *d, STORAGED_ERR);
 int lvm_deactivate(Lvm *l, const char *name, STORAGED_ERR);
 /*

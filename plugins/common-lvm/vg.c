@@ -4,6 +4,9 @@
  * committed since (mda.c). Naming the group avoids the global lock. We read the areas before the report: then a commit
  * in between only causes an unnecessary report next time.
  *
+ * If only plain logical volumes have changed, we read them from the metadata's text instead (vg-text.c). That is done
+ * only for a group whose text gave the same result as LVM's last report.
+ *
  * LVM only ever sees the devices that we have chosen for the group (search.c), and each report is compared with its
  * record (pin.c). If a report fails or lacks devices, we search again, as the group may have grown or its devices may
  * have other names, and repeat it with the lock of a shared VG.
@@ -18,20 +21,29 @@
 #include <storaged/cleanup.h>
 
 #include "base/message.h"
+#include "base/try.h"
 #include "common-lvm/disk.h"
 #include "common-lvm/search.h"
+#include "common-lvm/vg-text.h"
 
 void vg_deinit(Vg *v)
 {
         json_object_put(v->report);
         free(v->pvs);
         free(v->lvs);
+        free(v->description);
         *v = (Vg) { 0 };
 }
 
 void vg_forget(Vg *v)
 {
         v->is_sure = false;
+}
+
+void vg_doubt(Vg *v)
+{
+        vg_forget(v);
+        free(TAKE(v->description));
 }
 
 static const char *text(json_object *row, const char *key)
@@ -322,16 +334,12 @@ static int check_open_volumes(const Vg *v, LvmCmd *c, const char *name, struct s
                 c->what, w.lv, name);
 }
 
-static int read_new(Vg *next, LvmCmd *c, const char *name, const char *options, struct storaged_error *err)
+/* Fills *next from its report, and compares the group with its record. */
+static int accept_report(Vg *next, LvmCmd *c, const char *name, struct storaged_error *err)
 {
         AUTO(vg_record_deinit) VgRecord found = { 0 };
-        int r;
+        int r = read_report(next, next->report);
 
-        vg_deinit(next);
-        r = ask(c, name, options, &next->report, err);
-        if (r < 0)
-                return r;
-        r = read_report(next, next->report);
         if (r == 0)
                 r = describe(next, name, &found);
         if (r < 0)
@@ -345,6 +353,61 @@ static int read_new(Vg *next, LvmCmd *c, const char *name, const char *options, 
         if (r == 0 && next->n_missing == 0)
                 pin_follow(&c->pin, &found);
         return r;
+}
+
+static bool is_same_lv(const VgLv *a, const VgLv *b)
+{
+        const bool has_same_names = str_eq(a->name, b->name) && str_eq(a->uuid, b->uuid) && str_eq(a->tags, b->tags);
+        const bool has_same_type =
+                str_eq(a->layout, b->layout) && str_eq(a->pool, b->pool) && str_eq(a->origin, b->origin);
+        const bool has_same_flags = a->is_autoactivated == b->is_autoactivated && a->is_skipped == b->is_skipped &&
+                                    a->is_moving == b->is_moving;
+
+        return has_same_names && has_same_type && has_same_flags && a->bytes == b->bytes && a->ctime == b->ctime;
+}
+
+/*
+ * Sets v->description if we read the metadata's text as LVM has just reported it. So a version of LVM that writes or
+ * counts something in another way is always asked itself. So is a lock manager's group, and one with other volumes.
+ */
+static void compare_with_text(Vg *v)
+{
+        AUTO(vg_deinit) Vg own = { 0 };
+
+        if (vg_is_shared(v) || v->n_missing > 0)
+                return;
+        for (size_t i = 0; i < v->n_lvs; i++)
+                if (!str_eq(v->lvs[i].layout, "linear"))
+                        return;
+        own.report = vg_text_report(v, &own.description);
+        if (!own.report || read_report(&own, own.report) < 0 || own.n_lvs != v->n_lvs)
+                return;
+        if (own.seqno != v->seqno || own.free != v->free || own.mda_free != v->mda_free)
+                return;
+        for (size_t i = 0; i < v->n_lvs; i++)
+                if (!is_same_lv(&own.lvs[i], &v->lvs[i]))
+                        return;
+        v->description = TAKE(own.description);
+}
+
+static int read_new(Vg *next, LvmCmd *c, const char *name, const char *options, struct storaged_error *err)
+{
+        vg_deinit(next);
+        TRY(ask(c, name, options, &next->report, err));
+        TRY(accept_report(next, c, name, err));
+        compare_with_text(next);
+        return 0;
+}
+
+/* Reads the group without LVM, if only its logical volumes have changed since `old`. Returns whether it has. */
+static bool read_from_text(Vg *next, const Vg *old, LvmCmd *c, const char *name)
+{
+        if (!old->description || !c->filter || c->lacks_device || c->new_device)
+                return false;
+        next->report = vg_text_report(old, &next->description);
+        if (!next->report || !str_eq(next->description, old->description))
+                return false;
+        return accept_report(next, c, name, NULL) == 0 && next->seqno >= old->seqno;
 }
 
 static int find_and_read(Vg *next, LvmCmd *c, const char *name, struct storaged_error *err)
@@ -376,12 +439,12 @@ static int report(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err
         for (size_t i = 0; i < v->n_pvs; i++)
                 if (v->pvs[i].has_mda)
                         (void) mda_read(v->pvs[i].device, &before[i]); /* stays zero if it can't be read: uncertain */
-        r = find_and_read(&next, c, name, err);
+        r = read_from_text(&next, v, c, name) ? 0 : find_and_read(&next, c, name, err);
         if (r == 0 && limit(&next, c) < 0)
                 r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r < 0) {
                 vg_deinit(&next);
-                vg_forget(v);
+                vg_doubt(v);
                 return r;
         }
         next.is_sure = read_areas(v, &next, before);
@@ -412,7 +475,7 @@ int vg_reload(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (r > 0 || (c->pin.may_save && !c->pin.is_saved))
-                vg_forget(v);
+                vg_doubt(v);
         return vg_refresh(v, c, name, err);
 }
 

@@ -52,6 +52,11 @@ typedef struct Vg {
         size_t n_pvs;
         VgLv *lvs; /* sorted by name */
         size_t n_lvs;
+        /*
+         * Owned: the group without its volumes (extent_map_describe_group()). While that stays the same, the volumes
+         * are read from the metadata's text. NULL: only LVM reads this group.
+         */
+        char *description;
         bool is_sure; /* all metadata areas were read */
         bool is_exported;
         bool is_autoactivated; /* the host activates it at boot */
@@ -72,6 +77,8 @@ int vg_reload(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err);
 int vg_read_copy(Vg *ret, LvmCmd *c, const char *name, struct storaged_error *err);
 /* Makes the next vg_refresh() read the VG in any case. */
 void vg_forget(Vg *v);
+/* The same, and has LVM itself read it. */
+void vg_doubt(Vg *v);
 const VgLv *vg_find(const Vg *v, const char *lv);
 const VgLv *vg_find_uuid(const Vg *v, const char *uuid_without_dashes);
 static inline bool vg_is_shared(const Vg *v)

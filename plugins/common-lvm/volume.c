@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/try.h"
 #include "common-lvm/fstab.h"
 #include "common-lvm/reserve.h"
 #include "common-lvm/signatures.h"
@@ -20,6 +21,7 @@
 #include "common-lvm/store.h"
 #include "common-lvm/stray.h"
 #include "common-lvm/unfinished.h"
+#include "common-lvm/vg-text.h"
 #include "common-lvm/writer.h"
 #include "wire/image/layout.h"
 
@@ -350,17 +352,10 @@ bool lvm_wants_skip_flag(const Lvm *l, const char *name)
         return fstab_list_sources(l->host->root, &sources) == 0 && !fstab_names_lv(&sources, l->vg, name);
 }
 
-static int activate_and_wipe(Lvm *l, const char *name, struct storaged_error *err)
+static int wipe(Lvm *l, const char *device, uint64_t offset, uint64_t bytes, struct storaged_error *err)
 {
-        char path[PATH_MAX];
-        int r = lvm_device_path(l, name, path, sizeof(path), err);
+        int r = signatures_wipe(device, offset, bytes);
 
-        if (r == 0)
-                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_ACTIVATE_NEW_VOLUME, "activate a new volume"), err,
-                            "lvchange -y -ay -K %s/%s", l->vg, name);
-        if (r < 0)
-                return r;
-        r = signatures_wipe(path);
         if (r == -ENOSPC)
                 return lvm_cmd_blame_array(&l->cmd, ACTION_MSG(TO_WIPE_NEW_VOLUME, "wipe a new volume"), err);
         return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", l->storage,
@@ -368,42 +363,105 @@ static int activate_and_wipe(Lvm *l, const char *name, struct storaged_error *er
                      : 0;
 }
 
+static int activate_and_wipe(Lvm *l, const char *name, struct storaged_error *err)
+{
+        char path[PATH_MAX];
+        DmDevice d;
+
+        TRY(lvm_device_path(l, name, path, sizeof(path), err));
+        TRY(lvm_cmd(&l->cmd, ACTION_MSG(TO_ACTIVATE_NEW_VOLUME, "activate a new volume"), err,
+                    "lvchange -y -ay -K %s/%s", l->vg, name));
+        TRY(dm_lookup(l->vg, name, &d, err));
+        return wipe(l, path, 0, d.bytes, err);
+}
+
+static int deactivate_new(Lvm *l, const char *name, struct storaged_error *err)
+{
+        return lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_NEW_VOLUME, "deactivate a new volume"), err,
+                       "lvchange -y -an %s/%s", l->vg, name);
+}
+
+/* Finds the physical volume that has all of a new LV, by the metadata that is committed now. Returns NULL in doubt. */
+static const VgPv *locate(Lvm *l, const char *name, uint64_t *ret_offset, uint64_t *ret_bytes)
+{
+        AUTO(extent_map_freep) ExtentMap *map = NULL;
+        const VgLv *lv = vg_find(&l->state, name);
+        ExtentRange range;
+        uint64_t ignored;
+
+        if (lv && l->state.description)
+                map = vg_text_read(&l->state, &ignored);
+        if (!map || !extent_map_locate(map, lv->uuid, &range) || range.length * MDA_SECTOR != lv->bytes)
+                return NULL;
+        if (range.offset * MDA_SECTOR % SIGNATURES_ALIGNMENT != 0)
+                return NULL;
+        *ret_offset = range.offset * MDA_SECTOR;
+        *ret_bytes = lv->bytes;
+        for (const VgPv *pv = l->state.pvs; pv < l->state.pvs + l->state.n_pvs; pv++)
+                if (str_eq(pv->uuid, range.pv_uuid) && pv->begin > 0 && pv->begin <= *ret_offset)
+                        return pv;
+        return NULL;
+}
+
+/*
+ * Wipes a new LV that is to stay inactive. One that lies in one piece is wiped on its physical volume, which saves two
+ * commands of LVM and three events of udev.
+ */
+static int wipe_inactive(Lvm *l, const char *name, struct storaged_error *err)
+{
+        uint64_t offset = 0, bytes = 0;
+        const VgPv *pv;
+
+        vg_forget(&l->state);
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        pv = locate(l, name, &offset, &bytes);
+        if (pv)
+                return wipe(l, pv->device, offset, bytes, err);
+        TRY(activate_and_wipe(l, name, err));
+        return deactivate_new(l, name, err);
+}
+
+typedef struct NewLv {
+        const char *name;
+        uint32_t vmid;
+        uint64_t bytes;
+        const char *options; /* for lvcreate */
+        bool is_used_next;   /* a thick LV is left active */
+} NewLv;
+
 /* Under a mark, lvcreate only commits. Its activation would wait for udev, and its zeroing for the array. */
-static int create_at(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *options, const char *where,
-                     struct storaged_error *err)
+static int create_at(Lvm *l, const NewLv *lv, const char *where, struct storaged_error *err)
 {
         const bool is_marked = vg_writer_is_needed(&l->cmd);
-        const bool is_skipped = strstr(options, THIN_TAG) || lvm_wants_skip_flag(l, name);
+        const bool is_skipped = strstr(lv->options, THIN_TAG) || lvm_wants_skip_flag(l, lv->name);
         const char *at_once = vg_is_shared(&l->state) ? "-aey -Wy -Zy" : "-ay -Wy -Zy";
-        int r = lvm_cmd(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err,
-                        "lvcreate -y %s %s -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s %s",
-                        is_marked ? "-an -Wn -Zn" : at_once, is_skipped ? "--setactivationskip y -K" : "", name,
-                        (unsigned long long) bytes, vmid, options, l->vg, where);
+        int r = 0;
 
-        if (r < 0 || !is_marked)
-                return r;
-        r = activate_and_wipe(l, name, err);
+        TRY(lvm_cmd(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err,
+                    "lvcreate -y %s %s -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s %s",
+                    is_marked ? "-an -Wn -Zn" : at_once, is_skipped ? "--setactivationskip y -K" : "", lv->name,
+                    (unsigned long long) lv->bytes, lv->vmid, lv->options, l->vg, where));
+        if (is_marked)
+                r = lv->is_used_next ? activate_and_wipe(l, lv->name, err) : wipe_inactive(l, lv->name, err);
+        else if (!lv->is_used_next)
+                r = deactivate_new(l, lv->name, err);
         if (r < 0)
-                (void) lvm_remove(l, name, NULL); /* report the first error */
+                (void) lvm_remove(l, lv->name, NULL); /* report the first error */
         return r;
 }
 
-int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err, const char *fmt,
-               ...)
+static int create(Lvm *l, const NewLv *lv, struct storaged_error *err)
 {
-        char options[UNFINISHED_TAG_MAX + LVM_NAME_MAX + 256], where[PATH_MAX] = "";
-        va_list ap;
-        int r;
+        const char *name = lv->name, *options = lv->options;
+        const uint64_t bytes = lv->bytes;
+        char where[PATH_MAX] = "";
+        int r = lvm_forget(l, name, err); /* else LVM can't create the device: "Device or resource busy" */
 
-        va_start(ap, fmt);
-        (void) vsnprintf(options, sizeof(options), fmt, ap);
-        va_end(ap);
-        r = lvm_forget(l, name, err); /* else LVM can't create the device: "Device or resource busy" */
         if (r == 0 && l->pool)
                 return lvm_cmd(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err,
                                "lvcreate -y -an -ky -n %s -V %llub --addtag pve-vm-%u %s --thinpool "
                                "%s %s",
-                               name, (unsigned long long) bytes, vmid, options, l->pool, l->vg);
+                               name, (unsigned long long) bytes, lv->vmid, options, l->pool, l->vg);
         if (r == 0)
                 r = stray_refuse_allocation(l, err);
         if (r == 0 && (thin_spare_reserve(l, name, bytes, err) < 0 || thin_spare_metadata(l, name, err) < 0))
@@ -411,9 +469,9 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
         if (r == 0 && strstr(options, THIN_TAG))
                 spread_choose(l, bytes, where);
         if (r == 0)
-                r = create_at(l, name, vmid, bytes, options, where, err);
+                r = create_at(l, lv, where, err);
         if (r == -ENOSPC && where[0]) /* an extension has just taken those extents */
-                r = create_at(l, name, vmid, bytes, options, "", err);
+                r = create_at(l, lv, "", err);
         if (r == -ENOSPC && strstr(options, THIN_TAG) && bytes <= 2 * l->thin_step)
                 return error_set(err, r,
                                  MSG(STORAGE_VG_MIB_FREE_THIN,
@@ -431,9 +489,21 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
         return r;
 }
 
+int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err, const char *fmt,
+               ...)
+{
+        char options[UNFINISHED_TAG_MAX + LVM_NAME_MAX + 256];
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(options, sizeof(options), fmt, ap);
+        va_end(ap);
+        return create(l, &(NewLv) { name, vmid, bytes, options, .is_used_next = true }, err);
+}
+
 int lvm_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err)
 {
-        return lvm_create(l, name, vmid, bytes, err, "%s", "");
+        return create(l, &(NewLv) { name, vmid, bytes, .options = "" }, err);
 }
 
 /* --- removing */

@@ -34,6 +34,8 @@
 #define AREA_BYTES 16u
 #define HEADER_MAGIC "\040\114\126\115\062\040\170\133\065\101\045\162\060\116\052\076"
 #define TEXT_BYTES_MAX (64u << 20)
+#define CRC_INITIAL 0xf597a6cfu
+#define CRC_POLYNOMIAL 0xedb88320u
 #define HEADER_VERSION 1u
 #define HEADER_LOCATIONS 40u /* checksum, magic, version, start, size */
 
@@ -194,6 +196,22 @@ MdaSummary mda_summarize(const char *text)
         for (const char *at = text; (at = strstr(at, pv)); at++)
                 s.n_pvs++;
         return s;
+}
+
+/* LVM's checksum is a CRC-32 with an initial value of its own. It covers the NUL after the text. */
+bool mda_text_is_intact(const char *text, const MdaLocation *at)
+{
+        const size_t size = strlen(text) + 1;
+        uint32_t table[256], crc = CRC_INITIAL;
+
+        for (uint32_t i = 0; i < 256; i++) {
+                table[i] = i;
+                for (int bit = 0; bit < 8; bit++)
+                        table[i] = table[i] >> 1 ^ (table[i] & 1 ? CRC_POLYNOMIAL : 0);
+        }
+        for (size_t i = 0; i < size; i++)
+                crc = crc >> 8 ^ table[(crc ^ (unsigned char) text[i]) & 0xff];
+        return size == at->size && crc == at->checksum;
 }
 
 static int read_part(int fd, char *to, size_t n, uint64_t offset)

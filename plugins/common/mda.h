@@ -46,6 +46,8 @@ int mda_read(const char *device, MdaState *ret);
 bool mda_state_equal(const MdaState *a, const MdaState *b);
 /* Reads the text of the metadata that `state` points to. The caller frees *ret. */
 int mda_read_text(const char *device, const MdaState *state, char **ret);
+/* Whether the text has the checksum that its area's header records. */
+bool mda_text_is_intact(const char *text, const MdaLocation *at);
 
 /* What the text of the metadata says about itself. A number that the text lacks is 0. */
 typedef struct MdaSummary {

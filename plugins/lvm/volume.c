@@ -116,7 +116,7 @@ int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volna
                 r = format_new_volume(l, name, spec->bytes, err);
         if (r == 0 && is_qcow2)
                 r = unfinished_end(l, name, err);
-        if (r == 0)
+        if (r == 0 && is_qcow2)
                 r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_NEW_VOLUME, "deactivate a new volume"), err,
                             "lvchange -y -an %s/%s", l->vg, name);
         if (r < 0) {

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/message.h"
 #include "base/str.h"
 #include "host/capabilities.h"
@@ -123,7 +124,8 @@ static int process_spawn(WorkerPool *pool, const WorkerSpec *spec, int socket, p
         AUTO(freep) char *more = NULL;
         const Powers *powers = find_powers(pool, plugin_path);
         char fd_arg[16], plugin_fd_arg[32], program[PINNED_PATH_MAX];
-        const char *argv[11] = { pool->worker_path, "--plugin", plugin_path, "--fd", fd_arg, "--log-level", "6" };
+        const char *log_level = log_get_max_level() >= LOG_DEBUG ? "7" : "6";
+        const char *argv[11] = { pool->worker_path, "--plugin", plugin_path, "--fd", fd_arg, "--log-level", log_level };
         size_t argc = 7;
         posix_spawn_file_actions_t actions;
         posix_spawnattr_t attr;

@@ -3,15 +3,22 @@
 
 Each command runs in turns with LVM's own command for the same job. That one works on a second LUN, and takes neither a
 cluster lock nor a lease.
+
+A last round counts the scans and the commits. Each command of LVM scans the group's devices, whether it is a program or
+runs in a worker of storaged, which logs it at the debug level. Each commit raises the group's sequence number.
 """
 from typing import Any
 
 from tests.bench.copy_figures import Record
-from tests.lab.labkit import machine, san
+from tests.lab.labkit import cluster, machine, san
 from tests.lib.lab.labcase import LabCase
 from tests.lib.lab.labfence import ALL
 from tests.lib.lab.lablvm import LvmWords
 
+Commands = list[tuple[int, str]]
+
+TARGET = 0.8
+WITH_TARGET = ("allocate", "hand over", "free")
 VOLUME, BARE_VOLUME = "ibm:vm-100-disk-0", "bare/disk"
 # The life of a volume. Each step has storaged's commands and LVM's commands, each with the node that runs it.
 STEPS = {
@@ -33,12 +40,31 @@ class Cluster(LvmWords, LabCase):  # type: ignore[misc]
         record("shared LVM: vg add", "s", [self.on_lun(1, ALL, f"pvesm vg add {san.wwid(1)} --vgname ibm")])
         self.must(1, f"pvesm add lvm ibm --vgname ibm && vgcreate bare {san.device(2)}", timeout=120)
 
-    def seconds(self, commands: list[tuple[int, str]]) -> float:
+    def seconds(self, commands: Commands) -> float:
         return float(sum(self.timed(n, command) for n, command in commands))
 
     def run_steps(self) -> dict[str, tuple[float, float]]:
         """Returns the seconds of storaged and of LVM for each step."""
         return {name: (self.seconds(ours), self.seconds(bare)) for name, (ours, bare) in STEPS.items()}
+
+    def read_counters(self, vg: str) -> tuple[int, int]:
+        """Returns how many commands of LVM storaged has run on all nodes, and the group's sequence number."""
+        n_scans = sum(int(self.must(n, "grep -c 'running LVM' /run/storaged.log || true")) for n in ALL)
+        return n_scans, int(self.must(1, f"vgs --noheadings -o vg_seqno {vg}"))
+
+    def count(self, vg: str, commands: Commands) -> tuple[int, int]:
+        """Returns the scans by storaged, and the commits."""
+        scans, seqno = self.read_counters(vg)
+        self.seconds(commands)
+        later_scans, later_seqno = self.read_counters(vg)
+        return later_scans - scans, later_seqno - seqno
+
+    def count_steps(self) -> dict[str, tuple[int, int, int, int]]:
+        """Returns for each step the scans and commits of storaged, and then those of LVM."""
+        for n in ALL:
+            cluster.restart_storaged(self.lab, n, "--log-level debug")
+        self.run_steps()  # a new worker has to find the group first
+        return {name: (*self.count("ibm", ours), len(bare), self.count("bare", bare)[1]) for name, (ours, bare) in STEPS.items()}
 
 
 def figures(b: Any, record: Record) -> None:
@@ -49,10 +75,20 @@ def figures(b: Any, record: Record) -> None:
     try:
         lab = Cluster()
         lab.create_groups(record)
+        lab.run_steps()  # starts the workers
         rounds = [lab.run_steps() for _ in range(b.runs(15))]
+        counts = lab.count_steps()
     finally:
         Cluster.tearDownClass()
     for name in STEPS:
         ours, bare = zip(*(seconds[name] for seconds in rounds), strict=True)
         record(f"shared LVM: {name}", "s", list(ours))
         record("  LVM's own commands", "s", list(bare))
+        record(f"  speed of {name}, relative to LVM's", "", [lvm / own for own, lvm in zip(ours, bare)],
+               TARGET if name in WITH_TARGET else None, at_least=True)
+        if name in WITH_TARGET:
+            scans, commits, bare_scans, bare_commits = counts[name]
+            record("  scans by storaged", "scans", [scans], digits=0)
+            record("  scans by LVM's own commands", "scans", [bare_scans], digits=0)
+            record("  commits by storaged", "commits", [commits], digits=0)
+            record("  commits by LVM's own commands", "commits", [bare_commits], digits=0)

@@ -16,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (mda_parse_label(data, size, &label) == 0 && label.n_areas > MDA_AREAS_MAX)
                 __builtin_trap();
         (void) mda_parse_header(data, size, &location);
+        (void) mda_text_is_intact(text ?: "", &(MdaLocation) { .size = size });
         (void) mda_count_free(text ?: "");
         (void) mda_summarize(text ?: "");
         return 0;

@@ -10,22 +10,33 @@
  *   settle NAME     repairs one volume, as before it is activated
  *   name VMID       prints the next free name for a qcow2 volume of that guest
  *   spread MIB      prints where a thin disk with that step would begin
+ *   state           scans the group, and prints its figures and volumes
+ *   scans           prints how many commands of LVM have run
+ *   wipe AT BYTES   wipes that range of DEVICE, as for a new volume
  *   anything else   runs as a command of LVM
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common-lvm/signatures.h"
 #include "common-lvm/spread.h"
 #include "lvm/layers/chain.h"
 #include "wire/volname.h"
+
+static const char *device;
+static unsigned n_scans;
 
 static void say(void *handle, int level, const char *fmt, ...)
 {
         va_list ap;
 
         (void) handle;
-        (void) level;
+        if (level == STORAGED_LOG_DEBUG) {
+                n_scans += strstr(fmt, "running LVM") != NULL;
+                return;
+        }
         va_start(ap, fmt);
         (void) vfprintf(stderr, fmt, ap);
         va_end(ap);
@@ -107,8 +118,31 @@ static int give_extents(Lvm *l, const char *step, struct storaged_error *err)
         return error_set(err, 0, "%s", where);
 }
 
+static int give_state(Lvm *l, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        const Vg *v = &l->state;
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+
+        if (r < 0)
+                return r;
+        strbuf_addf(&text, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64, v->seqno, v->bytes, v->free, v->mda_free);
+        for (const VgLv *lv = v->lvs; lv < v->lvs + v->n_lvs; lv++)
+                strbuf_addf(&text, " %s:%s:%" PRIu64 ":%s:%s:%d:%d", lv->name, lv->uuid, lv->bytes, lv->layout,
+                            lv->tags, lv->is_skipped, lv->is_autoactivated);
+        return error_set(err, 0, "%s", text.data);
+}
+
 static int run(Lvm *l, const char *line, struct storaged_error *err)
 {
+        uint64_t at, bytes;
+
+        if (sscanf(line, "wipe %" SCNu64 " %" SCNu64, &at, &bytes) == 2)
+                return signatures_wipe(device, at, bytes);
+        if (strcmp(line, "state") == 0)
+                return give_state(l, err);
+        if (strcmp(line, "scans") == 0)
+                return error_set(err, 0, "%u", n_scans);
         if (strcmp(line, "look") == 0) {
                 int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
@@ -140,11 +174,12 @@ int main(int argc, char **argv)
         Lvm l = { .host = &host,
                   .storage = argv[1],
                   .vg = argv[1],
-                  .cmd = { .vg = argv[1], .group = argv[1], .what = argv[1] } };
+                  .cmd = { .vg = argv[1], .group = argv[1], .what = argv[1], .pin.host = &host } };
         char line[1024];
 
         if (argc != 3 || lvm_cmd_limit(&l.cmd, (const char *const *) argv + 2, 1) < 0)
                 return 2;
+        device = argv[2];
         while (fgets(line, sizeof(line), stdin)) {
                 struct storaged_error err = STORAGED_ERROR_INIT;
                 int r;

@@ -68,6 +68,33 @@ static void other_layouts_and_running_moves_are_not_judged(void **state)
         assert_int_equal(judge(BARE("T"), (ExtentRange) { 0, 200, ID("P"), 2048 }), EXTENTS_UNKNOWN);
 }
 
+static void only_a_volume_in_one_piece_within_its_device_is_located(void **state)
+{
+        /* clang-format off */
+        AUTO(extent_map_freep) ExtentMap *map = extent_map_parse(
+                "san {\nextent_size = 100\nphysical_volumes {\n"
+                "pv0 {\nid = \"" ID("P") "\"\npe_start = 2048\npe_count = 10\n}\n"
+                "pv1 {\nid = \"" ID("Q") "\"\npe_start = 4096\npe_count = 10\n}\n"
+                "}\nlogical_volumes {\n"
+                "whole {\nid = \"" ID("W") "\"\nsegment_count = 1\n" SEGMENT(1, 0, 3, "pv1", 7) "}\n"
+                "beyond {\nid = \"" ID("B") "\"\nsegment_count = 1\n" SEGMENT(1, 0, 3, "pv0", 8) "}\n"
+                "moving {\nid = \"" ID("M") "\"\nsegment_count = 1\n" SEGMENT(1, 0, 2, "pvmove0", 0) "}\n"
+                "split {\nid = \"" ID("S") "\"\nsegment_count = 2\n"
+                SEGMENT(1, 0, 1, "pv0", 0) SEGMENT(2, 1, 1, "pv0", 2) "}\n}\n}\n");
+        /* clang-format on */
+        ExtentRange range;
+
+        (void) state;
+        assert_true(extent_map_locate(map, ID("W"), &range));
+        assert_string_equal(range.pv_uuid, ID("Q"));
+        assert_int_equal(range.offset, 4796);
+        assert_int_equal(range.length, 300);
+        assert_false(extent_map_locate(map, ID("B"), &range));
+        assert_false(extent_map_locate(map, ID("M"), &range));
+        assert_false(extent_map_locate(map, ID("S"), &range));
+        assert_false(extent_map_locate(map, ID("X"), &range));
+}
+
 static void damaged_metadata_is_refused(void **state)
 {
         (void) state;
@@ -83,6 +110,7 @@ int main(void)
                 cmocka_unit_test(a_restore_has_taken_growth_or_the_volume_back),
                 cmocka_unit_test(a_move_has_left_the_device_behind),
                 cmocka_unit_test(other_layouts_and_running_moves_are_not_judged),
+                cmocka_unit_test(only_a_volume_in_one_piece_within_its_device_is_located),
                 cmocka_unit_test(damaged_metadata_is_refused),
         };
 
