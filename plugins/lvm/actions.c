@@ -674,6 +674,11 @@ static int grow_thin(Act *a)
         return grow_extend(a->l, a->args, &a->answer, a->err);
 }
 
+static int grow_all_thin(Act *a)
+{
+        return grow_extend_all(a->l, a->args, &a->answer, a->err);
+}
+
 static int plan_inflation(Act *a)
 {
         return inflate_plan(a->l, a->args, &a->answer, a->err);
@@ -952,6 +957,7 @@ static const struct {
         { "thin-lend", lend_thin },
         { "thin-trim", trim_thin },
         { "thin-grow", grow_thin },
+        { "thin-grow-all", grow_all_thin },
         { "inflate-plan", plan_inflation },
         { "inflate-step", step_inflation },
         { "inflate-abort", abort_inflation },
@@ -1003,6 +1009,7 @@ const struct storaged_action lvm_actions[] = {
         { "thin-lend", "Extend a thin disk for a program that can't wait for room.", STORAGE, p_volume },
         { "thin-trim", "Reduce it again afterwards.", STORAGE, free_space_trim_params },
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
+        { "thin-grow-all", "Extend several of them for their guests.", STORAGE, grow_all_params },
         { "inflate-plan", "Show what it takes to give thin disks their full size.", STORAGE | READ | SLOW,
           inflate_plan_params },
         { "inflate-step", "Take the next step that gives a thin disk its full size.", STORAGE, inflate_step_params },

@@ -105,6 +105,9 @@ const struct storaged_property free_space_trim_params[] = {
         { .name = "snapshot",
           .type = STORAGED_PROPERTY_STRING,
           .description = "Reduce this snapshot instead, which its guest only reads." },
+        { .name = "checked",
+          .type = STORAGED_PROPERTY_BOOLEAN,
+          .description = "A guest has written to the image, so check it before the volume is reduced." },
         { 0 },
 };
 
@@ -148,9 +151,10 @@ int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, js
 
 /*
  * Reduces an LV to its image plus the headroom of a new disk, unless the gain is too small to pause a guest for. The
- * image is new and nobody has written beyond its end, so the slow steps of checking and clearing it are left out.
+ * image of a copy is new and nobody has written beyond its end, so only a guest's image gets the slow steps of checking
+ * and clearing (`is_checked`).
  */
-static int trim(Lvm *l, const char *name, uint64_t size, struct storaged_error *err)
+static int trim(Lvm *l, const char *name, uint64_t size, bool is_checked, struct storaged_error *err)
 {
         uint64_t end = 0, spare = 2 * l->thin_step;
 
@@ -158,6 +162,8 @@ static int trim(Lvm *l, const char *name, uint64_t size, struct storaged_error *
         if (size <= lvm_round_up(l, end + spare + MIN(spare, end / 2)))
                 return 0;
         TRY(lvm_refuse_open(l, name, err));
+        if (is_checked)
+                return thin_trim(l, name, spare, err);
         TRY(lvm_before(l, "thin.trim", err));
         return thin_reduce(l, name, lvm_round_up(l, end + spare), err);
 }
@@ -196,7 +202,7 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
         size = lv->bytes;
         r = lvm_hold(l, vol.name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
         if (r == 0)
-                r = trim(l, vol.name, size, err);
+                r = trim(l, vol.name, size, storaged_config_get_bool(args, "checked"), err);
         lvm_let_go(l, vol.name, hold);
         return r;
 }

@@ -3,6 +3,10 @@
  * Extends thin disks. A guest may be waiting, so we usually run only lvextend, and skip LVM's metadata report, which
  * would double the time. That is safe because sizes are absolute and lvextend never reduces an LV. A failed extension
  * is tried once more with the current metadata.
+ *
+ * LVM extends only one LV in a command. If several disks wait, these commands run under one hold of the writer lock and
+ * only change the metadata. One lvchange then refreshes all the devices, when the other nodes no longer wait. A device
+ * that a crash leaves at its old size is safe to use, and the next listing reports it as behind.
  */
 #include "lvm/grow.h"
 
@@ -10,8 +14,11 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <sys/param.h>
+#include <sys/resource.h>
 #include <sys/sysmacros.h>
 
+#include "base/alloc.h"
+#include "base/clock.h"
 #include "base/try.h"
 #include "common-lvm/disk.h"
 #include "common-lvm/stray.h"
@@ -23,7 +30,10 @@
 #include "wire/json-rows.h"
 
 #define SAMPLES 64
-#define SAMPLE_BYTES (256 << 10) /* large enough to include a whole qcow2 cluster */
+#define SAMPLE_BYTES (256 << 10)      /* large enough to include a whole qcow2 cluster */
+#define GROWTH_PRIORITY (-18)         /* the nice value that LVM itself takes while a device is suspended */
+#define BATCH_MAX 32                  /* a command of LVM has at most 64 words */
+#define BATCH_USEC (7 * USEC_PER_SEC) /* no further commit begins after that; other nodes wait for 10 s */
 #define PLENTY 8 /* skip rereading LVM's metadata while the free space is this many times the extension */
 
 const struct storaged_property grow_params[] = {
@@ -45,6 +55,24 @@ const struct storaged_property grow_params[] = {
         { .name = "unlocked",
           .type = STORAGED_PROPERTY_BOOLEAN,
           .description = "The caller lacks the storage's lock." },
+        { .name = "lead",
+          .type = STORAGED_PROPERTY_INTEGER,
+          .max = INT64_MAX / 2,
+          .description = "A larger size in bytes, which it gets as far as the volume group has ample space." },
+        { .name = "busy",
+          .type = STORAGED_PROPERTY_INTEGER,
+          .min = 1,
+          .max = INT32_MAX,
+          .description = "The number of disks that share the space for leads." },
+        { 0 },
+};
+
+const struct storaged_property grow_all_params[] = {
+        { .name = "disks",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "A JSON array of at most 32 objects with volume, size, uuid, early, lead and busy, as for "
+                         "thin-grow." },
         { 0 },
 };
 
@@ -203,8 +231,12 @@ typedef struct Growth {
         Lvm *l;
         const char *name;
         DmDevice device;
-        uint64_t bytes;
+        uint64_t bytes, lead_bytes;
+        unsigned n_busy;
         bool is_for_guest, is_for_merge, is_early, is_shared, is_unlocked, is_outgrown;
+        /* In a batch: the group's free bytes, which each extension lowers. Only the metadata is changed. Else NULL. */
+        uint64_t *batch_free;
+        uint64_t committed_bytes; /* the size that the LV has got; or 0 */
 } Growth;
 
 static uint64_t get_new_size(const Growth *g, const VgLv *lv)
@@ -212,20 +244,38 @@ static uint64_t get_new_size(const Growth *g, const VgLv *lv)
         return lvm_round_up(g->l, g->is_outgrown ? g->bytes : MIN(g->bytes, thin_limit(g->l, lv)));
 }
 
-static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
+/*
+ * Returns `bytes`, the size that the LV gets anyway, plus as much of its lead as the group can spare. The largest
+ * possible reserve is left alone, so the result needs no current list of the group's volumes.
+ */
+static uint64_t add_lead(const Growth *g, const VgLv *lv, uint64_t bytes, uint64_t free_bytes)
+{
+        const Lvm *l = g->l;
+        const uint64_t wanted = MIN(g->lead_bytes, thin_limit(l, lv));
+        const uint64_t kept = bytes - g->device.bytes + thin_reserve_max(l);
+
+        if (wanted <= bytes || free_bytes <= kept)
+                return bytes;
+        return lvm_round_up(l, bytes + share_for_lead(wanted - bytes, free_bytes - kept, g->n_busy, l->thin_step));
+}
+
+static int extend(Growth *g, uint64_t bytes, struct storaged_error *err)
 {
         Lvm *l = g->l;
+        const char *options = g->batch_free ? "--driverloaded n" : "";
         int r;
 
         TRY(lvm_before(l, "thin.locked", err));
-        TRY(stray_refuse_allocation(l, err));
+        if (!l->cmd.held) /* a batch has checked that just before it took the writer lock */
+                TRY(stray_refuse_allocation(l, err));
         /*
          * If the LV is also active on another node, the daemon refreshes it there, because LVM's own remote refresh
          * does not work.
          */
-        r = lvm_cmd(
-                &l->cmd, ACTION_MSG(TO_EXTEND_VOLUME, "extend a volume"), err, "lvextend -y %s -L %" PRIu64 "b %s/%s",
-                g->is_shared && vg_is_shared(&l->state) ? "--lockopt shupdate,norefresh" : "", bytes, l->vg, g->name);
+        if (g->is_shared && vg_is_shared(&l->state))
+                options = "--lockopt shupdate,norefresh";
+        r = lvm_cmd(&l->cmd, ACTION_MSG(TO_EXTEND_VOLUME, "extend a volume"), err,
+                    "lvextend -y %s -L %" PRIu64 "b %s/%s", options, bytes, l->vg, g->name);
         vg_forget(&l->state);
         if (r < 0 && strstr(err->text, "incompatible mode"))
                 return error_set(err, -EUSERS,
@@ -233,6 +283,9 @@ static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
                                  l->storage, g->name);
         if (r < 0)
                 return r;
+        g->committed_bytes = bytes;
+        if (g->batch_free)
+                *g->batch_free -= MIN(*g->batch_free, bytes - g->device.bytes);
         return lvm_fault(l, "thin.extended", err);
 }
 
@@ -253,19 +306,26 @@ static bool has_same_luns(const Vg *v)
 }
 
 /*
- * Whether the metadata on the disk shows far more free space than needed. Other workers and nodes may have taken space,
- * or added disks and snapshots, since the last report.
+ * Reads the group's free space from the metadata on the disk, because other workers and nodes may have taken space
+ * since the last report. Returns 0 if that fails.
  */
-static bool has_plenty(const Lvm *l, uint64_t more, bool is_early)
+static uint64_t read_free_bytes(const Vg *v)
 {
-        const Vg *v = &l->state;
-        const uint64_t kept = is_early ? thin_reserve_max(l) : thin_reserve_max(l) / 2;
         uint64_t n_free = 0;
 
         for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++)
                 if (pv->has_mda && mda_read_free(pv->device, &n_free) == 0)
                         break;
-        return n_free * v->extent / PLENTY >= more + kept / PLENTY;
+        return n_free * v->extent;
+}
+
+/* Whether the group has far more free space than needed, even if disks and snapshots were added since the last report.
+ */
+static bool has_plenty(const Lvm *l, uint64_t free_bytes, uint64_t more, bool is_early)
+{
+        const uint64_t kept = is_early ? thin_reserve_max(l) : thin_reserve_max(l) / 2;
+
+        return free_bytes / PLENTY >= more + kept / PLENTY;
 }
 
 /*
@@ -276,21 +336,24 @@ static uint64_t get_size_without_report(const Growth *g)
 {
         Lvm *l = g->l;
         const VgLv *lv = find_thin(l, g->name, &g->device);
-        uint64_t bytes = lv ? get_new_size(g, lv) : 0;
+        uint64_t bytes, free_bytes;
         const bool is_usual_case = g->is_for_guest && !g->is_shared && !g->device.is_suspended;
 
-        if (!is_usual_case || bytes <= g->device.bytes)
+        if (!is_usual_case || !lv || !has_same_luns(&l->state))
                 return 0;
-        if (!has_same_luns(&l->state) || !has_plenty(l, bytes - g->device.bytes, g->is_early))
+        bytes = MAX(get_new_size(g, lv), g->device.bytes);
+        free_bytes = l->cmd.held ? *g->batch_free : read_free_bytes(&l->state);
+        if (!has_plenty(l, free_bytes, bytes - g->device.bytes, g->is_early))
                 return 0;
-        return bytes;
+        bytes = add_lead(g, lv, bytes, free_bytes);
+        return bytes > g->device.bytes ? bytes : 0;
 }
 
 /*
  * Extends a thin disk before its guest needs the space. It leaves the group's reserve for running guests alone, and
  * takes at most half of the other free space, because other guests may need space sooner.
  */
-static int extend_early(const Growth *g, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
+static int extend_early(Growth *g, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
 {
         const Lvm *l = g->l;
         const uint64_t usable = (l->state.free - MIN(l->state.free, thin_reserve(l))) / 2;
@@ -300,12 +363,12 @@ static int extend_early(const Growth *g, const VgLv *lv, uint64_t bytes, struct 
         return extend(g, lvm_round_up(l, MIN(bytes, lv->bytes + usable)), err);
 }
 
-static int extend_by_report(const Growth *g, struct storaged_error *err)
+static int extend_by_report(Growth *g, struct storaged_error *err)
 {
         Lvm *l = g->l;
         int r = vg_reload(&l->state, &l->cmd, l->vg, err);
         const VgLv *lv = vg_find(&l->state, g->name);
-        uint64_t bytes, usable;
+        uint64_t bytes, with_lead, usable;
 
         if (r < 0 || (lv && !thin_is(lv)))
                 return r;
@@ -324,7 +387,11 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
                 if (g->is_for_guest)
                         return 0;
         }
-        if (bytes <= lv->bytes)
+        bytes = MAX(bytes, lv->bytes);
+        with_lead = add_lead(g, lv, bytes, l->state.free);
+        if (with_lead > bytes && has_plenty(l, l->state.free, bytes - lv->bytes, g->is_early))
+                return extend(g, with_lead, err);
+        if (bytes == lv->bytes)
                 return 0;
         if (!g->is_for_guest) {
                 TRY(thin_spare_reserve(l, g->name, bytes - lv->bytes, err));
@@ -387,7 +454,7 @@ static void record_new_size(Lvm *l, const char *name)
  * Extends the volume. It first tries without rereading LVM's metadata, which is faster, and then with the current
  * metadata.
  */
-static int extend_volume(const Growth *g, struct storaged_error *err)
+static int extend_volume(Growth *g, struct storaged_error *err)
 {
         const uint64_t bytes = get_size_without_report(g);
 
@@ -397,7 +464,42 @@ static int extend_volume(const Growth *g, struct storaged_error *err)
                 if (r >= 0 || r == -EUSERS)
                         return r;
         }
+        lvm_cmd_release(&g->l->cmd); /* a report may have to wait for other programs on this node */
         return extend_by_report(g, err);
+}
+
+static void restore_priority(const int *before)
+{
+        (void) setpriority(PRIO_PROCESS, 0, *before);
+}
+
+/*
+ * Raises this process's priority, and returns the previous one. Busy guests would otherwise leave LVM so little
+ * processor time that they run out of space, and other nodes would wait that long for the group's locks.
+ */
+static int raise_priority(void)
+{
+        const int before = getpriority(PRIO_PROCESS, 0);
+
+        (void) setpriority(PRIO_PROCESS, 0, MIN(before, GROWTH_PRIORITY)); /* a failure only costs time */
+        return before;
+}
+
+/* Takes the lock for the volume's size, which the caller closes, and finds the volume's device. */
+static int find_device(Growth *g, const char *uuid, int *ret_lock, struct storaged_error *err)
+{
+        Lvm *l = g->l;
+        const int lock = thin_lock_size(l, g->name, true, err);
+
+        if (lock < 0 && lock != -ENOENT)
+                return lock;
+        *ret_lock = lock;
+        TRY(dm_lookup(l->vg, g->name, &g->device, err));
+        if (!g->device.exists || (uuid && !str_eq(uuid, g->device.uuid)))
+                return error_set(err, -ESTALE,
+                                 MSG(VOLUME_NO_LONGER_ACTIVE_NODE, "volume %s:%s is no longer active on node %s"),
+                                 l->storage, g->name, l->host->node);
+        return 0;
 }
 
 int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
@@ -407,6 +509,8 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
         Growth g = { .l = l,
                      .name = vol.name,
                      .bytes = strtoull(storaged_config_get(args, "size") ?: "", NULL, 10),
+                     .lead_bytes = strtoull(storaged_config_get(args, "lead") ?: "", NULL, 10),
+                     .n_busy = (unsigned) strtoul(storaged_config_get(args, "busy") ?: "", NULL, 10),
                      .is_for_guest = storaged_config_get_bool(args, "for-guest"),
                      .is_for_merge = storaged_config_get_bool(args, "for-merge"),
                      .is_early = storaged_config_get_bool(args, "early"),
@@ -414,19 +518,13 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .is_unlocked = storaged_config_get_bool(args, "unlocked"),
                      .is_outgrown = storaged_config_get_bool(args, "outgrown") };
         AUTO(closep) int lock = -EBADF;
+        AUTO(restore_priority) int priority = raise_priority();
         uint64_t before;
 
         g.is_for_guest |= g.is_for_merge || g.is_early;
         TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
-        lock = thin_lock_size(l, g.name, true, err);
-        if (lock < 0 && lock != -ENOENT)
-                return lock;
-        TRY(dm_lookup(l->vg, g.name, &g.device, err));
+        TRY(find_device(&g, uuid, &lock, err));
         before = g.device.bytes;
-        if (!g.device.exists || (uuid && !str_eq(uuid, g.device.uuid)))
-                return error_set(err, -ESTALE,
-                                 MSG(VOLUME_NO_LONGER_ACTIVE_NODE, "volume %s:%s is no longer active on node %s"),
-                                 l->storage, g.name, l->host->node);
         TRY(extend_volume(&g, err));
         TRY(dm_lookup(l->vg, g.name, &g.device, err));
         if (g.device.bytes > before)
@@ -434,5 +532,163 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
         if (g.is_outgrown && !g.is_shared)
                 record_new_size(l, g.name);
         *ret = JSON_OBJECT(J_UINT("size", g.device.bytes));
+        return 0;
+}
+
+/* --- extending the LVs of several thin disks */
+
+typedef struct Member {
+        Growth growth;
+        struct storaged_volname vol;
+        int lock; /* see thin_lock_size() */
+        bool has_had_turn;
+        struct storaged_error err;
+} Member;
+
+typedef struct Batch {
+        Lvm *l;
+        Member *members;
+        size_t n;
+        uint64_t free_bytes;
+} Batch;
+
+static void batch_deinit(Batch *b)
+{
+        for (size_t i = 0; i < b->n; i++)
+                closep(&b->members[i].lock);
+        free(b->members);
+}
+
+/* A disk whose device is gone fails by itself, and does not fail the batch. */
+static int add_member(Batch *b, json_object *row, struct storaged_error *err)
+{
+        const struct storaged_host *host = b->l->host;
+        Member *m = &b->members[b->n++];
+
+        *m = (Member) { .vol.size = sizeof(m->vol), .lock = -EBADF, .err = STORAGED_ERROR_INIT };
+        m->growth = (Growth) { .l = b->l,
+                               .name = m->vol.name,
+                               .bytes = MIN(json_get_uint(row, "size", 0), INT64_MAX / 2),
+                               .lead_bytes = json_get_uint(row, "lead", 0),
+                               .n_busy = (unsigned) json_get_uint(row, "busy", 1),
+                               .is_for_guest = true,
+                               .is_early = json_get_bool(row, "early", false),
+                               .batch_free = &b->free_bytes };
+        TRY(host->parse_volname(host->handle, json_get_string(row, "volume") ?: "", &m->vol, err));
+        for (const Member *other = b->members; other < m; other++)
+                if (str_eq(other->vol.name, m->vol.name))
+                        return error_set_param(err, -EINVAL, "disks",
+                                               MSG(DISK_NAMED_TWICE_IN_BATCH, "volume %s is named twice"), m->vol.name);
+        m->has_had_turn = find_device(&m->growth, json_get_string(row, "uuid"), &m->lock, &m->err) < 0;
+        return 0;
+}
+
+static int read_members(Batch *b, const char *text, struct storaged_error *err)
+{
+        AUTO_JSON *rows = json_tokener_parse(text ?: "");
+        const size_t n = json_count_rows(rows);
+
+        if (n == 0 || n > BATCH_MAX)
+                return error_set_param(
+                        err, -EINVAL, "disks",
+                        MSG(INVALID_BATCH_OF_DISKS, "invalid list of disks: use a JSON array of 1 to %d objects"),
+                        BATCH_MAX);
+        b->members = xcalloc(n, sizeof(*b->members));
+        for (size_t i = 0; i < n; i++)
+                TRY(add_member(b, json_get_row(rows, i), err));
+        return 0;
+}
+
+/* Commits the new size of one LV after the other, for as long as the other nodes can wait. */
+static int commit_all(Batch *b, struct storaged_error *err)
+{
+        Lvm *l = b->l;
+        uint64_t end;
+
+        TRY(vg_reload(&l->state, &l->cmd, l->vg, err));
+        if (vg_is_shared(&l->state))
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(NO_BATCH_WITH_LOCK_MANAGER,
+                                     "volume group %s has a lock manager: extend its disks one by one"),
+                                 l->vg);
+        TRY(stray_refuse_allocation(l, err));
+        TRY(lvm_cmd_hold(&l->cmd, ACTION_MSG(TO_EXTEND_VOLUME, "extend a volume"), err));
+        end = now_usec() + BATCH_USEC;
+        b->free_bytes = read_free_bytes(&l->state);
+        for (Member *m = b->members; m < b->members + b->n && now_usec() < end; m++) {
+                if (m->has_had_turn)
+                        continue;
+                m->has_had_turn = true;
+                if (extend_volume(&m->growth, &m->err) >= 0)
+                        m->err = (struct storaged_error) STORAGED_ERROR_INIT;
+        }
+        lvm_cmd_release(&l->cmd);
+        return 0;
+}
+
+static bool awaits_refresh(const Member *m)
+{
+        return m->growth.committed_bytes > 0 && m->err.code == 0;
+}
+
+/*
+ * Makes the same checks as lvm_refresh_unless_stray(). A device may grow only while the caller's locks hold, because
+ * they keep a migration from beginning.
+ */
+static int refresh_all(Batch *b, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList stray = STRLIST_INIT;
+        AUTO(strbuf_deinit) StrBuf lvs = STRBUF_INIT;
+        Lvm *l = b->l;
+
+        for (Member *m = b->members; m < b->members + b->n; m++)
+                if (awaits_refresh(m))
+                        extend_commit_target(l, &m->vol, m->growth.committed_bytes - m->growth.device.bytes);
+        TRY(stray_list(l, &stray, &stray, err));
+        for (Member *m = b->members; m < b->members + b->n; m++) {
+                const char *name = m->vol.name;
+
+                if (awaits_refresh(m) && !strlist_has(&stray, name) && lvm_prepare_refresh(l, name, &m->err) == 0)
+                        strbuf_addf(&lvs, " %s/%s", l->vg, name);
+        }
+        if (strbuf_error(&lvs) < 0)
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (lvs.len == 0)
+                return 0;
+        TRY(lvm_before(l, "thin.committed", err));
+        /* The devices keep their names, so there is no need to wait for udev. */
+        return lvm_cmd(&l->cmd, ACTION_MSG(TO_REFRESH_VOLUME_TABLE, "refresh a volume's table"), err,
+                       "lvchange --refresh --noudevsync%s", lvs.data);
+}
+
+/* Asks the kernel for each device's size, because a refresh that has failed may have reached some of them. */
+static json_object *describe_outcome(const Lvm *l, Member *m, const struct storaged_error *refresh_error)
+{
+        const bool was_to_grow = awaits_refresh(m);
+        DmDevice d = { 0 };
+
+        if (m->err.code == 0)
+                (void) dm_lookup(l->vg, m->vol.name, &d, &m->err);
+        const bool is_short = d.is_suspended || d.bytes < m->growth.committed_bytes;
+        if (was_to_grow && is_short && refresh_error->code < 0)
+                m->err = *refresh_error;
+        if (m->err.code < 0)
+                return JSON_OBJECT(J_UINT("errno", (uint64_t) -m->err.code), J_STRING("error", m->err.text));
+        return JSON_OBJECT(J_UINT("size", d.bytes));
+}
+
+int grow_extend_all(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error refresh_error = STORAGED_ERROR_INIT;
+        AUTO(restore_priority) int priority = raise_priority();
+        AUTO(batch_deinit) Batch b = { .l = l };
+
+        TRY(read_members(&b, storaged_config_get(args, "disks"), err));
+        TRY(commit_all(&b, err));
+        (void) refresh_all(&b, &refresh_error);
+        *ret = json_empty_object();
+        for (Member *m = b.members; m < b.members + b.n; m++)
+                if (m->has_had_turn)
+                        JSON_SET(*ret, J_VALUE(m->vol.name, describe_outcome(l, m, &refresh_error)));
         return 0;
 }

@@ -3,7 +3,7 @@
 /* The actions with which the daemon watches and grows thin disks (modules/thin). */
 #include "lvm/lvm.h"
 
-extern const struct storaged_property grow_params[], grow_measure_params[];
+extern const struct storaged_property grow_params[], grow_measure_params[], grow_all_params[];
 
 /*
  * Lists the thin disks that are active on this node. The answer is {"step", "extent", "wipes", "locks", "images",
@@ -23,3 +23,8 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
  * the storage's lock.
  */
 int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
+/*
+ * Extends several thin disks for their guests, none of which migrates. The answer has {VOLUME: {"size"}} for each, or
+ * {VOLUME: {"errno", "error"}} after a failure. It lacks the disks for which there was no time.
+ */
+int grow_extend_all(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);

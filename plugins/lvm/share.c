@@ -12,6 +12,13 @@ uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least)
         return MIN(MIN(wanted, free_bytes), MAX(free_bytes / 4, least));
 }
 
+uint64_t share_for_lead(uint64_t wanted, uint64_t spare, unsigned n_busy, uint64_t least)
+{
+        const uint64_t share = spare / 4 / MAX(n_busy, 1);
+
+        return share < least ? 0 : MIN(wanted, share);
+}
+
 /*
  * Returns the size to which an LV is extended temporarily. The LV gets its full `limit` only if that leaves an eighth
  * of the group's `spare` bytes, because the job's other disks and the guests need space, too.

@@ -14,6 +14,12 @@
  */
 uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least);
 /*
+ * Returns how many of the `wanted` bytes a fast guest gets as a lead, beyond its usual extension. The leads of all
+ * `n_busy` guests together take at most a quarter of `spare`, the space that is free beyond the reserve. A lead below
+ * `least` is not worth a segment, so the result is then 0.
+ */
+uint64_t share_for_lead(uint64_t wanted, uint64_t spare, unsigned n_busy, uint64_t least);
+/*
  * Returns the size to which to extend an LV in advance, for a program that can't wait for an extension while it writes.
  * The LV's image currently ends at `end`.
  */

@@ -11,17 +11,25 @@ import re
 import shutil
 import statistics
 import time
-from typing import Any
+from typing import Any, NamedTuple
 
 from tests.bench.copy_figures import Record
 from tests.lab.labkit import machine
-from tests.lib.base.harness import wait_until
-from tests.lib.lab.labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
+from tests.lib.lab.labthin import MIB, NO_GROWTH, ThinCase
 
 GIB = 1 << 30
 UNPACED = 0xffff
 FILL_MIB = 6144
 NOTICE_SECONDS = 1  # in the manual's rate, beside the time of lvextend
+# Each guest of the crowd writes 3 MiB/s. With the default step, that would be 192 MiB/s for each guest.
+CROWD_STEP_MIB = 16
+CROWD_FILL_MIB = 96
+
+
+class Crowd(NamedTuple):
+    speed: float  # MiB/s of all guests together
+    waits: list[float]  # for each extension, the seconds from when the disk needed it
+    n_pauses: int
 
 
 class Node(ThinCase):  # type: ignore[misc]
@@ -90,21 +98,33 @@ class Node(ThinCase):  # type: ignore[misc]
         self.set_step(step)
         record(f"pauses at the manual's highest rate, step {step} MiB", "", [sum(self.fill(True, 4 * step)[1] for _ in range(rounds))], 0)
 
-    def crowd(self, record: Record, count: int) -> None:
-        self.set_step(16)
-        guests: list[Filler] = [self.filler(200 + i, 96, clusters=8, ticks=6) for i in range(count)]
+    def fill_together(self, is_thin: bool, count: int) -> Crowd:
+        """Starts the guests at the same moment, and waits until the last one has written its data."""
+        self.sh(f"pvesm set ibm --thin {int(is_thin)} --thin-step {CROWD_STEP_MIB} --snapshot-as-volume-chain 1")
+        guests = [self.filler(200 + i, CROWD_FILL_MIB, size="1G --format qcow2", clusters=8, ticks=6) for i in range(count)]
         for guest in guests:
             guest.start(1, "-S")
-        self.inside("release " + " ".join(f"/run/{guest.name}.qmp" for guest in guests))
+        n_old_lines = int(self.sh("wc -l < /run/storaged.log"))
+        begun = self.inside("release " + " ".join(f"/run/{guest.name}.qmp" for guest in guests))
         for guest in guests:
             guest.wait_done()
-        served = re.findall(r"thin disk ibm:vm-(2\d\d)-.* in (\d+) ms", self.sh("cat /run/storaged.log"))
-        order = [vmid for vmid, _ in served]
-        record(f"{count} guests grow at once: the longest wait", "s", [max(int(ms) for _, ms in served) / 1000])
-        record("extensions of others before the last guest's first", "", [max(map(order.index, order))], 2 * count)
+        ended = max((guest.share / f"{guest.name}.serial").stat().st_mtime for guest in guests)
+        log = self.sh(f"tail -n +{n_old_lines + 1} /run/storaged.log")
+        crowd = Crowd(speed=count * CROWD_FILL_MIB / (ended - begun),
+                      waits=[int(ms) / 1000 for ms in re.findall(r"extended thin disk .* in (\d+) ms", log)],
+                      n_pauses=int(self.sh("cat /run/filler2*.log | grep -c '(io-error)$' || true")))
         self.sh("kill $(cat /run/filler2*.pid)")
-        wait_until(lambda: self.on(1, "pvesm list ibm")[0] == 0, "the storage answers", PATIENCE, 1)
         self.doCleanups()
+        return crowd
+
+    def crowd(self, record: Record, count: int, rounds: int) -> None:
+        turns = [(self.fill_together(False, count), self.fill_together(True, count)) for _ in range(rounds)]
+        record(f"{count} guests fill full-size volumes, together", "MiB/s", [full.speed for full, _ in turns])
+        record(f"{count} guests fill thin disks, together", "MiB/s", [thin.speed for _, thin in turns])
+        record("that, of the full-size volumes", "", [thin.speed / full.speed for full, thin in turns], 0.9, at_least=True)
+        record("the longest wait for an extension", "s", [max(thin.waits) for _, thin in turns])
+        record("their extensions", "extensions", [len(thin.waits) for _, thin in turns])
+        record("their pauses", "pauses", [thin.n_pauses for _, thin in turns])
 
     def space(self, record: Record) -> None:
         self.set_step(self.STEP)
@@ -140,7 +160,7 @@ def figures(b: Any, record: Record) -> None:
         lvextend = node.delay(record, 3 if b.quick else 7)
         node.recovery(record, 1 if b.quick else 3)
         node.speed(record, 1 if b.quick else 3, lvextend)
-        node.crowd(record, 20)
+        node.crowd(record, 20, 1 if b.quick else 3)
         node.space(record)
         node.idle(record, *((100, 120) if b.quick else (500, 250)))  # long enough to include one listing of the disks
     finally:

@@ -75,9 +75,15 @@ def delay(path: str, disk: str, peer: str, rounds: str) -> tuple[list[float], li
     return ours, lvextend
 
 
-def release(*paths: str) -> None:
-    for path in paths:
-        Monitor(path).ask("cont")
+def release(*paths: str) -> float:
+    """Lets the paused guests run. Returns the time at which the first one began."""
+    monitors = [Monitor(path) for path in paths]
+    begun = time.time()
+    for monitor in monitors:
+        monitor.socket.sendall(b'{"execute": "cont"}')
+    for monitor in monitors:
+        monitor.ask("query-status")
+    return begun
 
 
 def multiply(first: str, count: str) -> None:

@@ -43,7 +43,7 @@ typedef struct JobAction {
         const char *const *nodes; /* several, ends with NULL; or NULL: all members */
         const char *user;         /* on this node; the others are asked as root@pam */
         bool is_question;         /* changes nothing */
-        struct storaged_pair args[8];
+        struct storaged_pair args[10];
         const char *storage; /* for an action on a storage; else NULL */
 } JobAction;
 int job_act(Job *j, const JobAction *action, Answers *ret, struct storaged_error *err);

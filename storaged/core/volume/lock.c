@@ -175,3 +175,26 @@ int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t w
         *ret = TAKE(first);
         return 0;
 }
+
+int job_lock_volume_alone(Job *j, const char *volid, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *first = NULL;
+        AUTO(plan_deinit) LockPlan p = { 0 };
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        TRY(volid_split(volid, storage, &volname, err));
+        if (plan(job_get_core(j), storage, volname, LOCK_FOR_GUEST, &p) < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < p.names.n && str_skip(p.names.items[i], VOLUME_LOCK_PREFIX); i++) {
+                ClusterLock *next = NULL;
+
+                TRY(job_lock(j, p.names.items[i], p.is_local, wait_usec, &next, err));
+                if (first)
+                        cluster_lock_couple(first, next);
+                else
+                        first = next;
+        }
+        *ret = TAKE(first);
+        return 0;
+}

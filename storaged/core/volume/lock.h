@@ -30,6 +30,11 @@ enum lock_scope {
  */
 int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t wait_usec, ClusterLock **ret,
                     struct storaged_error *err);
+/*
+ * Takes only the volume's own locks, for a caller that holds the storage's lock. That is against the usual order, so
+ * the wait must be short. *ret is NULL if the storage's lock is the only one that the volume has.
+ */
+int job_lock_volume_alone(Job *j, const char *volid, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err);
 /* Tells whether all members are known to respect the locks of single volumes. If not, the storage is locked, too. */
 bool volume_locks_are_agreed(const Core *c);
 /* Like volume_locks_are_agreed(), for one storage. Members that can't change its volume group don't count. */

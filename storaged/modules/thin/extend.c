@@ -9,6 +9,9 @@
  *
  * Outside a migration, lvmlockd's locks are enough. They also reveal a migration, because LVM refuses to extend a
  * volume that two nodes share.
+ *
+ * A batch takes the storage's lock once, and adds the lock of each volume. It extends a migrating volume by itself, as
+ * above. The others are passed to the plugin together (plugins/lvm/grow.c).
  */
 #include "modules/thin/extend.h"
 
@@ -36,12 +39,17 @@
 #include "modules/thin/thin.h"
 #include "modules/thin/watch.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define ACTION_GROW "thin-grow"
+#define ACTION_GROW_ALL "thin-grow-all"
+#define DEFERRED_MAX 32 /* the limit of that action */
 #define BYPASS_LOCK STORAGE_LOCK_PREFIX "%s:bypass"
 #define TIMEOUT_USEC (300 * USEC_PER_SEC)
 #define LOCK_WAIT_SHORT_USEC (5 * USEC_PER_SEC) /* other disks, which need no lock, are waiting behind this one */
+/* The holder of a volume's lock may itself wait for the storage's lock, which a batch holds. */
+#define LOCK_WAIT_IN_BATCH_USEC USEC_PER_SEC
 
 static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
 {
@@ -145,6 +153,7 @@ int job_thin_await(Job *j, const ThinCall *call, struct storaged_error *err)
 
 typedef struct Extension {
         const ThinCall *call;
+        ThinBatch *batch;
         ClusterLock *lock; /* NULL if lvmlockd's locks are enough */
         bool is_shared;
         uint64_t bytes; /* the wanted size; after each node's extension, the size that it has reached */
@@ -167,7 +176,8 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
         const StorageConfig *s = config_find(c->config, e->call->storage);
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO_JSON *own = NULL;
-        char size[24];
+        const bool has_lead = e->call->lead_bytes > 0 && !e->is_shared && str_eq(node, c->node);
+        char size[24], lead[24], n_busy[24];
         const JobAction action = { .type = s ? s->type->name : "",
                                    .action = ACTION_GROW,
                                    .node = node,
@@ -179,9 +189,13 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
                                              { get_purpose(e->call, str_eq(node, c->node)),
                                                e->call->is_for_guest ? "1" : NULL },
                                              { "shared", e->is_shared ? "1" : NULL },
-                                             { "outgrown", e->call->is_outgrown ? "1" : NULL } } };
+                                             { "outgrown", e->call->is_outgrown ? "1" : NULL },
+                                             { "lead", has_lead ? lead : NULL },
+                                             { "busy", has_lead ? n_busy : NULL } } };
 
         (void) snprintf(size, sizeof(size), "%" PRIu64, e->bytes);
+        (void) snprintf(lead, sizeof(lead), "%" PRIu64, e->call->lead_bytes);
+        (void) snprintf(n_busy, sizeof(n_busy), "%u", e->call->n_busy);
         if (str_eq(node, c->node))
                 TRY(job_thin_act(j, e->call, &action, e->lock, &own, err));
         else
@@ -276,29 +290,82 @@ static bool take_bypass(Job *j, const ThinCall *call, const char *volid, Cluster
         return true;
 }
 
+/* Whether another operation has the volume's lock. Any other failure is left for the next attempt to report. */
+static bool is_volume_busy(Job *j, const char *volid)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        return job_lock_volume_alone(j, volid, 2 * LOCK_WAIT_IN_BATCH_USEC, &lock, &why) == -ETIMEDOUT;
+}
+
 /*
  * Takes the storage's lock for extending a volume. Goes ahead without that lock if its holder hangs, waits for a node
  * that hangs, or is dead. That is safe because an extension chooses no volume name, so the volume's lock and the lock
  * on the volume group's metadata (plugins/common-lvm/writer.c) are enough.
  */
-static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, ClusterLock **ret,
+static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, ThinBatch *batch,
                            struct storaged_error *err)
 {
         const bool may_bypass = do_all_writers_lock(j, call->storage);
-        const uint64_t wait_usec = call->has_locks || may_bypass ? LOCK_WAIT_SHORT_USEC : LOCK_WAIT_USEC;
+        const bool tries_again = may_bypass || (call->has_rivals && !call->has_locks);
+        const uint64_t wait_usec = call->has_locks || tries_again ? LOCK_WAIT_SHORT_USEC : LOCK_WAIT_USEC;
         const uint64_t end = now_usec() + LOCK_WAIT_USEC;
 
         for (bool is_late = false;; is_late = true) {
                 int r;
 
                 TRY(job_thin_await(j, call, err));
-                if (is_late && take_bypass(j, call, volid, ret))
-                        return 0;
-                r = job_lock_volume(j, volid, LOCK_FOR_GUEST, wait_usec, ret, err);
-                if (r != -ETIMEDOUT || !may_bypass || now_usec() >= end)
+                batch->is_bypass = is_late && may_bypass && take_bypass(j, call, volid, &batch->lock);
+                r = batch->is_bypass ? 0 : job_lock_volume(j, volid, LOCK_FOR_GUEST, wait_usec, &batch->lock, err);
+                batch->locked_usec = now_usec();
+                if (r != -ETIMEDOUT || !tries_again || now_usec() >= end)
+                        return r;
+                if (call->has_rivals && is_volume_busy(j, volid))
                         return r;
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;
         }
+}
+
+void thin_batch_deinit(ThinBatch *b)
+{
+        b->lock = cluster_lock_release(b->lock);
+        json_object_put(TAKE(b->deferred));
+}
+
+bool thin_batch_is_open(const ThinBatch *b)
+{
+        return b->lock && cluster_lock_is_held(b->lock) && json_count_rows(b->deferred) < DEFERRED_MAX;
+}
+
+/*
+ * Adds a further volume's lock to the locks of a batch. What allows a bypass is checked anew for each volume.
+ */
+static int join_batch(Job *j, const ThinCall *call, const char *volid, ThinBatch *batch)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the volume's own batch reports a lasting failure */
+        ClusterLock *own = NULL;
+
+        if (batch->is_bypass && (!do_all_writers_lock(j, call->storage) || may_have_foreign_holder(j, call->storage)))
+                return THIN_E_LATER;
+        if (job_lock_volume_alone(j, volid, LOCK_WAIT_IN_BATCH_USEC, &own, &ignored) < 0)
+                return THIN_E_LATER;
+        if (own)
+                cluster_lock_couple(batch->lock, own);
+        return 0;
+}
+
+static int defer(Extension *e)
+{
+        const ThinCall *call = e->call;
+
+        if (!e->batch->deferred)
+                e->batch->deferred = json_array();
+        json_array_append(e->batch->deferred,
+                          JSON_OBJECT(J_STRING("volume", call->volname), J_STRING("uuid", call->uuid),
+                                      J_UINT("size", e->bytes), J_BOOL01("early", call->is_early),
+                                      J_UINT("lead", call->lead_bytes), J_UINT("busy", call->n_busy)));
+        return THIN_E_DEFERRED;
 }
 
 static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
@@ -306,19 +373,28 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
         const ThinCall *call = e->call;
         const char *here = job_get_core(j)->node;
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the target's failure is the one to report */
-        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
         AUTO(freep) char *volid = xasprintf("%s:%s", call->storage, call->volname);
         int r = 0;
 
-        TRY(lock_for_growth(j, call, volid, &lock, err));
+        if (!e->batch->lock)
+                TRY(lock_for_growth(j, call, volid, e->batch, err));
+        else if (join_batch(j, call, volid, e->batch) == THIN_E_LATER)
+                return THIN_E_LATER;
         TRY(job_read_lease(j, volid, &v, err));
         TRY(volume_access_next(v, &(VolumeAccess) { TO_GROW, here, .needs_lease = call->is_for_guest }, err));
-        e->lock = lock;
+        e->lock = e->batch->lock;
         e->is_shared = !volume_is_free(v) && (call->has_locks || v->ticket.state != TICKET_NONE);
-        if (volume_get_place(v, here) == HELD_LEAVING)
+        const bool is_leaving = volume_get_place(v, here) == HELD_LEAVING;
+        const bool may_migrate = e->is_shared || is_leaving;
+        if (call->may_defer && !call->has_locks && !may_migrate)
+                return defer(e);
+        /* Another node, or a disk that has just failed, may take long. Deferred volumes don't wait for that. */
+        if (e->batch->deferred)
+                return THIN_E_LATER;
+        if (is_leaving)
                 r = extend_on(j, e, volume_get_target(v), err);
-        if (r < 0 && is_guest_staying(j, v, lock, &ignored) > 0)
+        if (r < 0 && is_guest_staying(j, v, e->lock, &ignored) > 0)
                 r = 0;
         if (r >= 0) {
                 (void) fault_point("thin.target-extended");
@@ -328,10 +404,11 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
         return r;
 }
 
-int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret, struct storaged_error *err)
+int job_thin_extend_in_batch(Job *j, ThinBatch *batch, const ThinCall *call, uint64_t bytes, uint64_t *ret,
+                             struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        Extension e = { .call = call, .bytes = bytes };
+        Extension e = { .call = call, .batch = batch, .bytes = bytes };
         int r = 0;
 
         if (call->has_locks) {
@@ -340,9 +417,29 @@ int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret,
         }
         if (!call->has_locks || r == -EUSERS) /* with -EUSERS, the plugin says that two nodes have the volume */
                 r = extend_under_lock(j, &e, err);
-        if (r < 0)
+        if (call->has_locks) /* the other disks don't need the cluster's lock */
+                thin_batch_deinit(batch);
+        if (r != 0)
                 return r;
         storage_touch(c, call->storage);
         *ret = e.bytes;
         return 0;
+}
+
+int job_thin_finish_batch(Job *j, const ThinBatch *batch, const ThinCall *call, json_object **ret,
+                          struct storaged_error *err)
+{
+        const char *disks = json_object_to_json_string_ext(batch->deferred, JSON_C_TO_STRING_PLAIN);
+        const JobAction action = { .action = ACTION_GROW_ALL, .args = { { "disks", disks } } };
+        int r = disks ? job_thin_act(j, call, &action, batch->lock, ret, err) : error_oom(err);
+
+        storage_touch(job_get_core(j), call->storage);
+        return r;
+}
+
+int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret, struct storaged_error *err)
+{
+        AUTO(thin_batch_deinit) ThinBatch batch = { 0 };
+
+        return job_thin_extend_in_batch(j, &batch, call, bytes, ret, err);
 }

@@ -71,6 +71,7 @@ static void assign(ThinDisk *d, ThinGuest *g)
         d->guest = g;
         d->fill = (ThinFill) { .size = d->fill.size, .limit = d->listed_limit };
         d->tuning = (ThinTuning) { 0 };
+        d->lead = (ThinTrend) { 0 };
         d->measured_limit = d->measured_end = 0;
         d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = d->is_raw = false;
         d->is_traced = d->has_shrunk = false;
@@ -204,6 +205,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         f->end = MAX(f->end, end);
         if (f->is_exact)
                 thin_note_trend(&f->trend, f->end, now_usec());
+        thin_sample_speed(d, now_usec());
         f->above = json_get_uint(row, "above", 0);
         d->is_written = d->is_drive = true;
         d->is_cached = json_get_bool(row, "cached", false);

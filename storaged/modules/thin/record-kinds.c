@@ -6,7 +6,7 @@
 const RecordKind temp_extension_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "loans/*.json",
-        ABOUT("0.3.0", "A temporary extension of a thin disk. Written before the extension, and around a "
+        ABOUT("0.3.0", "A temporary extension or a lead of a thin disk. Written before the extension, and around a "
                        "pause of the guest."),
         FATE(WITH_STORAGE, KEPT),
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_DISPOSABLE,

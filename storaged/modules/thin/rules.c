@@ -17,6 +17,17 @@
  * The longest time that an extension is assumed to take. A longer delay is an outage, which no spare space can cover.
  */
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC)
+#define SPEED_PERIOD_USEC (500 * USEC_PER_MSEC)
+#define SPEED_MEMORY_USEC (10 * USEC_PER_SEC)
+/*
+ * A round is the time in which each busy disk gets one extension. A disk is fast if its usual extension would last for
+ * fewer than FAST_ROUNDS. It is then extended while it has space for MARGIN_ROUNDS, and gets space for LEAD_ROUNDS
+ * more. So the extensions of fast disks take a twentieth of the time, however many these disks are.
+ */
+#define FAST_ROUNDS 5
+#define MARGIN_ROUNDS 2
+#define LEAD_ROUNDS 20
+#define ROUND_MAX_USEC (25 * USEC_PER_SEC) /* keeps a lead below HEADROOM_S */
 
 uint64_t thin_get_write_cost(const ThinFill *f)
 {
@@ -74,9 +85,48 @@ static uint64_t get_headroom(const ThinFill *f, const ThinPace *p)
         return MAX(for_peak, for_trend);
 }
 
+/*
+ * Returns the bytes by which the image grows in a second. The peak write rate limits that figure, because it fades
+ * while the guest is idle, whereas an idle guest is not asked for its image's end.
+ */
+static uint64_t get_speed(const ThinFill *f)
+{
+        return MIN(f->speed.rate, f->rate);
+}
+
+static uint64_t get_growth_in_rounds(const ThinFill *f, const ThinPace *p, unsigned n_rounds)
+{
+        const uint64_t round_usec = MIN(MAX(p->n_busy, 1) * p->extension_usec, ROUND_MAX_USEC);
+
+        return get_speed(f) * (n_rounds * round_usec / USEC_PER_MSEC) / 1000;
+}
+
+bool thin_is_busy(const ThinFill *f, const ThinPace *p)
+{
+        return f->size < f->limit && get_speed(f) * 60 >= p->step;
+}
+
+/* Whether the disk needs a lead. A usual extension adds at least an eighth of the data and two thirds of a step. */
+static bool is_fast(const ThinFill *f, const ThinPace *p)
+{
+        if (!f->may_lead || f->is_blind || f->above > 0)
+                return false;
+        return get_growth_in_rounds(f, p, FAST_ROUNDS) > f->end / 8 + p->step / 3 * 2;
+}
+
+/* Returns the free space that a fast disk needs until its turn comes. At most half of the largest lead is that. */
+static uint64_t get_lead_margin(const ThinFill *f, const ThinPace *p)
+{
+        if (!is_fast(f, p))
+                return 0;
+        return MIN(get_growth_in_rounds(f, p, MARGIN_ROUNDS), f->end / 4 + THIN_LEAD_STEPS / 2 * p->step);
+}
+
 uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
 {
-        return MAX(get_urgent_margin(f, p), f->is_space_short ? 0 : get_headroom(f, p));
+        const uint64_t usual = MAX(get_urgent_margin(f, p), f->is_space_short ? 0 : get_headroom(f, p));
+
+        return MAX(usual, get_lead_margin(f, p));
 }
 
 bool thin_is_urgent(const ThinFill *f, const ThinPace *p)
@@ -111,6 +161,27 @@ uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
         if (f->size >= f->limit || get_used(f) < thin_get_threshold(f, p) || most < f->size + p->step / 2)
                 return 0;
         return MIN(f->limit, most);
+}
+
+uint64_t thin_get_lead(const ThinFill *f, const ThinPace *p)
+{
+        const uint64_t by_speed = f->end + get_growth_in_rounds(f, p, MARGIN_ROUNDS + LEAD_ROUNDS);
+        const uint64_t most = MIN(by_speed, get_bound(f->end, p) + THIN_LEAD_STEPS * p->step);
+        const bool is_due = f->size < f->limit && f->end >= thin_get_threshold(f, p);
+
+        if (!is_fast(f, p) || !is_due || most < f->size + p->step / 2)
+                return 0;
+        return MIN(f->limit, most);
+}
+
+bool thin_has_lead(const ThinFill *f, const ThinPace *p)
+{
+        return f->size > get_bound(f->end, p) + p->extent;
+}
+
+bool thin_uses_lead(const ThinFill *f, const ThinPace *p, uint64_t rate)
+{
+        return f->size <= get_bound(f->end + rate * HEADROOM_S, p) + p->extent;
 }
 
 /*
@@ -152,9 +223,24 @@ void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec)
 {
         if (t->usec == 0 || end < t->end)
                 *t = (ThinTrend) { .usec = usec, .end = end };
-        if (usec - t->usec < RATE_MEMORY_USEC)
+        if (usec - t->usec < THIN_TREND_USEC)
                 return;
         t->rate = (end - t->end) * 1000 / ((usec - t->usec) / USEC_PER_MSEC);
+        t->usec = usec;
+        t->end = end;
+}
+
+void thin_note_speed(ThinTrend *t, uint64_t end, uint64_t usec)
+{
+        const uint64_t msec = (usec - t->usec) / USEC_PER_MSEC, memory_msec = SPEED_MEMORY_USEC / USEC_PER_MSEC;
+
+        if (t->usec > 0 && end >= t->end) {
+                const uint64_t bytes = end - t->end;
+
+                if (usec - t->usec < SPEED_PERIOD_USEC)
+                        return;
+                t->rate = MAX(bytes * 1000 / msec, (t->rate * memory_msec + bytes * 1000) / (memory_msec + msec));
+        }
         t->usec = usec;
         t->end = end;
 }
@@ -172,6 +258,11 @@ uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec)
 uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec)
 {
         return MIN(DELAY_MAX_USEC, MAX(measured_usec, (7 * delay_usec + measured_usec) / 8));
+}
+
+uint64_t thin_note_extension(uint64_t extension_usec, uint64_t measured_usec)
+{
+        return thin_note_delay(extension_usec, MIN(measured_usec, 2 * extension_usec));
 }
 
 #define TUNING_INTERVAL_USEC (60 * USEC_PER_SEC)

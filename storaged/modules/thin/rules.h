@@ -3,6 +3,9 @@
 /*
  * Decides when a thin disk grows or shrinks, by how much, and when its guest must be asked how far it has written. Does
  * no I/O.
+ *
+ * A volume's size is bounded by 1.5 times its data plus two growth steps. Only a disk that grows fast gets more: a
+ * lead, which follows from its measured speed. The disk returns its lead when it has slowed down.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,18 +14,23 @@
 
 #define THIN_POLL_USEC (200 * USEC_PER_MSEC)
 #define THIN_POLL_IDLE_USEC (750 * USEC_PER_MSEC)
+#define THIN_LEAD_STEPS 16
+/* The period over which a ThinTrend is measured, and after which a disk's lead is reviewed. */
+#define THIN_TREND_USEC (60 * USEC_PER_SEC)
 
 /* How a storage's thin disks grow on this node. */
 typedef struct ThinPace {
         uint64_t step; /* the property thin-step, in bytes */
         /* The time from when a disk needs space until its device is extended, including the wait for other disks. */
         uint64_t delay_usec;
-        uint64_t extent; /* the unit of a volume's size */
+        uint64_t extent;         /* the unit of a volume's size */
+        uint64_t extension_usec; /* the time that one extension takes, without the wait for other disks */
+        unsigned n_busy;         /* the number of disks for which thin_is_busy() holds */
 } ThinPace;
 
 /* How fast an image really grows. Unlike the peak rate, this counts neither bursts nor overwrites. */
 typedef struct ThinTrend {
-        uint64_t rate;      /* bytes a second, over the last period of at least a minute */
+        uint64_t rate;      /* bytes a second */
         uint64_t usec, end; /* when the present period began, and the image's end at that time */
 } ThinTrend;
 
@@ -35,11 +43,13 @@ typedef struct ThinFill {
         uint64_t above;             /* the data in a backup's overlays, which will be merged into the image */
         uint64_t rate;              /* the recent peak of the writes, in bytes a second */
         uint64_t written, n_writes; /* the bytes and writes since QEMU or the kernel's trace was last asked */
-        ThinTrend trend;
+        ThinTrend trend;            /* the growth over the last period of at least a minute */
+        ThinTrend speed;            /* the growth over the last seconds */
         /* `end` is the image's real end: QEMU has written there, so no earlier run of a guest has written beyond it. */
         bool is_exact;
         bool is_blind;       /* QEMU does not answer, or does not report this device */
         bool is_space_short; /* the group has no space for growth that is not urgent */
+        bool may_lead;       /* the volume can be reduced under its guest, and the group may have space for a lead */
 } ThinFill;
 
 /*
@@ -56,6 +66,17 @@ uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p);
 bool thin_is_urgent(const ThinFill *f, const ThinPace *p);
 /* Returns the size to extend the device to now, or 0 if it has enough free space. */
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p);
+/* Whether the image grows by at least a step in a minute, so that the disk competes with others for extensions. */
+bool thin_is_busy(const ThinFill *f, const ThinPace *p);
+/*
+ * Returns the size that the device should get now because its image grows fast, or 0 if thin_get_wanted() is enough.
+ * The size is above the usual bound, by at most THIN_LEAD_STEPS steps.
+ */
+uint64_t thin_get_lead(const ThinFill *f, const ThinPace *p);
+/* Whether the device is larger than the usual bound allows. */
+bool thin_has_lead(const ThinFill *f, const ThinPace *p);
+/* Whether the device is back within the usual bound in ten minutes, if its image grows by `rate` bytes a second. */
+bool thin_uses_lead(const ThinFill *f, const ThinPace *p, uint64_t rate);
 /*
  * Returns the offset at which to shrink a volume, which keeps only two growth steps after that offset. Returns 0 if the
  * volume should not shrink. Only a volume larger than 1.5 times its image plus two steps is shrunk. The offset is never
@@ -73,6 +94,8 @@ bool thin_may_overflow(const ThinFill *f);
 
 /* Notes that the image reaches to `end` at that time. */
 void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec);
+/* The same for ThinFill.speed. A higher speed takes effect at once, and a lower one within some ten seconds. */
+void thin_note_speed(ThinTrend *t, uint64_t end, uint64_t usec);
 /*
  * These functions update the peak write rate and the time that an extension takes. A higher value takes effect at once,
  * and then decays slowly.
@@ -80,6 +103,8 @@ void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec);
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec);
 uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec);
 uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec);
+/* The same for ThinPace.extension_usec, but a single slow extension, as during an outage, only doubles the value. */
+uint64_t thin_note_extension(uint64_t extension_usec, uint64_t measured_usec);
 
 #define THIN_TUNING_TRIES 3 /* after this many refusals by QEMU, a disk is left alone until its layers change */
 

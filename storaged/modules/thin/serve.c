@@ -3,6 +3,9 @@
  * Lists, measures and extends the thin disks of a storage. Each storage has only one job and one worker for that,
  * because LVM changes a volume group one command at a time. The disk that would be full first is extended first. Among
  * disks that are already full, the one that has waited longest goes first.
+ *
+ * All disks that wait are extended in one batch, which takes the storage's lock once. Each extension is a commit of
+ * its own, so one that fails does not affect the others.
  */
 #include <inttypes.h>
 #include <sys/param.h>
@@ -10,9 +13,11 @@
 #include "base/alloc.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "modules/thin/extend.h"
 #include "modules/thin/module-state.h"
+#include "modules/thin/temp-extension.h"
 #include "modules/thin/watch.h"
 #include "wire/json-rows.h"
 
@@ -28,6 +33,30 @@
  * Extensions that are not urgent take at most a fifth of the time, so that other changes get the volume group's lock.
  */
 #define REST_FACTOR 4
+/*
+ * No further disk joins a batch after this time, so that other nodes get the storage's lock. The plugin limits the time
+ * for the commits in the same way.
+ */
+#define JOIN_USEC (5 * USEC_PER_SEC)
+/* The pause after a batch that has used up its time. A node that waits for a lock tries to take it twice a second. */
+#define YIELD_USEC (600 * USEC_PER_MSEC)
+
+/* What was asked for one disk of a batch. */
+typedef struct Turn {
+        ThinDisk was;
+        uint64_t wanted; /* its size without a lead */
+        bool is_early, is_deferred, wants_lead;
+} Turn;
+
+/* The extensions under one hold of the storage's lock. */
+typedef struct Batch {
+        ThinStorage *storage;
+        uint64_t number;
+        ThinBatch locks;
+        VEC(Turn) deferred;
+        unsigned n_grown;
+        bool is_time_up;
+} Batch;
 
 /* --- listing the storage's active thin disks */
 
@@ -69,7 +98,7 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
         (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");
         d->storage = s; /* if several storages share the group, any of them will do */
         d->fill.size = size;
-        d->fill.is_space_short = false;
+        d->fill.is_space_short = d->is_lead_refused = false;
         d->listed_limit = limit;
         thin_update_limit(d);
         d->is_behind = json_get_bool(row, "behind", false);
@@ -222,46 +251,132 @@ static void note_refusal(ThinWatch *w, ThinDisk *d, const struct storaged_error 
                         (void) thin_note_failure(&other->failure, err);
 }
 
-static void grow(Job *j, const ThinDisk *was)
+/*
+ * Adds a lead to the call. The lead is recorded first, so that it is also returned if the guest
+ * stops, or storaged dies. Without that record, the disk grows as usual.
+ */
+static void ask_for_lead(Job *j, const ThinDisk *was, ThinCall *call)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        const ThinCall call = call_for(was);
-        ThinStorage *s = was->storage;
-        uint64_t size = 0, usec;
-        ThinDisk *d;
-        int r = fault_point("thin.wanted");
+        const ThinStorage *s = was->storage;
+        const uint64_t bytes = thin_get_lead(&was->fill, &s->pace);
 
-        if (r < 0)
-                (void) error_set(&err, r, "fault point thin.wanted");
-        else
-                r = job_thin_extend(j, &call, thin_get_wanted(&was->fill, &s->pace) ?: was->fill.size, &size, &err);
-        d = find_again(j, was);
-        if (d && r == -ENOSPC && call.is_early) {
-                d->fill.is_space_short = true;
-                d->wanted_usec = 0;
+        find_again(j, was)->lead = (ThinTrend) { .usec = now_usec(), .end = was->fill.end };
+        if (job_temp_extension_note_lead(j, s->id, was->volname, &err) < 0) {
+                log_debug("%s", err.text);
                 return;
         }
-        if (d && r < 0)
-                note_refusal(thin_module_state(job_get_core(j))->watch, d, &err);
-        if (!d || r < 0)
-                return;
+        call->lead_bytes = bytes;
+        call->n_busy = MAX(s->pace.n_busy, 1);
+}
+
+static void note_extension(ThinDisk *d, const ThinDisk *was, uint64_t size, uint64_t extension_usec)
+{
+        ThinStorage *s = d->storage;
+        const uint64_t now = now_usec(), usec = now - was->wanted_usec;
+
         (void) fault_point("thin.refreshed");
-        usec = now_usec() - was->wanted_usec;
         if (size > was->fill.size)
                 log_info("extended thin disk %s:%s from %" PRIu64 " to %" PRIu64 " MiB in %" PRIu64 " ms", s->id,
                          d->volname, was->fill.size >> 20, size >> 20, usec / USEC_PER_MSEC);
         else
-                d->retry_usec = now_usec() + RETRY_USEC;
-        if (!d->failure)
+                d->retry_usec = now + RETRY_USEC;
+        if (!d->failure) {
                 s->pace.delay_usec = thin_note_delay(s->pace.delay_usec, usec);
-        s->rest_until_usec = now_usec() + REST_FACTOR * s->pace.delay_usec;
+                s->pace.extension_usec = thin_note_extension(s->pace.extension_usec, extension_usec);
+        }
+        s->rest_until_usec = now + REST_FACTOR * s->pace.delay_usec;
         (void) thin_note_failure(&d->failure, NULL);
         d->fill.size = size;
         d->is_behind = false;
         d->wanted_usec = 0;
         if (d->guest) {
                 d->guest->has_grown = true;
-                thin_poll_guest(d->guest, now_usec());
+                thin_poll_guest(d->guest, now);
+        }
+}
+
+/* Notes the outcome of a disk's turn: the new `size` of its device, or `err` if that is not NULL. */
+static void end_turn(Job *j, Batch *batch, const Turn *t, uint64_t size, uint64_t usec,
+                     const struct storaged_error *err)
+{
+        const bool is_full = err && err->code == -ENOSPC;
+        const bool has_no_lead = is_full || (!err && size < t->wanted + batch->storage->pace.step / 2);
+        ThinDisk *d = find_again(j, &t->was);
+
+        if (!d)
+                return;
+        d->goes_alone = t->is_deferred && err;
+        /* Without space for a lead, don't ask for one each second. The disk then grows in the usual steps. */
+        if (t->wants_lead && has_no_lead)
+                d->is_lead_refused = true;
+        if (is_full && t->is_early) {
+                d->fill.is_space_short = true;
+                d->wanted_usec = 0;
+        } else if (err) {
+                note_refusal(thin_module_state(job_get_core(j))->watch, d, err);
+        } else {
+                note_extension(d, &t->was, size, usec);
+                batch->n_grown += size > t->was.fill.size;
+        }
+}
+
+/* Extends a disk, or defers that to the end of the batch. `has_company` says that other disks wait, too. */
+static void begin_turn(Job *j, Batch *batch, const ThinDisk *disk, bool has_company)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const ThinPace *pace = &batch->storage->pace;
+        const uint64_t begin_usec = now_usec();
+        Turn t = { .was = *disk,
+                   .wanted = thin_get_wanted(&disk->fill, pace) ?: disk->fill.size,
+                   .wants_lead = !disk->is_behind && thin_get_lead(&disk->fill, pace) > 0 };
+        ThinCall call = call_for(&t.was);
+        const bool is_usual = call.is_for_guest && !call.is_outgrown && !disk->is_behind && !disk->goes_alone;
+        uint64_t size = 0;
+        int r = fault_point("thin.wanted");
+
+        t.is_early = call.is_early;
+        call.may_defer = is_usual && has_company;
+        call.has_rivals = thin_module_state(job_get_core(j))->watch->disks.n > 1;
+        if (r < 0) {
+                (void) error_set(&err, r, "fault point thin.wanted");
+        } else {
+                if (t.wants_lead && call.is_for_guest)
+                        ask_for_lead(j, &t.was, &call);
+                r = job_thin_extend_in_batch(j, &batch->locks, &call, t.wanted, &size, &err);
+        }
+        if (r == THIN_E_DEFERRED) {
+                t.is_deferred = true;
+                VEC_APPEND(&batch->deferred, t);
+        } else if (r != THIN_E_LATER) {
+                end_turn(j, batch, &t, size, now_usec() - MAX(begin_usec, batch->locks.locked_usec),
+                         r < 0 ? &err : NULL);
+        }
+}
+
+/* Extends the deferred disks. One that fails is tried by itself next time. */
+static void end_deferred_turns(Job *j, Batch *batch)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        ThinStorage *s = batch->storage;
+        AUTO_JSON *answer = NULL;
+        const int r = job_thin_finish_batch(j, &batch->locks, &(ThinCall) { &s->worker, s->id }, &answer, &err);
+        const unsigned n_served = batch->n_grown + (answer ? (unsigned) json_object_object_length(answer) : 0);
+        const uint64_t usec_each = (now_usec() - batch->locks.locked_usec) / MAX(n_served, 1);
+
+        VEC_EACH (t, &batch->deferred) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                json_object *row = json_get(answer, t->was.volname);
+                const char *error = json_get_string(row, "error");
+
+                if (error)
+                        (void) error_set(&why, -(int) json_get_uint(row, "errno", EIO), "%s", error);
+                if (r < 0)
+                        end_turn(j, batch, t, 0, 0, &err);
+                else if (row)
+                        end_turn(j, batch, t, json_get_uint(row, "size", 0), usec_each, error ? &why : NULL);
+                else
+                        batch->is_time_up = true;
         }
 }
 
@@ -300,16 +415,19 @@ static bool is_more_urgent(const ThinDisk *a, const ThinDisk *b)
         return left_a != left_b ? left_a < left_b : a->wanted_usec < b->wanted_usec;
 }
 
-static const ThinDisk *next_to_grow(const ThinWatch *w, const ThinStorage *s)
+/* Leaves out the disks that have had their turn in the batch with this number. */
+static ThinDisk *next_to_grow(const ThinWatch *w, const ThinStorage *s, uint64_t batch)
 {
-        const ThinDisk *best = NULL;
+        ThinDisk *best = NULL;
         uint64_t now = now_usec();
 
         VEC_EACH (d, &w->disks) {
                 bool is_due = d->storage == s && d->wanted_usec > 0 && d->retry_usec <= now &&
                               (s->full_until_usec <= now || d->is_behind);
 
-                if (is_due && (!best || is_more_urgent(d, best)))
+                if (!is_due || d->batch == batch)
+                        continue;
+                if (!best || is_more_urgent(d, best))
                         best = d;
         }
         return best;
@@ -328,29 +446,64 @@ static const ThinDisk *next_to_measure(const ThinWatch *w, const ThinStorage *s)
         return best;
 }
 
-/* Does one extension, one listing and one measurement at most, so that no kind of work keeps the others waiting. */
+static void batch_deinit(Batch *b)
+{
+        thin_batch_deinit(&b->locks);
+        VEC_DEINIT(&b->deferred);
+}
+
+/* Extends each waiting disk once, also those that begin to wait meanwhile. Returns whether some are left for lack of
+ * time. */
+static bool grow_batch(Job *j, ThinStorage *s)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* a stopped job fails in its next wait, too */
+        AUTO(batch_deinit) Batch batch = { .storage = s, .number = ++s->n_batches };
+        Core *c = job_get_core(j);
+        const ThinWatch *w = thin_module_state(c)->watch;
+        ThinDisk *next;
+
+        while (!batch.is_time_up && (next = next_to_grow(w, s, batch.number))) {
+                const ThinDisk *d;
+
+                next->batch = batch.number;
+                d = confirm_need(j, next);
+                if (d) {
+                        begin_turn(j, &batch, d, batch.deferred.n > 0 || next_to_grow(w, s, batch.number));
+                        thin_plan(c);
+                }
+                if (!thin_batch_is_open(&batch.locks) || c->is_stopping || job_check_stop(j, &ignored) < 0)
+                        break;
+                batch.is_time_up = now_usec() - batch.locks.locked_usec >= JOIN_USEC;
+        }
+        if (batch.deferred.n > 0)
+                end_deferred_turns(j, &batch);
+        if (batch.n_grown > 1)
+                log_info("extended %u thin disks of storage '%s' under one lock, which was held for %" PRIu64 " ms",
+                         batch.n_grown, s->id, (uint64_t) ((now_usec() - batch.locks.locked_usec) / USEC_PER_MSEC));
+        return batch.is_time_up && next_to_grow(w, s, batch.number + 1);
+}
+
+/* Does one batch, one listing and one measurement at most, so that no kind of work keeps the others waiting. */
 static int serve_once(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         ThinStorage *s = data;
-        const ThinDisk *d = next_to_grow(thin_module_state(c)->watch, s);
-        ThinDisk was;
+        const bool was_long = grow_batch(j, s);
+        const uint64_t released_usec = now_usec();
+        const ThinDisk *d;
 
-        (void) err;
-        if (d)
-                d = confirm_need(j, d);
-        if (d) {
-                was = *d;
-                grow(j, &was);
-                thin_plan(c);
-        }
+        thin_plan(c);
         if (s->list_usec <= now_usec())
                 list_disks(j, s);
         d = next_to_measure(thin_module_state(c)->watch, s);
         if (d) {
-                was = *d;
+                const ThinDisk was = *d;
+
                 measure(j, &was);
         }
+        const uint64_t free_usec = now_usec() - released_usec;
+        if (was_long && free_usec < YIELD_USEC)
+                TRY(job_sleep(j, YIELD_USEC - free_usec, err));
         thin_plan(c);
         return 0;
 }
@@ -363,7 +516,7 @@ void thin_serve(Core *c, ThinStorage *s)
 
         if (background_task_has(c, &serve_background_task, s->id))
                 return;
-        if (s->list_usec <= now_usec() || next_to_grow(w, s) || next_to_measure(w, s))
+        if (s->list_usec <= now_usec() || next_to_grow(w, s, s->n_batches + 1) || next_to_measure(w, s))
                 /* If this fails, the next periodic check of the thin disks tries again. */
                 (void) background_task_add(c, &serve_background_task, s->id, s);
 }

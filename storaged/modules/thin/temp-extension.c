@@ -32,6 +32,7 @@
 #include "modules/guest/switch.h"
 #include "modules/thin/extend.h"
 #include "modules/thin/record-kinds.h"
+#include "modules/thin/thin.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -55,6 +56,7 @@ typedef struct TempExtension {
          * paused.
          */
         bool is_surplus;
+        bool is_lead; /* the extension is the lead of a fast guest */
         uint64_t cut; /* where to cut surplus space; see thin_get_cut() */
         ClusterLock *lock;
         VolumeRecords *records;
@@ -89,7 +91,7 @@ static int save(TempExtension *l, const Guest *paused)
 
         JSON_SET(record, J_STRING("volume", l->volid), J_BOOL01("short", l->is_short),
                  J_BOOL01("daemon", l->is_of_daemon), J_BOOL01("surplus", l->is_surplus),
-                 J_STRING("paused", paused ? paused->started : NULL));
+                 J_IF(l->is_lead, J_BOOL01("lead", true)), J_STRING("paused", paused ? paused->started : NULL));
         return job_record_write(l->job, &temp_extension_record_kind, l->volid, record, NULL, l->err);
 }
 
@@ -108,6 +110,9 @@ static int check_lease(TempExtension *l)
         if (volume_access_next(l->records, &(VolumeAccess) { TO_CHANGE, here }, NULL) < 0 ||
             (!l->is_from_activator && volume_find_activator(l->records, here)))
                 return error_set(l->err, -EAGAIN, "volume '%s' is part of a running task", l->volid);
+        /* Plain QEMU may open an active volume at any time, and would then write beyond the cut within seconds. */
+        if (l->is_lead && !volume_is_free(l->records))
+                return error_set(l->err, -EAGAIN, "volume '%s' is still active", l->volid);
         return 0;
 }
 
@@ -326,7 +331,7 @@ static int trim(TempExtension *l)
                 TRY(lock_with_guest(l, owner, &config_lock));
         else
                 TRY(lock(l));
-        r = act(l, "thin-trim", NULL, NULL, NULL);
+        r = act(l, "thin-trim", "checked", l->is_lead ? "1" : NULL, NULL);
         return r == -EBUSY && drive ? trim_running(l, drive) : r;
 }
 
@@ -389,12 +394,34 @@ static void extend_more(TempExtension *l)
                 log_debug("%s", l->err->text);
 }
 
+/*
+ * Returns the lead of a disk whose guest has stopped. While a guest runs on the disk, that is up to the watcher of the
+ * guest's node, whether this node or another.
+ */
+static int collect_lead(TempExtension *l)
+{
+        const bool is_used = thin_has_used_lead(job_get_core(l->job), l->storage, l->volname);
+        int r;
+
+        l->is_lead = true;
+        r = is_used ? 0 : check_lease(l);
+        if (is_used || r == -ESTALE)
+                return job_record_remove(l->job, &temp_extension_record_kind, l->volid, NULL, l->err);
+        if (r >= 0)
+                r = find_guest(l);
+        if (r >= 0)
+                r = l->guest ? -EAGAIN : trim(l);
+        return conclude(l, r);
+}
+
 static int collect(Job *j, json_object *record, struct storaged_error *err)
 {
         const char *paused = json_get_string(record, "paused");
         AUTO(temp_extension_deinit) TempExtension l;
         int r = temp_extension_init(&l, j, json_get_string(record, "volume"), err);
 
+        if (r >= 0 && json_get_bool(record, "lead", false))
+                return collect_lead(&l);
         l.is_of_daemon = json_get_bool(record, "daemon", false);
         l.is_surplus = json_get_bool(record, "surplus", false);
         if (r >= 0 && !paused)
@@ -426,7 +453,7 @@ static int collect_all(Job *j, void *data, struct storaged_error *err)
         return result;
 }
 
-/* --- returning the surplus space of a disk that its guest has trimmed */
+/* --- returning the surplus space of a disk that its guest has trimmed, or whose guest has slowed down */
 
 typedef struct Surplus {
         char *volid;
@@ -439,9 +466,29 @@ static void surplus_free(void *data)
         free(data);
 }
 
-static int check_no_record(const TempExtension *l)
+/* Fails with -EAGAIN if the volume has a temporary extension other than a lead. Returns 1 if it has a lead. */
+static int check_no_record(TempExtension *l)
 {
-        return record_exists(&job_get_core(l->job)->paths, &temp_extension_record_kind, l->volid) == 0 ? 0 : -EAGAIN;
+        AUTO_JSON *record = NULL;
+
+        TRY(job_record_read(l->job, &temp_extension_record_kind, l->volid, &record, l->err));
+        if (record && !json_get_bool(record, "lead", false))
+                return error_set(l->err, -EAGAIN, "volume '%s' has a temporary extension", l->volid);
+        return record != NULL;
+}
+
+int job_temp_extension_note_lead(Job *j, const char *storage, const char *volname, struct storaged_error *err)
+{
+        const BackgroundTask *task = &temp_extension_background_task;
+        AUTO(freep) char *volid = xasprintf("%s:%s", storage, volname);
+        AUTO(temp_extension_deinit) TempExtension l;
+
+        TRY(temp_extension_init(&l, j, volid, err));
+        l.is_lead = true;
+        if (TRY(check_no_record(&l)) == 0)
+                TRY(save(&l, NULL));
+        background_task_schedule(job_get_core(j), task, task->retry_max_usec);
+        return 0;
 }
 
 /*

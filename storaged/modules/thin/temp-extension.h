@@ -20,5 +20,11 @@ int job_temp_extension_end(Job *j, const char *volid, struct storaged_error *err
  * disk.
  */
 void temp_extension_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace);
+/*
+ * Records that a running guest's disk is about to get a lead (rules.h). If the guest stops before it has used or
+ * returned the lead, the volume is reduced once it is deactivated. Returns -EAGAIN if the volume has another temporary
+ * extension.
+ */
+int job_temp_extension_note_lead(Job *j, const char *storage, const char *volname, struct storaged_error *err);
 /* Ends the temporary extensions of processes that have ended. */
 extern const BackgroundTask temp_extension_background_task;

@@ -6,6 +6,8 @@
 extern const BackgroundTask thin_background_task;
 /* Frees the watcher's state. Call this after the jobs have ended, and before guest_agents_end(). */
 void thin_end_watch(Core *c);
+/* Whether this node's watcher knows that a running guest's volume is within its usual bound (rules.h). */
+bool thin_has_used_lead(const Core *c, const char *storage, const char *volname);
 
 struct Problems;
 void problems_of_thin_disks(struct Problems *list);

@@ -24,9 +24,11 @@
 #define PAGE 4096
 /* The time that an extension is assumed to take until one has been measured. */
 #define FIRST_DELAY_USEC USEC_PER_SEC
+#define FIRST_EXTENSION_USEC (500 * USEC_PER_MSEC)
 #define BUSY_USEC (10 * USEC_PER_SEC) /* polling is fast for this long after a disk was written to */
 /* the interval between polls of a guest that sends events, or whose polls fail */
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC)
+#define WAITING_SPACING_USEC (10 * USEC_PER_SEC)
 #define OVERLAY_POLL_USEC (4 * USEC_PER_SEC)
 /* Multiplied by the number of disks, this spaces out the checks for trims, which bounds their cost. */
 #define TRIM_SPACING_USEC USEC_PER_SEC
@@ -54,6 +56,32 @@ void thin_update_limit(ThinDisk *d)
         d->fill.limit = MAX(d->listed_limit, d->measured_limit);
         if (d->fill.end > d->fill.limit)
                 d->fill.limit = 2 * d->fill.end;
+}
+
+/*
+ * The time during which a disk waits for its extension is left out, because the guest may be paused then. So is the
+ * time before the image's end is known.
+ */
+void thin_sample_speed(ThinDisk *d, uint64_t now)
+{
+        const bool is_end_known = d->measured_end > 0 && !d->fill.is_blind;
+
+        if (is_end_known && d->wanted_usec == 0)
+                thin_note_speed(&d->fill.speed, d->fill.end, now);
+        else
+                d->fill.speed.usec = 0;
+}
+
+bool thin_has_used_lead(const Core *c, const char *storage, const char *volname)
+{
+        const ThinWatch *w = thin_module_state(c)->watch;
+
+        if (!w)
+                return false;
+        VEC_EACH (d, &w->disks)
+                if (str_eq(d->storage->id, storage) && str_eq(d->volname, volname))
+                        return d->guest && d->lead.usec == 0 && !thin_has_lead(&d->fill, &d->storage->pace);
+        return false;
 }
 
 bool thin_note_failure(char **failure, const struct storaged_error *err)
@@ -135,6 +163,8 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
         const bool lacks_events = d->guest && !(d->guest->is_heard && d->alert[0]);
         if (lacks_events && (d->is_cached || d->fill.is_blind))
                 count_cached(thin_module_state(c)->watch, d, now);
+        if (d->fill.n_writes == 0) /* without writes, the image's end is still the one that the guest has reported */
+                thin_sample_speed(d, now);
         if (d->guest)
                 count_overlays(d, now);
         d->n_reads = stats[STAT_READS];
@@ -184,6 +214,37 @@ static bool needs_trace(const ThinDisk *d, uint64_t now)
         return !d->is_traced || (d->has_changed && now - d->measured_usec >= spacing);
 }
 
+/* Whether the volume could be reduced while its guest runs. */
+static bool can_reduce(const ThinDisk *d)
+{
+        const bool is_end_known =
+                d->guest && !d->guest->is_arriving && d->is_measured && d->measured_end > 0 && !d->fill.is_blind;
+        const bool may_shrink = d->is_policy_known && !d->never_pauses && !d->is_raw && !d->storage->wipes;
+
+        return is_end_known && may_shrink;
+}
+
+/* Asks a guest with a lead once a minute how far it has written, and returns the lead if the guest has slowed down. */
+static void review_lead(Core *c, ThinDisk *d, uint64_t now)
+{
+        const ThinStorage *s = d->storage;
+        const uint64_t due_usec = d->lead.usec + THIN_TREND_USEC;
+
+        if (d->lead.usec == 0 || now < due_usec || d->guest->is_being_asked)
+                return;
+        if (d->guest->answer_usec < due_usec) {
+                thin_poll_guest(d->guest, MAX(now, d->guest->asked_usec + SLOW_SPACING_USEC));
+                return;
+        }
+        thin_note_trend(&d->lead, d->fill.end, now);
+        if (thin_has_lead(&d->fill, &s->pace)) {
+                if (thin_uses_lead(&d->fill, &s->pace, d->lead.rate))
+                        return;
+                temp_extension_return_surplus(c, s->id, d->volname, &s->pace);
+        }
+        d->lead = (ThinTrend) { 0 };
+}
+
 /*
  * Schedules the return of a disk's surplus space. No counter shows a trim if the array ignores discards, so the image
  * is measured again. The measured end lags behind unflushed writes, so it is used only if it has decreased.
@@ -193,11 +254,10 @@ static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
         const ThinStorage *s = d->storage;
         uint64_t spacing = SLOW_SPACING_USEC + thin_module_state(c)->watch->disks.n * TRIM_SPACING_USEC;
 
-        const bool is_end_known =
-                d->guest && !d->guest->is_arriving && d->is_measured && d->measured_end > 0 && !d->fill.is_blind;
-        const bool may_shrink = d->is_policy_known && !d->never_pauses && !d->is_raw && !s->wipes;
-
-        if (!is_end_known || !may_shrink)
+        if (!can_reduce(d))
+                return;
+        review_lead(c, d, now);
+        if (d->lead.usec > 0) /* the lead would look like surplus space; its review also covers a trim */
                 return;
         if ((d->has_shrunk || d->judged_pid != d->guest->process.pid) &&
             thin_get_cut(&d->fill, &s->pace, d->has_shrunk ? d->measured_end : d->fill.end) > 0)
@@ -215,10 +275,12 @@ static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
 static bool needs_growth(Core *c, const ThinDisk *d)
 {
         AUTO(freep) char *started = NULL;
+        const ThinPace *pace = &d->storage->pace;
+        const bool is_resting = now_usec() < d->storage->rest_until_usec && !thin_is_urgent(&d->fill, pace);
+        const bool is_wanted =
+                thin_get_lead(&d->fill, pace) > 0 || (thin_get_wanted(&d->fill, pace) > 0 && !is_resting);
 
-        if (!d->guest || !d->is_written || thin_get_wanted(&d->fill, &d->storage->pace) == 0)
-                return false;
-        if (now_usec() < d->storage->rest_until_usec && !thin_is_urgent(&d->fill, &d->storage->pace))
+        if (!d->guest || !d->is_written || !is_wanted)
                 return false;
         if (guest_process_get_start((pid_t) d->guest->process.pid, &started) != -ESRCH)
                 return true;
@@ -226,11 +288,28 @@ static bool needs_growth(Core *c, const ThinDisk *d)
         return false;
 }
 
+/* Allows a lead only for a disk that can return it. A measurement that is merely being repeated changes nothing. */
+static void plan_lead(ThinDisk *d)
+{
+        if (d->is_measured || d->is_lead_refused)
+                d->fill.may_lead = can_reduce(d) && d->is_drive && !d->is_lead_refused;
+}
+
 static bool is_answer_late(const ThinGuest *g, uint64_t now)
 {
         if (g->is_being_asked)
                 return g->asked_usec + LATE_ANSWER_USEC < now;
         return g->due_usec > 0 && g->due_usec + LATE_ANSWER_USEC < now;
+}
+
+static uint64_t get_poll_spacing(const ThinDisk *d)
+{
+        /* A disk that is due for a lead gets it whatever its guest says next, and many such guests wait at once. */
+        if (!d->failure && thin_get_lead(&d->fill, &d->storage->pace) > 0)
+                return WAITING_SPACING_USEC;
+        if ((d->guest->is_heard && d->alert[0]) || d->guest->failure)
+                return SLOW_SPACING_USEC;
+        return THIN_POLL_USEC;
 }
 
 static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
@@ -242,9 +321,7 @@ static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
         if (g && is_answer_late(g, now))
                 d->fill.is_blind = true;
         if (can_ask && thin_needs_poll(&d->fill, &d->storage->pace) && fault_point("thin.poll") == 0)
-                thin_poll_guest(
-                        g, MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
-                                                                                                : THIN_POLL_USEC)));
+                thin_poll_guest(g, MAX(now, g->asked_usec + get_poll_spacing(d)));
         /* Poll the guest if it may write beyond the end of the device, because no kernel counter shows such a write. */
         if (can_ask && thin_may_overflow(&d->fill))
                 thin_poll_guest(g, MAX(now, g->asked_usec + OVERFLOW_SPACING_USEC));
@@ -265,6 +342,15 @@ static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
         }
 }
 
+static void count_busy(ThinWatch *w)
+{
+        VEC_EACH (s, &w->storages)
+                (*s)->pace.n_busy = 0;
+        VEC_EACH (d, &w->disks)
+                if (d->guest && thin_is_busy(&d->fill, &d->storage->pace))
+                        d->storage->pace.n_busy++;
+}
+
 void thin_plan(Core *c)
 {
         background_task_schedule(c, &thin_background_task, 0);
@@ -279,8 +365,10 @@ static int tick(Job *j, void *data, struct storaged_error *err)
         int r = w->disks.n > 0 && now - w->counted_usec >= THIN_POLL_USEC / 2 ? count_all(c, now, err) : 0;
 
         (void) data;
+        count_busy(w);
         VEC_EACH (d, &w->disks) {
                 plan_reduction(c, d, now);
+                plan_lead(d);
                 plan_disk(c, d, now);
         }
         VEC_EACH (s, &w->storages) {
@@ -340,6 +428,7 @@ static ThinStorage *add_storage(Core *c, const StorageConfig *s)
                 return NULL;
         (void) snprintf(fresh->id, sizeof(fresh->id), "%s", s->id);
         fresh->pace.delay_usec = FIRST_DELAY_USEC;
+        fresh->pace.extension_usec = FIRST_EXTENSION_USEC;
         return TAKE(fresh);
 }
 

@@ -28,6 +28,7 @@ typedef struct ThinStorage {
         uint64_t list_usec; /* when to list its disks again; UINT64_MAX: after an event */
         uint64_t full_until_usec;
         uint64_t rest_until_usec; /* until then, only urgent growth is wanted */
+        uint64_t n_batches;       /* how many batches of extensions have begun */
         bool has_locks, is_worker_outdated;
         /* The storage has the property saferemove, so only the command `reclaim` may free space that once held data. */
         bool wipes;
@@ -68,6 +69,10 @@ typedef struct ThinDisk {
         uint64_t n_pages;     /* the pages that the guest had written at that time, if the disk is cached */
         uint64_t wanted_usec; /* since when the disk has had to grow; or 0 */
         uint64_t retry_usec;
+        uint64_t batch;         /* the number of the last batch that has tried to extend the disk */
+        ThinTrend lead;         /* the growth since the disk got a lead; zeroed if no review of a lead is due */
+        bool goes_alone;        /* its last turn has failed together with other disks, so the next is not deferred */
+        bool is_lead_refused;   /* the disk gets no lead until the storage's disks are listed again */
         uint64_t measured_usec; /* when its image was last read */
         uint64_t measured_end;  /* where the image ended then; unlike fill.end, this falls after a trim */
         uint64_t judged_pid;    /* The pid that the guest had when the disk was last checked for surplus space. */
@@ -109,6 +114,8 @@ static inline bool thin_disk_is_unsafe(const ThinDisk *d)
 {
         return d->never_pauses && d->fill.size < d->fill.limit;
 }
+/* Notes how far the disk's image has grown by now, in order to measure its speed. */
+void thin_sample_speed(ThinDisk *d, uint64_t now);
 /* Replaces *failure with the error's text, or clears it if `err` is NULL. Returns whether the failure is new. */
 bool thin_note_failure(char **failure, const struct storaged_error *err);
 /* Starts all work that is due. Call this after the watcher's state has changed. */

@@ -18,6 +18,21 @@ static void a_guest_leaves_space_for_the_others(void **state)
         assert_int_equal(share_for_guest(100, 10, 25), 10);
 }
 
+static void leads_take_a_quarter_of_the_spare_space_at_most(void **state)
+{
+        uint64_t spare = 8000;
+
+        (void) state;
+        assert_int_equal(share_for_lead(160, 8000, 1, 10), 160);
+        assert_int_equal(share_for_lead(160, 400, 1, 10), 100);
+        assert_int_equal(share_for_lead(160, 8000, 20, 10), 100);
+        assert_int_equal(share_for_lead(160, 790, 20, 10), 0);
+        assert_int_equal(share_for_lead(160, 400, 0, 10), 100);
+        for (int i = 0; i < 20; i++)
+                spare -= share_for_lead(UINT64_MAX, spare, 20, 10);
+        assert_in_range(spare, 6000, 7999);
+}
+
 static void a_disk_that_fits_well_borrows_its_full_size(void **state)
 {
         (void) state;
@@ -62,6 +77,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_guest_leaves_space_for_the_others),
+                cmocka_unit_test(leads_take_a_quarter_of_the_spare_space_at_most),
                 cmocka_unit_test(a_disk_that_fits_well_borrows_its_full_size),
                 cmocka_unit_test(a_short_temp_extension_grows_only_as_it_is_used),
                 cmocka_unit_test(a_temp_extension_stays_within_the_spare_space_and_the_limit),

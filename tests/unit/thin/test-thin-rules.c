@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/param.h>
 
 #include <cmocka.h>
 
@@ -196,6 +197,165 @@ static void a_hundred_slow_guests_rarely_need_the_groups_lock(void **state)
         assert_in_range(locked_usec, 1, seconds * USEC_PER_SEC / 20);
 }
 
+static const ThinPace crowd = { GIB, 300 * USEC_PER_MSEC, .extension_usec = 300 * USEC_PER_MSEC, .n_busy = 20 };
+
+static ThinFill new_disk_at(uint64_t rate)
+{
+        return (ThinFill) { .size = 2 * GIB, .limit = 1024 * GIB, .rate = rate, .speed.rate = rate, .may_lead = true };
+}
+
+/* Lets twenty disks grow for ten minutes, one extension at a time. Returns the share of the time that these take. */
+static unsigned serve_crowd(uint64_t rate, bool may_lead, unsigned *ret_n_pauses)
+{
+        const unsigned n_turns = 600 * USEC_PER_SEC / crowd.extension_usec;
+        unsigned n_extensions = 0;
+        ThinFill disks[20];
+
+        for (size_t i = 0; i < 20; i++) {
+                disks[i] = new_disk_at(rate);
+                disks[i].may_lead = may_lead;
+        }
+        for (unsigned turn = 0; turn < n_turns; turn++) {
+                ThinFill *next = NULL;
+
+                for (ThinFill *f = disks; f < disks + 20; f++) {
+                        const bool waits = thin_get_lead(f, &crowd) > 0 || thin_get_wanted(f, &crowd) > 0;
+
+                        if (waits && (!next || f->size - f->end < next->size - next->end))
+                                next = f;
+                }
+                for (ThinFill *f = disks; f < disks + 20; f++) {
+                        f->end += rate * crowd.extension_usec / USEC_PER_SEC;
+                        *ret_n_pauses += f->end > f->size;
+                        f->end = f->end > f->size ? f->size : f->end;
+                }
+                if (next)
+                        next->size = MAX(thin_get_lead(next, &crowd), thin_get_wanted(next, &crowd));
+                n_extensions += next != NULL;
+        }
+        return 100 * n_extensions / n_turns;
+}
+
+static void twenty_fast_guests_are_not_paused(void **state)
+{
+        unsigned n_pauses = 0;
+
+        (void) state;
+        assert_in_range(serve_crowd(100 * MIB, true, &n_pauses), 1, 20); /* no more than early growth may take */
+        assert_in_range(serve_crowd(300 * MIB, true, &n_pauses), 1, 20);
+        assert_int_equal(n_pauses, 0);
+        assert_in_range(serve_crowd(300 * MIB, false, &n_pauses), 30, 100);
+        assert_true(n_pauses > 0);
+}
+
+static void a_lead_follows_the_speed_and_the_number_of_busy_disks(void **state)
+{
+        ThinFill f = new_disk_at(100 * MIB);
+        ThinPace p = crowd;
+
+        (void) state;
+        assert_int_equal(thin_get_lead(&f, &p), 0); /* it still has space for two rounds of 6 s */
+        f.end = GIB;
+        assert_int_equal(thin_get_lead(&f, &p), GIB + 22 * 6 * 100 * MIB);
+        p.n_busy = 10;
+        assert_int_equal(thin_get_lead(&f, &p), GIB + 22 * 3 * 100 * MIB);
+        p.n_busy = 1;
+        assert_int_equal(thin_get_lead(&f, &p), 0); /* alone, the usual steps are enough */
+        f.limit = 5 * GIB;
+        assert_int_equal(thin_get_lead(&f, &crowd), 5 * GIB);
+}
+
+static void a_lead_is_bounded_by_the_users_step(void **state)
+{
+        (void) state;
+        for (uint64_t step = 8 * MIB; step <= 64 * GIB; step *= 2)
+                for (uint64_t rate = MIB; rate <= 16 * GIB; rate *= 4) {
+                        const ThinPace p = { step, .extension_usec = 10 * USEC_PER_SEC, .n_busy = 500 };
+                        ThinFill f = new_disk_at(rate);
+                        uint64_t lead;
+
+                        f.size = f.end = 2 * step;
+                        lead = thin_get_lead(&f, &p);
+                        assert_in_range(lead, 0, f.end + f.end / 2 + 18 * step);
+                        assert_in_range(lead, 0, f.end + 600 * rate);
+                        if (lead == 0)
+                                continue;
+                        f.size = lead;
+                        assert_true(thin_has_lead(&f, &p));
+                        assert_int_equal(thin_get_lead(&f, &p), 0);
+                }
+}
+
+static void only_a_disk_that_grows_and_can_shrink_gets_a_lead(void **state)
+{
+        ThinFill full = new_disk_at(GIB), f;
+
+        (void) state;
+        full.end = full.size;
+        assert_true(thin_get_lead(&full, &crowd) > 0);
+        assert_true(thin_is_busy(&full, &crowd));
+        f = full, f.speed.rate = 0; /* it only overwrites */
+        assert_int_equal(thin_get_lead(&f, &crowd), 0);
+        assert_false(thin_is_busy(&f, &crowd));
+        f = full, f.rate = 0; /* it has been idle since its speed was measured */
+        assert_int_equal(thin_get_lead(&f, &crowd), 0);
+        assert_int_equal(thin_get_wanted(&f, &crowd), 5 * GIB - GIB / 3);
+        f = full, f.may_lead = false;
+        assert_int_equal(thin_get_lead(&f, &crowd), 0);
+        f = full, f.is_blind = true;
+        assert_int_equal(thin_get_lead(&f, &crowd), 0);
+        f = full, f.above = MIB;
+        assert_int_equal(thin_get_lead(&f, &crowd), 0);
+}
+
+static void a_disk_that_has_slowed_down_returns_its_lead(void **state)
+{
+        ThinFill f = new_disk_at(GIB);
+
+        (void) state;
+        f.end = f.size;
+        f.size = thin_get_lead(&f, &crowd);
+        f.end = f.highest = 4 * GIB;
+        assert_true(thin_uses_lead(&f, &crowd, 20 * MIB));
+        assert_false(thin_uses_lead(&f, &crowd, 10 * MIB));
+        assert_false(thin_uses_lead(&f, &crowd, 0));
+        f.size = thin_get_cut(&f, &crowd, f.end) + 2 * GIB;
+        assert_int_equal(f.size, 7 * GIB);
+        assert_false(thin_has_lead(&f, &crowd));
+}
+
+static void the_speed_rises_at_once_and_falls_slowly(void **state)
+{
+        ThinTrend t = { 0 };
+
+        (void) state;
+        thin_note_speed(&t, 100 * GIB, USEC_PER_SEC);
+        thin_note_speed(&t, 100 * GIB + 50 * MIB, USEC_PER_SEC + 100 * USEC_PER_MSEC);
+        assert_int_equal(t.rate, 0); /* neither the first end nor a tenth of a second is a speed */
+        thin_note_speed(&t, 100 * GIB + 80 * MIB, 2 * USEC_PER_SEC);
+        assert_int_equal(t.rate, 80 * MIB);
+        thin_note_speed(&t, 100 * GIB + 80 * MIB, 12 * USEC_PER_SEC);
+        assert_int_equal(t.rate, 40 * MIB);
+        t.usec = 0; /* the guest has waited for space */
+        thin_note_speed(&t, 100 * GIB + 80 * MIB, 100 * USEC_PER_SEC);
+        assert_int_equal(t.rate, 40 * MIB);
+}
+
+static void an_outage_does_not_make_a_slow_disk_fast(void **state)
+{
+        ThinPace p = { GIB, .extension_usec = 500 * USEC_PER_MSEC };
+        ThinFill f = new_disk_at(50 * MIB);
+
+        (void) state;
+        f.end = f.size;
+        p.extension_usec = thin_note_extension(p.extension_usec, 90 * USEC_PER_SEC);
+        assert_int_equal(thin_get_lead(&f, &p), 0);
+        for (int i = 0; i < 3; i++) /* but a lock manager that is always slow does */
+                p.extension_usec = thin_note_extension(p.extension_usec, 5 * USEC_PER_SEC);
+        assert_int_equal(p.extension_usec, 5 * USEC_PER_SEC);
+        assert_true(thin_get_lead(&f, &p) > 0);
+}
+
 static void only_a_large_trim_reduces_a_volume(void **state)
 {
         ThinFill f = { .size = 40 * GIB, .limit = 1024 * GIB, .end = 40 * GIB, .highest = 40 * GIB };
@@ -283,6 +443,13 @@ int main(void)
                 cmocka_unit_test(larger_clusters_bring_the_poll_forward),
                 cmocka_unit_test(without_an_answer_all_writes_count_as_new),
                 cmocka_unit_test(a_hundred_slow_guests_rarely_need_the_groups_lock),
+                cmocka_unit_test(twenty_fast_guests_are_not_paused),
+                cmocka_unit_test(a_lead_follows_the_speed_and_the_number_of_busy_disks),
+                cmocka_unit_test(a_lead_is_bounded_by_the_users_step),
+                cmocka_unit_test(only_a_disk_that_grows_and_can_shrink_gets_a_lead),
+                cmocka_unit_test(a_disk_that_has_slowed_down_returns_its_lead),
+                cmocka_unit_test(the_speed_rises_at_once_and_falls_slowly),
+                cmocka_unit_test(an_outage_does_not_make_a_slow_disk_fast),
                 cmocka_unit_test(only_a_large_trim_reduces_a_volume),
                 cmocka_unit_test(room_stays_if_its_need_is_unknown),
                 cmocka_unit_test(the_memory_for_tables_is_bounded),
