@@ -160,7 +160,7 @@ def figures(b: Any, record: Record) -> None:
         lvextend = node.delay(record, 3 if b.quick else 7)
         node.recovery(record, 1 if b.quick else 3)
         node.speed(record, 1 if b.quick else 3, lvextend)
-        node.crowd(record, 20, 1 if b.quick else 3)
+        node.crowd(record, 20, 1 if b.quick else 2)
         node.space(record)
         node.idle(record, *((100, 120) if b.quick else (500, 250)))  # long enough to include one listing of the disks
     finally:
