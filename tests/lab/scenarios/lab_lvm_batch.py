@@ -72,6 +72,8 @@ class Batch(ThinCase):
         """
         def count_waiting():
             return self.must(1, "python3", stdin=LIST_JOBS.encode()).count("running 'activate_volume' on storage")
+        # The worker has to know the group's current state. Otherwise its next status would wait for the lock, and time out.
+        self.run_on(1, "pvesm list ibm; pvesm list ibm; pvesm status --storage ibm")
         self.start("holder", "flock /run/lock/lvm/V_ibm sh -c 'touch /run/holder.locked; until [ -e /run/holder.end ]; do sleep 0.2; done'")
         try:
             wait_until(lambda: self.on(1, "test -e /run/holder.locked")[0] == 0, "LVM's lock is taken")
