@@ -400,18 +400,17 @@ static void extend_more(TempExtension *l)
  */
 static int collect_lead(TempExtension *l)
 {
-        const bool is_used = thin_has_used_lead(job_get_core(l->job), l->storage, l->volname);
         int r;
 
-        l->is_lead = true;
-        r = is_used ? 0 : check_lease(l);
-        if (is_used || r == -ESTALE)
+        if (thin_has_used_lead(job_get_core(l->job), l->storage, l->volname))
                 return job_record_remove(l->job, &temp_extension_record_kind, l->volid, NULL, l->err);
+        l->is_lead = true;
+        r = check_lease(l);
         if (r >= 0)
                 r = find_guest(l);
         if (r >= 0)
                 r = l->guest ? -EAGAIN : trim(l);
-        return conclude(l, r);
+        return conclude(l, r == -ESTALE ? 0 : r);
 }
 
 static int collect(Job *j, json_object *record, struct storaged_error *err)
