@@ -24,6 +24,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -312,6 +313,19 @@ static void run_line(const void *line, void *answer)
         current = NULL;
 }
 
+/*
+ * Runs a change in the child process. While other nodes wait for it, it goes before this node's guests, and before
+ * udev, which examines the LUN after each commit.
+ */
+static void run_line_in_child(const void *line, void *answer)
+{
+        const Answer *a = answer;
+
+        if (a->has_mark)
+                (void) setpriority(PRIO_PROCESS, 0, LVM_PRIORITY); /* a failure only costs time */
+        run_line(line, answer);
+}
+
 /* Every command that is neither a report nor listed here counts as a change of the metadata. */
 static bool keeps_metadata(const char *line)
 {
@@ -375,7 +389,7 @@ static int run_change(const LvmCmd *c, const char *action, const char *line, Ans
         if (!is_held)
                 TRY(begin_change(c, &own, action, err));
         *a = (Answer) { .changed_group = c->group, .has_mark = is_held || own.lock_file };
-        r = child_run(run_line, line, a, sizeof(*a));
+        r = child_run(run_line_in_child, line, a, sizeof(*a));
         if (is_held && (a->awaited_lock[0] || a->was_stopped)) /* other nodes must not wait for what follows */
                 vg_writer_deinit(c->held);
         return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", c->what, action, strerror(-r)) : 0;

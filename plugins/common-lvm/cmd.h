@@ -12,6 +12,7 @@
 #include "common-lvm/pin.h"
 
 #define LVM_MAPPER "/dev/mapper/"
+#define LVM_PRIORITY (-18) /* the nice value that LVM itself takes while a device is suspended */
 
 /* Settings for all commands on one volume group. LVM's own state is discarded after each command (see cmd.c). */
 typedef struct LvmCmd {

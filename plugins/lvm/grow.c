@@ -31,7 +31,6 @@
 
 #define SAMPLES 64
 #define SAMPLE_BYTES (256 << 10)      /* large enough to include a whole qcow2 cluster */
-#define GROWTH_PRIORITY (-18)         /* the nice value that LVM itself takes while a device is suspended */
 #define BATCH_MAX 32                  /* a command of LVM has at most 64 words */
 #define BATCH_USEC (7 * USEC_PER_SEC) /* no further commit begins after that; other nodes wait for 10 s */
 #define PLENTY 8 /* skip rereading LVM's metadata while the free space is this many times the extension */
@@ -481,7 +480,7 @@ static int raise_priority(void)
 {
         const int before = getpriority(PRIO_PROCESS, 0);
 
-        (void) setpriority(PRIO_PROCESS, 0, MIN(before, GROWTH_PRIORITY)); /* a failure only costs time */
+        (void) setpriority(PRIO_PROCESS, 0, MIN(before, LVM_PRIORITY)); /* a failure only costs time */
         return before;
 }
 
