@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Thin disks that wait together grow in one batch, and a fast guest gets a lead, which it returns."""
+"""Thin disks that wait together grow in one batch, and a fast guest gets a lead, which it returns. New raw volumes are wiped."""
 import json
 import os
 import re
@@ -21,6 +21,27 @@ class Crowd(ThinCase):
 
     def mib(self, guest):
         return self.lv_sizes()[os.path.basename(guest.disk)] // MIB
+
+    def test_a_new_raw_volume_is_wiped_in_one_piece_or_in_several(self):
+        """The first is wiped on the LUN, and the second through its device. Their neighbour keeps its data."""
+        self.run_on(1, """for i in 0 1 2; do pvesm alloc ibm 180 vm-180-disk-$i 8M --format raw; pvesm activate ibm:vm-180-disk-$i
+                          mkswap -q --pagesize 65536 /dev/ibm/vm-180-disk-$i; pvesm deactivate ibm:vm-180-disk-$i; done
+                          pvesm free ibm:vm-180-disk-0; pvesm free ibm:vm-180-disk-2; pvesm alloc ibm 181 vm-181-whole 8M --format raw""")
+        self.assertNotIn("vm-181-whole", self.active(1))
+        self.assertEqual(self.signatures("vm-181-whole"), [])
+        self.run_on(1, """pvesm activate ibm:vm-181-whole; mkswap -q --pagesize 65536 /dev/ibm/vm-181-whole
+                          pvesm deactivate ibm:vm-181-whole; pvesm free ibm:vm-181-whole
+                          pvesm alloc ibm 181 vm-181-split $(vgs --noheadings --nosuffix --units k -o vg_free ibm | cut -d. -f1) --format raw""")
+        self.assertEqual(self.run_on(1, "lvs --noheadings -o seg_count ibm/vm-181-split"), "2")
+        self.assertNotIn("vm-181-split", self.active(1))
+        self.assertEqual((self.signatures("vm-181-split"), self.signatures("vm-180-disk-1")), ([], ["swap"]))
+        self.run_on(1, "pvesm free ibm:vm-181-split; pvesm free ibm:vm-180-disk-1")
+
+    def signatures(self, name):
+        self.run_on(2, f"pvesm activate ibm:{name}")
+        found = self.run_on(2, f"wipefs --noheadings -O TYPE /dev/ibm/{name}").split()
+        self.run_on(2, f"pvesm deactivate ibm:{name}")
+        return found
 
     # --- batches
 
