@@ -4,9 +4,10 @@ import { manual } from './tools/manual';
 import { precompress } from './tools/precompress';
 import { translations } from './tools/translations';
 import { unusedStyles } from './tools/unused-styles';
+import { withoutDrawer } from './tools/without-drawer';
 
 export default {
-  plugins: [licenses(), manual(), translations(), precompress()],
+  plugins: [withoutDrawer(), licenses(), manual(), translations(), precompress()],
   css: { postcss: { plugins: [unusedStyles] } },
   build: {
     outDir: '../build/web',

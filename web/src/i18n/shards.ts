@@ -1,6 +1,6 @@
 // The phrases are too large to load at once. Each is filed under a rare piece of its English text, its mark.
 // A sentence needs only the shards of the marks that occur in it. tools/translations.ts writes them.
-const SHARDS = 128;
+const SHARDS = 256;
 const MARK_LENGTH = 10;
 const DIGITS = 3;
 /** Phrases that differ only in their frame, such as "can't" and "cannot", should share a mark. */

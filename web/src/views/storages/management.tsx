@@ -7,7 +7,7 @@ import { Dialog } from '../../parts/dialog';
 import { ErrorNote, Loaded } from '../../parts/feedback';
 import { StateText } from '../../parts/state';
 import { Checkbox } from '../../pf';
-import { t } from './texts';
+import { t } from './dialog-texts';
 import './management.css';
 
 interface Props {

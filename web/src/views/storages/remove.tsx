@@ -9,8 +9,8 @@ import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
 import { Loaded } from '../../parts/feedback';
 import { StateText } from '../../parts/state';
+import { t } from './dialog-texts';
 import { guestLabel } from './names';
-import { t } from './texts';
 
 const GuestsWarning = ({ guests }: { guests: StorageGuests }) =>
   guests.length > 0 && (
