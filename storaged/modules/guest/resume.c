@@ -492,10 +492,11 @@ void problems_of_paused_guests(Problems *list)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(round_deinit) Round round = { .mode = RESUME_DRY_RUN };
         Core *c = list->core;
+        const bool is_examined = list->use == PROBLEMS_EXAMINED && examine(list->job, &round, &ignored) > 0;
 
-        if (list->use == PROBLEMS_EXAMINED)
-                (void) examine(list->job, &round, &ignored);
-        if (round.paused.n > 0 || now_usec() - guest_module_state(c)->resume_checked_usec > FRESH_USEC)
+        if (is_examined && round.paused.n == 0 && !pauses_exist(c)) /* another scan now would find nothing to do */
+                background_task_schedule(c, &resume_background_task, INTERVAL_USEC);
+        else if (round.paused.n > 0 || now_usec() - guest_module_state(c)->resume_checked_usec > FRESH_USEC)
                 background_task_schedule(c, &resume_background_task, 0);
         pauses_report(list);
 }
