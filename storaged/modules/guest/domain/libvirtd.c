@@ -8,10 +8,12 @@
 #include "base/macro.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/domain.h"
 
 #define BRIEF_USEC (2 * USEC_PER_SEC)
 #define URGENT_USEC (10 * USEC_PER_SEC)
 #define PATIENT_USEC (90 * USEC_PER_SEC)
+#define PER_GUEST_USEC (4 * USEC_PER_MSEC) /* a listing makes several calls for each guest */
 
 /* The ids under which silence_background_task runs. */
 #define DOWN "libvirtd-down"
@@ -47,10 +49,20 @@ static int await_answer(Job *j, void *data, struct storaged_error *err)
 
 static const BackgroundTask lateness_background_task = { .name = "await", .id = "libvirtd", .run = await_answer };
 
+/* Only the brief timeout is fixed. Missing it raises no alarm, and its callers then read libvirt's files. */
+static uint64_t get_timeout(const Core *c, enum libvirtd_patience patience)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        if (patience == LIBVIRTD_BRIEF)
+                return BRIEF_USEC;
+        (void) domain_list_names(c, "etc", &names, NULL);
+        return (patience == LIBVIRTD_URGENT ? URGENT_USEC : PATIENT_USEC) + names.n * PER_GUEST_USEC;
+}
+
 int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience, json_object **ret,
                       struct storaged_error *err)
 {
-        static const uint64_t timeouts[] = { BRIEF_USEC, URGENT_USEC, PATIENT_USEC };
         static int down = -ECONNREFUSED, hung = -ETIMEDOUT;
         Core *c = job_get_core(j);
         const bool is_hung = patience != LIBVIRTD_PATIENT && background_task_has(c, &silence_background_task, HUNG);
@@ -60,7 +72,7 @@ int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience
         if (is_hung || is_late)
                 return error_set(err, -ETIMEDOUT,
                                  MSG(LIBVIRTD_NOT_ANSWER_NODE, "libvirtd does not answer on node '%s'"), c->node);
-        r = job_libvirt_within(j, timeouts[patience], "list", args, ret, err);
+        r = job_libvirt_within(j, get_timeout(c, patience), "list", args, ret, err);
         if (r == hung && patience == LIBVIRTD_BRIEF)
                 background_task_begin(c, &lateness_background_task);
         else if ((r == down || r == hung) && !background_task_has(c, &silence_background_task, r == down ? DOWN : HUNG))
