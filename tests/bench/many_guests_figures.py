@@ -4,6 +4,7 @@
 
 Each ratio divides the time for each guest among 5000 by that among 500. It is 1 if the work grows with the guests, and
 10 if it grows with their square. The time is that of storaged, of its workers and helpers, and of the command.
+A ratio compares the cheapest turns, because storaged's periodic scans of all guests add their own time to some turns.
 It needs namespaces of its own, so bench.py runs it as a program and reads its lines of JSON.
 """
 import concurrent.futures
@@ -12,7 +13,6 @@ import os
 import resource
 import signal
 import stat
-import statistics
 import time
 import unittest
 import urllib.parse
@@ -34,8 +34,8 @@ TURNS = 3
 QUICK_TURNS = 15
 PATIENCE_S = 600
 QUIET_S = 1.5  # longer than the delay of a background task after an event
-TOP_PERIOD_S, LISTING_PERIOD_S = 2, 10  # how often `pvesm top` asks, and how often storaged then lists the disks
-POLL_PERIOD_S = 5  # how often storaged looks at the open files of running guests
+TOP_PERIOD_S = 2  # how often `pvesm top` asks
+WATCH_S = 12  # includes a listing of the disks, which storaged renews every 10 s
 STAND_IN = os.path.join(BUILD, "tests/bench/qemu-system-stand-in")
 UNUSED_MAJOR = 240  # reserved for local use
 
@@ -75,7 +75,6 @@ class Guests:
     """What the kinds of guests have in common: a cluster of one node, with the shared directories `shared` and `other`."""
     n_nodes = 1
     kind = ""
-    poll_ms = 0.0
     nodes: list[Any]
     tmp: str
     addCleanup: Callable[..., None]
@@ -133,6 +132,7 @@ class Guests:
         """The exit code is not checked, because `doctor` has things to say about such a node."""
         result = self.node.d.pvesm(*words, check=False, timeout=PATIENCE_S)
         assert result.rc in (0, 1) and expected in result.out, result
+        assert "LIBVIRT_SILENT" not in result.out, "libvirtd was too slow, so its files were read instead"
 
     def settle(self) -> None:
         """Waits until storaged has had no job for a while."""
@@ -154,32 +154,26 @@ class Guests:
 
     def measure(self, what: str, work: Callable[[], Any], turns: int = TURNS) -> None:
         values = []
+        self.settle()
         for _ in range(turns):
-            before, begun = self.read_cpu_ms(), time.monotonic()
+            before = self.read_cpu_ms()
             work()
-            n_polls = (time.monotonic() - begun) // POLL_PERIOD_S
-            values.append(self.read_cpu_ms() - before - n_polls * self.poll_ms)
+            values.append(self.read_cpu_ms() - before)
         self.note(what, values)
-
-    def measure_idle(self) -> None:
-        """An idle node looks for new guests periodically. That cost is subtracted from work that lasts for several periods."""
-        self.poll_ms = 0
-        self.measure(f"idle for {2 * POLL_PERIOD_S} s", lambda: time.sleep(2 * POLL_PERIOD_S))
-        self.poll_ms = statistics.median(self.costs[f"idle for {2 * POLL_PERIOD_S} s", len(self.vmids)]) / 2
 
     def note(self, what: str, values: list[float]) -> None:
         self.costs[what, len(self.vmids)] = values
         record(f"{self.kind}: {what}, {len(self.vmids)} guests", "CPU ms", values)
         if len(self.vmids) == MANY:
-            expected = statistics.median(self.costs[what, FEW]) * MANY / FEW
-            record(f"{self.kind}: {what}, for each guest, {MANY} / {FEW}", "", [value / expected for value in values], TARGET)
+            ratio = (min(values) / MANY) / (min(self.costs[what, FEW]) / FEW)
+            record(f"{self.kind}: {what}, for each guest, {MANY} / {FEW}", "", [ratio], TARGET)
 
     def measure_command(self, *words: str, expected: str = "", turns: int = TURNS) -> None:
         self.measure(" ".join(word for word in words if not word.startswith("-")), lambda: self.pvesm(*words, expected=expected), turns)
 
     def watch_top(self) -> None:
         begun = time.monotonic()
-        for elapsed in range(TOP_PERIOD_S, LISTING_PERIOD_S + 1, TOP_PERIOD_S):
+        for elapsed in range(TOP_PERIOD_S, WATCH_S + 1, TOP_PERIOD_S):
             self.pvesm("top", "--once")
             time.sleep(max(0, begun + elapsed - time.monotonic()))
 
@@ -197,8 +191,10 @@ class Guests:
         self.pvesm("report", str(archive), "--timeout", "300")
         archive.unlink()
 
-    def scrape(self) -> None:
-        assert self.node.d.request("GET", "/metrics", base="", timeout=PATIENCE_S).status == 200
+    def scrape(self) -> bytes:
+        reply = self.node.d.request("GET", "/metrics", base="", timeout=PATIENCE_S)
+        assert reply.status == 200, reply
+        return bytes(reply.body)
 
     def measure_all(self) -> None:
         raise NotImplementedError
@@ -210,7 +206,6 @@ class Guests:
             self.vmids = range(1000, 1000 + size)
             self.add_guests(added)
             self.node.start()
-            self.settle()
             self.measure_all()
             self.node.d.stop()
 
@@ -245,16 +240,16 @@ class ProxmoxGuests(Guests, ClusterfsTest):  # type: ignore[misc]
         Path(self.node.root, "proc/diskstats").write_text("".join(lines), "ascii")
 
     def measure_all(self) -> None:
-        self.measure_idle()
         self.measure_command("doctor")
         self.measure("a round of the health checks", self.wake_monitor)
         self.measure_command("guest", "list", expected=get_volume(self.vmids[-1]))
         self.measure("a change of storage.cfg", self.change_config)
         self.measure("report", self.write_report)
         self.measure("the plan of a drain", lambda: self.pvesm("drain", "shared", "other", "--dry-run", expected=get_volume(1000)))
-        wait_until(lambda: sum(row["counted"] for row in self.ask("/cluster/io")["disks"]) == len(self.vmids), "top has all disks", PATIENCE_S, 1)
-        self.measure(f"top for {LISTING_PERIOD_S} s", self.watch_top)
+        wait_until(lambda: f'guest="{self.vmids[-1]}"'.encode() in self.scrape(), "the metrics have the disks", PATIENCE_S, 1)
         self.measure("metrics", self.scrape, QUICK_TURNS)
+        wait_until(lambda: sum(row["counted"] for row in self.ask("/cluster/io")["disks"]) == len(self.vmids), "top has all disks", PATIENCE_S, 1)
+        self.measure(f"top for {WATCH_S} s", self.watch_top)
 
 
 @unittest.skipUnless(has_libvirt(), "needs root and libvirtd")
@@ -292,12 +287,11 @@ class LibvirtGuests(Guests, ClusterfsTest):  # type: ignore[misc]
         self.measure_command("doctor")
         self.measure_command("guest", "list", expected=get_volume(self.vmids[-1]))
         self.measure("a change of storage.cfg", self.change_config)
-        self.measure(f"top for {LISTING_PERIOD_S} s", self.watch_top)
-        self.settle()
         self.pvesm("backup-job", "add", "year", "--schedule", "*-01-01", "--storage", "other", "--all", "1")
         self.measure("a round of the backup schedule", self.wake_scheduler)
         assert [row["state"] for row in self.ask("/cluster/backup-info/guests")] == ["current"] * len(self.vmids)
         self.pvesm("backup-job", "remove", "year")
+        self.measure(f"top for {WATCH_S} s", self.watch_top)
 
     def wake_scheduler(self) -> None:
         self.pvesm("backup-job", "set", "year", "--comment", str(uuid.uuid4()))
@@ -335,7 +329,6 @@ class HaGuests(Guests, HaCase):  # type: ignore[misc]
 
     def measure_all(self) -> None:
         wait_until(self.are_all_adopted, "HA has all guests", PATIENCE_S, 3)
-        self.settle()
         self.measure("ha-manager status", lambda: self.ha_manager("status"), QUICK_TURNS)
         self.measure("ha-manager plan", lambda: self.ha_manager("plan"), QUICK_TURNS)
         self.measure("a round of the manager", self.wake_manager)
