@@ -253,6 +253,7 @@ static int complete_row(void *userdata, const struct storaged_volume *plain)
         row.is_encrypted = to->image.is_encrypted;
         row.has_data_file = to->image.has_data_file;
         row.has_bitmaps = to->image.has_bitmaps;
+        row.cluster_bytes = to->image.cluster_bytes;
         if (template_of(l, lvm_get_present_name(l, vol.name), base)) {
                 template_name_clone(base, vol.name, volname);
                 row.volname = volname;

@@ -20,6 +20,7 @@
 #include "lvm/free-space.h"
 #include "lvm/space.h"
 #include "lvm/thin.h"
+#include "wire/image/layout.h"
 
 /* --- export */
 
@@ -137,7 +138,8 @@ static int import_qcow2(Lvm *l, const char *name, struct storaged_stream *s, str
 {
         const uint64_t bytes = (s->bytes + 511) / 512 * 512;
 
-        TRY(layer_format(l, name, "", bytes, layer_choose_cluster(l, l->is_thin, bytes), err));
+        /* A stream does not say how scattered its data is, so only the smallest clusters keep it from growing. */
+        TRY(layer_format(l, name, "", bytes, LAYOUT_CLUSTER_MIN, err));
         return free_space_write(l, name, receive_image, &(Import) { l->host, s, err }, err);
 }
 

@@ -74,9 +74,12 @@ int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_erro
 }
 
 /* An empty image fits into its new LV, so only the array can lack space for it. */
-static int format_new_volume(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
+static int format_new_volume(Lvm *l, const char *name, const struct storaged_alloc_spec *spec,
+                             struct storaged_error *err)
 {
-        int r = layer_format(l, name, "", bytes, layer_choose_cluster(l, l->is_thin, bytes), err);
+        const bool has_limit = spec->size > offsetof(struct storaged_alloc_spec, cluster_max);
+        const uint64_t cluster = layer_choose_cluster(l, spec->bytes, has_limit ? spec->cluster_max : 0);
+        int r = layer_format(l, name, "", spec->bytes, cluster, err);
 
         if (r < 0 && strstr(err->text, strerror(ENOSPC)))
                 return lvm_cmd_blame_array(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err);
@@ -113,7 +116,7 @@ int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volna
                 return r;
         r = lvm_fault(l, "alloc.created", err);
         if (r == 0 && is_qcow2)
-                r = format_new_volume(l, name, spec->bytes, err);
+                r = format_new_volume(l, name, spec, err);
         if (r == 0 && is_qcow2)
                 r = unfinished_end(l, name, err);
         if (r == 0 && is_qcow2)

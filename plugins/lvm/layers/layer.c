@@ -194,10 +194,12 @@ static bool have_all_nodes_release(const Lvm *l, const char *release)
  * Larger clusters wait until all nodes are upgraded. An older release underestimates the space that a write takes in
  * them, so it would not notice that the guest has reached the end of its volume.
  */
-uint64_t layer_choose_cluster(const Lvm *l, bool is_thin, uint64_t bytes)
+uint64_t layer_choose_cluster(const Lvm *l, uint64_t bytes, uint64_t most)
 {
-        const uint64_t cluster = is_thin ? layout_choose_cluster(bytes) : LAYOUT_CLUSTER_MIN;
+        const uint64_t cluster = layout_inherit_cluster(most ?: LAYOUT_CLUSTER_MAX, bytes);
 
+        if (!l->is_thin)
+                return LAYOUT_CLUSTER_MIN;
         if (cluster == LAYOUT_CLUSTER_MIN || have_all_nodes_release(l, LARGE_CLUSTERS_RELEASE))
                 return cluster;
         l->host->log(

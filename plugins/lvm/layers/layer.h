@@ -46,8 +46,8 @@ uint64_t layer_get_table_bytes(const Lvm *l, const char *name);
  * backing file is left out.
  */
 void layer_name_for_scan(const Lvm *l, const char *name, bool is_alone, char ret[static PATH_MAX]);
-/* Returns the cluster size for the first layer of a new disk or linked clone. */
-uint64_t layer_choose_cluster(const Lvm *l, bool is_thin, uint64_t bytes);
+/* Returns the cluster size for a new disk. `most` is an upper limit, or 0. */
+uint64_t layer_choose_cluster(const Lvm *l, uint64_t bytes, uint64_t most);
 /*
  * Writes an empty image to an active LV. A large thin image gets all its L2 tables at once. `backing` is another LV, or
  * "". `cluster` comes from layer_choose_cluster() or layout_inherit_cluster().

@@ -12,6 +12,7 @@
 #include "lvm/layers/chain.h"
 #include "lvm/layers/layer.h"
 #include "lvm/space.h"
+#include "wire/image/layout.h"
 
 #define SEALED_TAG "storaged-template" /* on a template whose LV has been made read-only */
 
@@ -157,25 +158,25 @@ int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLN
 }
 
 /* Writes the image of a linked clone of the template `base` to a new LV that is still marked as unfinished. */
-static int format_clone(Lvm *l, const char *base, const char *name, uint64_t bytes, struct storaged_error *err)
+static int format_clone(Lvm *l, const char *base, const char *name, const Links *all, struct storaged_error *err)
 {
         TRY(layer_change(l, name, err, "--addtag " CLONE_TAG "%s", base));
-        TRY(layer_format(l, name, base, bytes, layer_choose_cluster(l, layer_is_thin(l, name), bytes), err));
+        TRY(layer_format(l, name, base, all->bytes, layout_inherit_cluster(all->cluster, all->bytes), err));
         TRY(lvm_fault(l, "clone.created", err));
         TRY(lvm_deactivate(l, name, err));
         return unfinished_end(l, name, err);
 }
 
-static int make_clone(Lvm *l, const char *base, const char *name, uint32_t vmid, uint64_t bytes,
+static int make_clone(Lvm *l, const char *base, const char *name, uint32_t vmid, const Links *all,
                       struct storaged_error *err)
 {
         int r;
 
         if (l->is_thin || layer_is_thin(l, base))
-                TRY(thin_make(l, name, vmid, bytes, name, l->thin_step, err));
+                TRY(thin_make(l, name, vmid, all->bytes, name, l->thin_step, err));
         else
-                TRY(unfinished_make(l, name, vmid, bytes, name, err));
-        r = format_clone(l, base, name, bytes, err);
+                TRY(unfinished_make(l, name, vmid, all->bytes, name, err));
+        r = format_clone(l, base, name, all, err);
         if (r < 0)
                 (void) lvm_remove(l, name, NULL); /* ignore a failed cleanup, so that the first error is reported */
         return r;
@@ -204,7 +205,7 @@ int lvm_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, char re
         TRY(space_may_promise(l, name, all->bytes, err));
         TRY(lvm_before(l, "clone.before", err));
         TRY(seal(l, vol->name, err));
-        TRY(make_clone(l, vol->name, name, vmid, all->bytes, err));
+        TRY(make_clone(l, vol->name, name, vmid, all, err));
         template_name_clone(vol->name, name, ret_volname);
         return 0;
 }

@@ -620,6 +620,8 @@ static int prepare_alloc(VolumeJob *j, const StorageConfig *s, struct storaged_e
                 r = json_add_uint(args, "size", bytes);
         if (r >= 0 && json_get_bool(j->args, "mostly-empty", false))
                 r = json_add(args, "mostly-empty", json_object_new_boolean(true));
+        if (r >= 0 && json_get(j->args, "cluster-max"))
+                r = json_add_uint(args, "cluster-max", json_get_uint(j->args, "cluster-max", 0));
         if (r < 0)
                 return error_set(err, r, "alloc: " MSG(OUT_OF_MEMORY, "out of memory"));
         json_object_put(j->args);

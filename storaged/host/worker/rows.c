@@ -77,6 +77,8 @@ void row_write(StrBuf *b, const char *storage, const struct storaged_volume *v, 
                 add_uint(b, ",\"inner-snapshots\":", 1);
         if (v->has_bitmaps)
                 add_uint(b, ",\"bitmaps\":", 1);
+        if (v->cluster_bytes > 0)
+                add_uint(b, ",\"cluster-size\":", v->cluster_bytes);
         space_write(b, &v->space);
         add_text(b, ",\"path\":", path);
         jsonw_object_end(b);

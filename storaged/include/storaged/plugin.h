@@ -208,6 +208,11 @@ struct storaged_alloc_spec {
         const char *name; /* requested file or LV name; NULL: pick one */
         /* A hint, if `size` includes it: the volume is for the copy of a large disk that is mostly holes. */
         bool is_mostly_empty;
+        /*
+         * If `size` includes it and it is not 0: the volume is for a copy, whose space was planned for qcow2 clusters
+         * of at most this size.
+         */
+        uint64_t cluster_max;
 };
 
 struct storaged_import_spec {

@@ -96,6 +96,7 @@ struct storaged_volume {
         bool has_inner_snapshots;    /* inside the files of its chain, where `list_snapshots` does not look */
         struct storaged_space space; /* including its snapshots */
         bool has_bitmaps;            /* of incremental backups; only from `stat` */
+        uint64_t cluster_bytes;      /* the size of a qcow2 image's clusters, or 0; only from `stat` */
 };
 
 struct storaged_snapshot {

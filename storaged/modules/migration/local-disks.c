@@ -14,6 +14,7 @@
 #include "modules/migration/parts.h"
 #include "modules/move/file.h"
 #include "modules/move/old-file.h"
+#include "wire/image/layout.h"
 #include "wire/command-name.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"
@@ -275,6 +276,8 @@ static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *e
         AUTO_JSON *volid = NULL, *path = NULL;
         json_object *args = json_with(TEXTS("format", d->format), "vmid", json_object_new_uint64(d->vmid));
 
+        /* The source's layout is unknown here, and larger clusters could multiply the space that the copy takes. */
+        args = json_with(args, "cluster-max", json_object_new_uint64(LAYOUT_CLUSTER_MIN));
         TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, d->storage,
                              json_with(args, "size", json_object_new_uint64(d->size)), &volid, err));
         str_assign(&d->to, json_object_get_string(volid) ?: "");

@@ -42,6 +42,7 @@ void volume_stat_read(json_object *o, VolumeStat *ret)
                               .file_size = json_get_uint(o, "file-size", 0),
                               .chain_used = json_get_uint(o, "chain-used", 0),
                               .thin_used = json_get_uint(json_get(o, "space"), "used", 0),
+                              .cluster_size = json_get_uint(o, "cluster-size", 0),
                               .is_thin = json_get(o, "space"),
                               .ctime = json_get_int(o, "ctime", 0),
                               .has_size = json_get(o, "size"),

@@ -23,9 +23,10 @@ typedef struct VolumeStat {
         json_object *json;
         const char *format, *path, *parent, *notes;
         uint64_t size, used;
-        uint64_t file_size;  /* the length of the file, including holes */
-        uint64_t chain_used; /* bytes used by the files of the volume's snapshots */
-        uint64_t thin_used;  /* bytes used by the data of a thin disk and its snapshots */
+        uint64_t file_size;    /* the length of the file, including holes */
+        uint64_t chain_used;   /* bytes used by the files of the volume's snapshots */
+        uint64_t thin_used;    /* bytes used by the data of a thin disk and its snapshots */
+        uint64_t cluster_size; /* bytes in a cluster of a qcow2 disk on LVM, or 0 */
         bool is_thin;
         int64_t ctime;
         bool has_size, has_used;

@@ -20,6 +20,7 @@
 #include "core/config/traits.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/move/name.h"
+#include "wire/image/layout.h"
 #include "wire/backup-name.h"
 #include "wire/guest.h"
 #include "wire/image/image.h"
@@ -248,12 +249,14 @@ static uint64_t get_target_size(const MoveDisk *d)
 static int allocate_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         const bool is_mostly_empty = d->plan.size > LARGE_BYTES && d->plan.needed < d->plan.size / 2;
+        /* In larger clusters than the source has, scattered data would take several times the planned space. */
+        const uint64_t cluster_max = d->source.stat.cluster_size ?: LAYOUT_CLUSTER_MIN;
         json_object *args;
 
         TRY(target_announce(j, m, d, err));
         args = JSON_OBJECT(J_STRING("filename", volid_get_file_name(d->temporary)), J_STRING("format", d->plan.format),
                            J_IF(is_mostly_empty, J_BOOLEAN("mostly-empty", true)), J_INT("vmid", get_vmid(d)),
-                           J_UINT("size", get_target_size(d)));
+                           J_UINT("size", get_target_size(d)), J_UINT("cluster-max", cluster_max));
         TRY(move_call(j, VOLUME_ALLOC, d->plan.storage, args, NULL, err));
         return target_name(j, m, d, err);
 }

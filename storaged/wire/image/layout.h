@@ -13,8 +13,9 @@
 /* Returns the cluster size for a new thin disk. */
 uint64_t layout_choose_cluster(uint64_t disk_bytes);
 /*
- * Returns the cluster size for a further layer of a disk, or for a layer's replacement. `found` comes from the header
- * of the existing layer. The result differs from it only if another program has created that layer.
+ * Returns the cluster size for a further layer of a disk, a layer's replacement, a linked clone or a copy. `found`
+ * comes from the header of the existing layer. The result differs from it only if another program has created that
+ * layer.
  */
 uint64_t layout_inherit_cluster(uint64_t found, uint64_t disk_bytes);
 

@@ -24,13 +24,18 @@ class Layout(ThinCase):
         self.run_on(1, f"pvesm deactivate {volume}")
         return found
 
+    def add_second_storage(self):
+        if self.on(1, "pvesm status --storage two")[0] == 0:
+            return
+        self.on_lun(2, (1, 2), f"pvesm lun create-vg {os.path.basename(san.device(2))} --vgname two --locking none")
+        self.run_on(1, f"pvesm add lvm two --vgname two --shared 1 --thin 1 --thin-step {self.STEP}")
+
     def free_at_the_end(self, vmid):
         listed = f"(pvesm list ibm; pvesm list two) 2>/dev/null | grep -o '^[^ ]*-{vmid}-disk[^ ]*'"
         self.addCleanup(self.on, 1, f"for v in $({listed}); do pvesm deactivate $v; pvesm free $v; done")
 
     def test_a_running_guest_keeps_its_data_through_growth_snapshots_merges_and_a_move(self):
-        self.on_lun(2, (1, 2), f"pvesm lun create-vg {os.path.basename(san.device(2))} --vgname two --locking none")
-        self.run_on(1, f"pvesm add lvm two --vgname two --shared 1 --thin 1 --thin-step {self.STEP}")
+        self.add_second_storage()
         self.free_at_the_end(100)
         guest = Filler(self, self.alloc(1, 100, "4T"), 300)
         self.addCleanup(self.on, 1, f"{GUEST} end {guest.name}")
@@ -48,13 +53,31 @@ class Layout(ThinCase):
         self.assertEqual(self.clusters(guest.volume), [512])
         guest.finish()
 
-    def test_a_stopped_disk_keeps_scattered_data_through_an_import_merges_and_a_reclaim(self):
+    def scattered_file(self, name):
+        path = f"{self.lab.share}/{name}"
+        run("qemu-img", "create", "-f", "qcow2", path, "9T")
+        run("qemu-io", *(f"-cwrite -P 7 {i}M 4k" for i in range(300)), path)
+        return path
+
+    def test_a_copy_gets_no_larger_clusters_than_its_source(self):
+        self.add_second_storage()
+        self.scattered_file("small.qcow2")
+        self.free_at_the_end(106)
+        self.run_on(1, "pvesm move /share/small.qcow2 ibm --vmid 106")
+        self.assertEqual(self.stopped_clusters("ibm:vm-106-disk-0.qcow2"), [128])
+        self.run_on(1, "pvesm move ibm:vm-106-disk-0.qcow2 two --delete 1")
+        self.assertEqual(self.clusters("two:vm-106-disk-0.qcow2"), [128])
+        self.run_on(1, "qemu-img compare -U /share/small.qcow2 $(pvesm path two:vm-106-disk-0.qcow2)")
+
+    def test_a_stopped_disk_keeps_scattered_data_through_a_move_merges_and_a_reclaim(self):
         """Each write takes a cluster of 1 MiB, which is eight blocks of the copy engine."""
-        source, volume = f"{self.lab.share}/scattered.qcow2", "ibm:vm-101-disk-0.qcow2"
-        run("qemu-img", "create", "-f", "qcow2", source, "9T")
-        run("qemu-io", *(f"-cwrite -P 7 {i}M 4k" for i in range(300)), source)
+        self.add_second_storage()
+        source, first, volume = self.scattered_file("scattered.qcow2"), "two:vm-101-disk-0.qcow2", "ibm:vm-101-disk-0.qcow2"
         self.free_at_the_end(101)
-        self.run_on(1, "pvesm move /share/scattered.qcow2 ibm --vmid 101")
+        self.run_on(1, f"pvesm set two --thin-step 272; pvesm alloc two 101 '' 9T; pvesm set two --thin-step {self.STEP}")
+        writes = " ".join(f"-c 'write -q -P 7 {i}M 4k'" for i in range(300))
+        self.run_on(1, f"set -e; pvesm activate {first}; qemu-io {writes} $(pvesm path {first}); pvesm deactivate {first}")
+        self.run_on(1, f"pvesm move {first} ibm --delete 1")
         self.assertEqual(self.stopped_clusters(volume), [1024])
 
         def change(command):
@@ -97,7 +120,7 @@ class Layout(ThinCase):
         self.run_on(1, f"pvesm resize {enlarged} 3T; pvesm template {enlarged}")
         clone = self.run_on(1, "pvesm clone ibm:base-104-disk-0.qcow2 105 | grep -o 'ibm:[^ ]*105-disk-0.qcow2'")
         self.addCleanup(self.on, 1, f"pvesm free {clone}")
-        self.assertEqual(self.stopped_clusters(clone), [512, 128])
+        self.assertEqual(self.stopped_clusters(clone), [128, 128])
 
 
 if __name__ == "__main__":
