@@ -11,6 +11,7 @@ import random
 import resource
 import shutil
 import statistics
+import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -27,6 +28,7 @@ CONVERSION_TARGETS = TARGETS | {"move": 0.9}
 FAST_CONVERSION_TARGETS = CONVERSION_TARGETS | {"move --verify 0": 0.9}
 FAST_CONVERSION_FACTOR = 4  # more data, so that a turn on tmpfs lasts seconds, as one on a disk does
 EXTENT = 4 * MiB
+FRAGMENT = 128 * 1024
 EMPTY_SIZE = 1024 * GiB
 PATIENCE = 3600
 
@@ -38,6 +40,7 @@ class Case:
     target: str
     is_full: bool = True
     preallocation: str = "off"  # as with the peers, whose new qcow2 image has no tables for what was never written
+    is_fragmented: bool = False
 
     def is_fast_conversion(self) -> bool:
         return self.place == "tmpfs" and self.source != self.target
@@ -51,24 +54,32 @@ class Case:
         formats = self.source if self.source == self.target else f"{self.source} to {self.target}"
         if self.preallocation != "off":
             formats += f" with preallocation {self.preallocation}"
+        if self.is_fragmented:
+            formats = "fragmented " + formats
         return f"{self.place}, {formats}, {'full' if self.is_full else '1 TiB'}"
 
 
 QUICK = [Case("disk", "raw", "raw"), Case("disk", "raw", "raw", False), Case("disk", "qcow2", "qcow2"), Case("tmpfs", "raw", "raw")]
 ALL = [case for place in ("disk", "tmpfs") for case in (
     *(Case(place, form, form, is_full) for form in ("raw", "qcow2") for is_full in (True, False)),
-    Case(place, "qcow2", "raw"), Case(place, "raw", "qcow2"), Case(place, "raw", "qcow2", preallocation="metadata"))]
+    Case(place, "qcow2", "raw"), Case(place, "raw", "qcow2"), Case(place, "raw", "qcow2", preallocation="metadata"),
+    Case(place, "qcow2", "raw", is_fragmented=True))]
 
 
 def make_source(d: Daemon, case: Case, data: int) -> str:
-    """A volume with that much random data, in extents that are spread evenly."""
+    """A volume with that much random data, in extents that are spread evenly. A fragmented one gets small extents in random order."""
     size = data if case.is_full else EMPTY_SIZE
+    length = FRAGMENT if case.is_fragmented else EXTENT
+    offsets = list(range(0, size, size // (data // length)))
+    if case.is_fragmented:
+        random.Random(0).shuffle(offsets)
     volume: str = d.alloc("aa", size=str(size // 1024), format=case.source)
     with tempfile.NamedTemporaryFile() as extent:
-        extent.write(random.Random(0).randbytes(EXTENT))
+        extent.write(random.Random(0).randbytes(length))
         extent.flush()
-        writes = [word for at in range(0, size, size // (data // EXTENT)) for word in ("-c", f"write -q -s {extent.name} {at} {EXTENT}")]
-        run("qemu-io", "-t", "writeback", "-f", case.source, *writes, d.path(volume), timeout=PATIENCE)
+        writes = "".join(f"write -q -s {extent.name} {at} {length}\n" for at in offsets)
+        subprocess.run(["qemu-io", "-t", "writeback", "-f", case.source, d.path(volume)], input=writes, text=True,
+                       stdout=subprocess.DEVNULL, check=True, timeout=PATIENCE)
     return volume
 
 

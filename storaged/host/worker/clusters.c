@@ -7,8 +7,9 @@
 #include "base/alloc.h"
 #include "wire/image/image.h"
 
-/* A shorter piece goes through qemu-nbd with the rest of its range, because QEMU transfers small pieces in parallel. */
+/* Shorter pieces go through qemu-nbd, because QEMU transfers them in parallel. */
 #define PIECE_MIN (256u << 10)
+#define SEARCH_STEP (64u << 10) /* the size of most clusters */
 #define CACHED_BLOCKS 16
 
 /* A block of the image's header or tables. */
@@ -141,6 +142,14 @@ size_t clusters_write(Clusters *c, const void *buf, size_t n, uint64_t offset)
         if (c->file.ops->write(&c->file, buf, (size_t) place.n, place.file_offset) < 0)
                 return 0;
         return (size_t) place.n;
+}
+
+size_t clusters_find_next(Clusters *c, const void *buf, size_t n, uint64_t offset, bool is_write)
+{
+        for (size_t at = SEARCH_STEP - offset % SEARCH_STEP; at < n; at += SEARCH_STEP)
+                if (locate(c, (const uint8_t *) buf + at, n - at, offset + at, is_write).n > 0)
+                        return at;
+        return n;
 }
 
 int clusters_flush(Clusters *c)

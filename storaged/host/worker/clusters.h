@@ -21,5 +21,7 @@ int clusters_get_fd(const Clusters *c);
  */
 size_t clusters_read(Clusters *c, void *buf, size_t n, uint64_t offset);
 size_t clusters_write(Clusters *c, const void *buf, size_t n, uint64_t offset);
+/* Returns how much of a range that is left to QEMU comes before the next piece that is long enough for us. */
+size_t clusters_find_next(Clusters *c, const void *buf, size_t n, uint64_t offset, bool is_write);
 /* Makes durable what clusters_write() has written. QEMU's flush does not cover that. */
 int clusters_flush(Clusters *c);

@@ -69,30 +69,38 @@ static int confirm_piece(Disk *d, const uint8_t *data, size_t n, uint64_t offset
 
 static int image_read(Disk *d, void *buf, size_t n, uint64_t offset)
 {
-        uint8_t *rest = buf;
-        size_t done;
+        if (!d->uses_clusters)
+                return nbd_result(nbd.pread(get_handle(d, offset), buf, n, offset, 0));
+        for (size_t at = 0, done; at < n; at += done) {
+                uint8_t *rest = (uint8_t *) buf + at;
 
-        while (d->uses_clusters && (done = clusters_read(d->clusters, rest, n, offset)) > 0) {
-                TRY(confirm_piece(d, rest, done, offset));
-                rest += done;
-                offset += done;
-                n -= done;
+                done = clusters_read(d->clusters, rest, n - at, offset + at);
+                if (done > 0) {
+                        TRY(confirm_piece(d, rest, done, offset + at));
+                } else {
+                        done = clusters_find_next(d->clusters, rest, n - at, offset + at, false);
+                        TRY(nbd_result(nbd.pread(get_handle(d, offset), rest, done, offset + at, 0)));
+                }
         }
-        return n > 0 ? nbd_result(nbd.pread(get_handle(d, offset), rest, n, offset, 0)) : 0;
+        return 0;
 }
 
 static int image_write(Disk *d, const void *buf, size_t n, uint64_t offset)
 {
-        const uint8_t *rest = buf;
-        size_t done;
+        if (!d->uses_clusters)
+                return nbd_result(nbd.pwrite(get_handle(d, offset), buf, n, offset, 0));
+        for (size_t at = 0, done; at < n; at += done) {
+                const uint8_t *rest = (const uint8_t *) buf + at;
 
-        while (d->uses_clusters && (done = clusters_write(d->clusters, rest, n, offset)) > 0) {
-                TRY(confirm_piece(d, rest, done, offset));
-                rest += done;
-                offset += done;
-                n -= done;
+                done = clusters_write(d->clusters, rest, n - at, offset + at);
+                if (done > 0) {
+                        TRY(confirm_piece(d, rest, done, offset + at));
+                } else {
+                        done = clusters_find_next(d->clusters, rest, n - at, offset + at, true);
+                        TRY(nbd_result(nbd.pwrite(get_handle(d, offset), rest, done, offset + at, 0)));
+                }
         }
-        return n > 0 ? nbd_result(nbd.pwrite(get_handle(d, offset), rest, n, offset, 0)) : 0;
+        return 0;
 }
 
 static int image_zero(Disk *d, size_t n, uint64_t offset)

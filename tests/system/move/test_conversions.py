@@ -73,6 +73,11 @@ class Conversions(Moving, DaemonTest):
         self.qemu_io(volume, [f"write -q -s {self.noise} 0 2M", "write -q -c -P 7 2M 2M", f"write -q -s {self.noise} 4M 1M"])
         self.assertEqual(self.convert(volume, "plain", "raw"), 3)
 
+    def test_a_short_piece_does_not_send_the_long_ones_after_it_through_qemu(self):
+        volume = self.image("cluster_size=64k")
+        self.qemu_io(volume, [*(f"write -q -P 1 {i}M 64k" for i in range(16)), f"write -q -s {self.noise} 0 {SIZE}"])
+        self.assertEqual(self.convert(volume, "plain", "raw"), 15)
+
     def test_a_snapshot_and_the_present_state_keep_their_own_data(self):
         volume = self.image("cluster_size=64k")
         self.scribble(volume, 1)
