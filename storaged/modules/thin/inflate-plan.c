@@ -18,7 +18,7 @@
 #include "core/volume/settle.h"
 #include "core/volume/state.h"
 #include "modules/guest/inventory.h"
-#include "modules/thin/record-kinds.h"
+#include "modules/thin/temp-extension.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -113,7 +113,7 @@ static int check_disk(Job *j, const char *volid, const Inventory *guests, struct
         TRY(job_read_records(j, volid, &v, err));
         TRY(check_node(c, v, guests, err));
         TRY(inflate_check_access(v, volume_get_holder(v) ?: c->node, err));
-        if (record_exists(&c->paths, &temp_extension_record_kind, volid) > 0)
+        if (TRY(job_temp_extension_is_for_task(j, volid, err)) > 0)
                 return error_set(err, -EBUSY,
                                  MSG(INFLATE_TEMPORARILY_EXTENDED,
                                      "volume '%s' is temporarily extended for a task: wait until that has ended"),

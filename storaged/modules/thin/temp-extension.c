@@ -465,6 +465,14 @@ static void surplus_free(void *data)
         free(data);
 }
 
+int job_temp_extension_is_for_task(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+
+        TRY(job_record_read(j, &temp_extension_record_kind, volid, &record, err));
+        return record && !json_get_bool(record, "lead", false);
+}
+
 /* Fails with -EAGAIN if the volume has a temporary extension other than a lead. Returns 1 if it has a lead. */
 static int check_no_record(TempExtension *l)
 {
@@ -522,12 +530,15 @@ static int trim_surplus(TempExtension *l, const ThinPace *pace)
         Core *c = job_get_core(l->job);
         AUTO(closep) int config_lock = -EBADF;
         const DiskRef *drive;
+        const bool has_lead = TRY(check_no_record(l));
         int r;
 
-        TRY(check_no_record(l));
         TRY(check_lease(l));
         TRY(find_guest(l));
         drive = guest_find_drive(l->guest, l->volid);
+        /* A lead is returned only once, so that has to wait until the overlay of a backup has been merged. */
+        if (!drive && has_lead)
+                return -EAGAIN;
         if (!drive)
                 return 0; /* the disk is checked for surplus space again when a guest next starts on it */
         if (l->guest->lock || !str_eq(l->guest->state ?: "running", "running") ||

@@ -26,5 +26,7 @@ void temp_extension_return_surplus(Core *c, const char *storage, const char *vol
  * extension.
  */
 int job_temp_extension_note_lead(Job *j, const char *storage, const char *volname, struct storaged_error *err);
+/* Returns 1 if the volume has a temporary extension other than a lead. */
+int job_temp_extension_is_for_task(Job *j, const char *volid, struct storaged_error *err);
 /* Ends the temporary extensions of processes that have ended. */
 extern const BackgroundTask temp_extension_background_task;

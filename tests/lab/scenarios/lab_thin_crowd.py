@@ -120,17 +120,17 @@ class Crowd(ThinCase):
 
     # --- leads
 
-    def fast(self, vmid):
+    def fast(self, vmid, size="1T"):
         """A guest that has written its data as fast as it could, and is idle now."""
-        guest = self.filler(vmid, FAST_MIB, clusters=8)
+        guest = self.filler(vmid, FAST_MIB, size, clusters=8)
         guest.start(1, "-S")
         wait_until(lambda: self.log(f"asking guest {guest.name}"), "the watcher finds the guest", PATIENCE, 1)
         guest.qmp("cont")
         guest.wait_done()
         return guest
 
-    def with_lead(self, vmid):
-        guest = self.fast(vmid)
+    def with_lead(self, vmid, size="1T"):
+        guest = self.fast(vmid, size)
         self.assertIn(self.mib(guest), range(BOUND_MIB + 1, BOUND_MIB + 16 * self.STEP))
         return guest
 
@@ -155,6 +155,16 @@ class Crowd(ThinCase):
         for guest in (idle, stopped):
             check = json.loads(self.run_on(1, f"qemu-img check --output json -T none {guest.disk}"))
             self.assertEqual(check["allocated-clusters"], guest.last)
+
+    def test_a_disk_with_a_lead_can_be_inflated_and_stays_so(self):
+        self.debug()
+        guest = self.with_lead(142, "4G")
+        self.run_on(1, f"pvesm inflate {guest.volume}")
+        inflated = self.mib(guest)
+        guest.end()
+        self.run_on(1, f"pvesm deactivate {guest.volume}")
+        wait_until(lambda: not self.run_on(1, "ls /var/lib/storaged/loans"), "the lead is forgotten", PATIENCE, 2)
+        self.assertEqual(self.mib(guest), inflated)
 
     def test_no_lead_without_ample_space_or_with_saferemove(self):
         self.debug()
