@@ -37,6 +37,7 @@
 #include "common/mda.h"
 
 #define WAIT_USEC (10 * USEC_PER_SEC)
+#define HOLDERS_MAX 3                         /* so many nodes in a row may each use up that wait */
 #define MAJORITY_WAIT_USEC (2 * USEC_PER_SEC) /* the daemon reads Corosync's votes once a second */
 #define PAUSE_MSEC 50
 #define CPUID_HYPERVISOR (1u << 31)
@@ -166,6 +167,8 @@ static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1]
 {
         AUTO(freep) char *local = NULL, *lock_file = NULL;
         uint64_t end = now_usec() + WAIT_USEC;
+        char last_holder[NAME_MAX + 1] = "";
+        unsigned n_holders = 0;
         int r;
 
         TRY(make_path(c, VG_WRITERS_LOCAL, &local));
@@ -185,6 +188,12 @@ static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1]
                 r = flock(w->fd, LOCK_EX | LOCK_NB) < 0 ? -errno : try_lock(c, lock_file, ret_node);
                 if (r == 0)
                         w->lock_file = TAKE(lock_file);
+                /* A batch of extensions may take most of the wait, so the next node that has the lock gets its own. */
+                if (r == -EBUSY && !str_eq(last_holder, ret_node) && n_holders < HOLDERS_MAX) {
+                        (void) snprintf(last_holder, sizeof(last_holder), "%s", ret_node);
+                        if (n_holders++ > 0)
+                                end = now_usec() + WAIT_USEC;
+                }
                 /*
                  * Retry after any error until the deadline, because the cluster directory is read-only for a moment
                  * when the members change.
