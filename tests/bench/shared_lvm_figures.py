@@ -45,7 +45,16 @@ class Cluster(LvmWords, LabCase):  # type: ignore[misc]
 
     def run_steps(self) -> dict[str, tuple[float, float]]:
         """Returns the seconds of storaged and of LVM for each step."""
-        return {name: (self.seconds(ours), self.seconds(bare)) for name, (ours, bare) in STEPS.items()}
+        seconds = {}
+        for name, (ours, bare) in STEPS.items():
+            seconds[name] = self.seconds(ours), self.seconds(bare)
+            self.level(name)
+        return seconds
+
+    def level(self, step: str) -> None:
+        """Unlike `pvesm alloc`, lvcreate leaves its volume active. Its removal would then have to deactivate it, too."""
+        if step == "allocate":
+            self.must(1, f"lvchange -an {BARE_VOLUME}")
 
     def read_counters(self, vg: str) -> tuple[int, int]:
         """Returns how many commands of LVM storaged has run on all nodes, and the group's sequence number."""
@@ -64,7 +73,11 @@ class Cluster(LvmWords, LabCase):  # type: ignore[misc]
         for n in ALL:
             cluster.restart_storaged(self.lab, n, "--log-level debug")
         self.run_steps()  # a new worker has to find the group first
-        return {name: (*self.count("ibm", ours), len(bare), self.count("bare", bare)[1]) for name, (ours, bare) in STEPS.items()}
+        counts = {}
+        for name, (ours, bare) in STEPS.items():
+            counts[name] = (*self.count("ibm", ours), len(bare), self.count("bare", bare)[1])
+            self.level(name)
+        return counts
 
 
 def figures(b: Any, record: Record) -> None:
