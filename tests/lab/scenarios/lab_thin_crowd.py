@@ -129,8 +129,8 @@ class Crowd(ThinCase):
         guest.wait_done()
         return guest
 
-    def with_lead(self, vmid, size="1T"):
-        guest = self.fast(vmid, size)
+    def with_lead(self, vmid):
+        guest = self.fast(vmid)
         self.assertIn(self.mib(guest), range(BOUND_MIB + 1, BOUND_MIB + 16 * self.STEP))
         return guest
 
@@ -158,7 +158,8 @@ class Crowd(ThinCase):
 
     def test_a_disk_with_a_lead_can_be_inflated_and_stays_so(self):
         self.debug()
-        guest = self.with_lead(142, "4G")
+        guest = self.fast(142, "4G")
+        self.assertIn("lead", self.run_on(1, "cat /var/lib/storaged/loans/*"))
         self.run_on(1, f"pvesm inflate {guest.volume}")
         inflated = self.mib(guest)
         guest.end()

@@ -32,7 +32,7 @@ class Layout(ThinCase):
 
     def free_at_the_end(self, vmid):
         listed = f"(pvesm list ibm; pvesm list two) 2>/dev/null | grep -o '^[^ ]*-{vmid}-disk[^ ]*'"
-        self.addCleanup(self.on, 1, f"for v in $({listed}); do pvesm deactivate $v; pvesm free $v; done")
+        self.addCleanup(self.on, 1, f"for v in $( {listed} ); do pvesm deactivate $v; pvesm free $v; done")
 
     def test_a_running_guest_keeps_its_data_through_growth_snapshots_merges_and_a_move(self):
         self.add_second_storage()
@@ -106,6 +106,7 @@ class Layout(ThinCase):
     def test_beside_an_older_node_a_disk_gets_the_old_layout_and_keeps_it(self):
         for vmid in 105, 104, 103:
             self.free_at_the_end(vmid)
+        enlarged = self.alloc(1, 104, "1T")  # without a thin disk, `inflate` would not name the older node
         self.run_on(2, "pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")
         self.run_on(1, "f=$(grep -rl '\"release\"' /etc/pve/priv/storaged | grep n2); r=$(sed -E 's/,? ?\"release\": ?\"[^\"]*\"//' $f);"
                        'echo "$r" > $f')
@@ -116,7 +117,6 @@ class Layout(ThinCase):
         self.run_on(1, f"pvesm snapshot add {old} first; pvesm snapshot rollback {old} first")
         self.assertEqual(self.stopped_clusters(old), [128] * 2)
 
-        enlarged = self.alloc(1, 104, "1T")
         self.run_on(1, f"pvesm resize {enlarged} 3T; pvesm template {enlarged}")
         clone = self.run_on(1, "pvesm clone ibm:base-104-disk-0.qcow2 105 | grep -o 'ibm:[^ ]*105-disk-0.qcow2'")
         self.addCleanup(self.on, 1, f"pvesm free {clone}")
