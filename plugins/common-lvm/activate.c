@@ -327,8 +327,12 @@ static int activate_with_one_command(Lvm *l, char *const *names, size_t n, struc
 
 int lvm_activate_together(Lvm *l, const StrList *names, struct storaged_error *err)
 {
-        for (size_t i = 0; i < names->n; i += LVS_PER_COMMAND)
+        for (size_t i = 0; i < names->n; i += LVS_PER_COMMAND) {
                 TRY(activate_with_one_command(l, names->items + i, MIN(names->n - i, LVS_PER_COMMAND), err));
+                TRY(lvm_fault(l, "batch.command", err));
+                /* A sign of life renews the call's timeout, which is meant for a single volume. */
+                (void) l->host->progress(l->host->handle, 0, 0);
+        }
         return 0;
 }
 

@@ -26,6 +26,9 @@ MULTIPATHD = """#!/bin/sh
 [ "$1" != setprkey ] || echo >> /run/registrations
 exec /usr/sbin/multipathd "$@"
 """
+# Makes two commands slow: the worker stops at a fault point after each, and is continued 38 s later.
+# One such delay is shorter than an activation's timeout of 70 s, but the two together are longer.
+DELAY_TWICE = "for i in 1 2; do until pgrep -r T storaged-worker > /run/stopped; do sleep 0.5; done; sleep 38; pkill -CONT -F /run/stopped; done"
 
 
 class Batch(ThinCase):
@@ -127,6 +130,15 @@ class Batch(ThinCase):
         self.assertEqual(self.activate_together(PLAIN[:3]), {})
         self.assertIn("activating volumes one by one", self.run_on(1, "tail -20 /run/storaged.log"))
         self.assert_only_active([FIRST, *PLAIN[:3]])
+
+    def test_4_each_command_of_a_large_batch_has_its_own_timeout(self):
+        names = [f"vm-{vmid}-disk-0" for vmid in range(200, 250)]  # one command takes 48
+        self.create(*names)
+        self.restart(1, "lvm.batch.command=stop")
+        self.start("delay", DELAY_TWICE)
+        self.assertEqual(self.activate_together(names), {})
+        self.assertEqual(self.run_on(1, "cat /run/delay.status"), "0")
+        self.assert_only_active([FIRST, *names])
 
     def test_5_a_node_of_the_previous_release_respects_the_batch_and_is_respected(self):
         shutil.copytree(previous_release("plugins/lvm.so"), f"{self.lab.share}/old", ignore=shutil.ignore_patterns("obj", "*.a", "tests"))
