@@ -6,13 +6,14 @@
 # another id, so it is left alone. The marker also names the storages, which had nothing with those ids when the trial
 # began. Each guest is created before its volumes and backups, and is removed after them. So the markers are all
 # the state that there is: after a crash, or after the death of the node, `--clean` finds everything through them.
+# The restored guest gets its marker only at the end of the restore. Until then, it is found through the first guest's marker.
 package Storaged::TrialGuests;
 
 use strict;
 use warnings;
 
 use Storaged::GuestConfig;
-use Storaged::Node qw(read_text);
+use Storaged::Node qw(read_text root);
 use Storaged::TrialCommands qw(must try_command volumes_of);
 
 # Far from the ids that sites use, and from those that Proxmox VE suggests.
@@ -25,28 +26,61 @@ sub marker {
     return "storaged-pve-trial guests=$ids storage=$trial->{storage} backup=$trial->{backup_storage}";
 }
 
-# Returns { vmid, storage, backup_storage } if the configuration is that of a trial's guest with this id.
+# Returns { vmid, copy, storage, backup_storage } if the configuration is that of a trial's guest with this id.
 sub read_marker {
     my ($vmid, $text) = @_;
     my ($current) = Storaged::GuestConfig::split_sections($text);
     my ($marker)  = $current =~ /^#storaged-pve-trial (.*)/m or return;
     my ($ids, $storage, $backup_storage) = $marker =~ /\Aguests=(\S+) storage=(\S+) backup=(\S+)\z/;
+    my @ids = split /,/, $ids // '';
 
-    return if !grep { $_ eq $vmid } split /,/, $ids // '';
-    return { vmid => $vmid, storage => $storage, backup_storage => $backup_storage };
+    return if !grep { $_ eq $vmid } @ids;
+    return { vmid => $vmid, copy => $ids[-1], storage => $storage, backup_storage => $backup_storage };
+}
+
+# Tells whether the configuration has nothing but what Proxmox VE writes at the beginning of a restore.
+# That is a lock, and then a placeholder for the memory. qemu-server 9.2.6 drops the lock when it writes the placeholder.
+sub is_being_restored {
+    my ($text)    = @_;
+    my ($current) = Storaged::GuestConfig::split_sections($text);
+
+    return $current =~ /^(?:lock: create|memory: 128)$/m && !grep { /\S/ && !/\A(?:lock|memory|meta):/ } split /\n/, $current;
 }
 
 # Returns the guests of all trials in the cluster. Each also has the member "node".
 sub find_all {
-    my @guests;
+    my (@guests, %node_of_restore);
 
     for my $path (Storaged::GuestConfig::files_of('*')) {
         my ($node, $vmid) = $path =~ m{/([^/]+)/qemu-server/(\d+)\.conf\z} or next;
-        my $guest = read_marker($vmid, read_text($path)) or next;
+        my $text = read_text($path);
+
+        $node_of_restore{$vmid} = $node if is_being_restored($text);
+        my $guest = read_marker($vmid, $text) or next;
 
         push @guests, { %$guest, node => $node };
     }
-    return @guests;
+    my @copies;
+
+    for my $guest (@guests) {
+        my $node = delete $node_of_restore{ $guest->{copy} } or next;
+
+        push @copies, { %$guest, vmid => $guest->{copy}, node => $node };
+    }
+    return (@guests, @copies);
+}
+
+# Tells whether a guest has had the id before, and the datacenter's option `next-id` forbids using it again.
+sub is_retired {
+    my ($vmid) = @_;
+
+    return 0 if read_text(root() . '/etc/pve/datacenter.cfg') !~ /^next-id:.*\benforce=(?:1|on|yes|true)\b/mi;
+    for my $line (split /\n/, read_text(root() . '/etc/pve/virtual-guest/used-guest-ids')) {
+        my ($first, $end) = $line =~ /\A(\d+)(?:-(\d+))?\z/a or next;
+
+        return 1 if $first <= $vmid && $vmid <= ($end // $first);
+    }
+    return 0;
 }
 
 # Returns ids that no guest has, and with which the storages have neither a volume nor a backup.
@@ -55,13 +89,14 @@ sub find_unused_ids {
     my @ids;
 
     for my $vmid ($FIRST_ID .. $LAST_ID) {
-        next if Storaged::GuestConfig::files_of($vmid);
+        next if Storaged::GuestConfig::files_of($vmid) || is_retired($vmid);
         next if volumes_of(undef, $storage, $vmid, 'images');
         next if volumes_of(undef, $backup_storage, $vmid, 'backup');
         push @ids, $vmid;
         return @ids if @ids == $count;
     }
-    die "fewer than $count guest ids from $FIRST_ID to $LAST_ID are unused: remove guests, volumes or backups with those ids\n";
+    die "fewer than $count guest ids from $FIRST_ID to $LAST_ID are unused: "
+        . "remove guests, volumes or backups with those ids, or let `next-id` in datacenter.cfg allow used ids\n";
 }
 
 # The guest boots only from its empty CD drive, because a new raw volume can contain a former guest's system.

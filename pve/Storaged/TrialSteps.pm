@@ -229,13 +229,12 @@ sub back_up {
     return passed("saved to '$storage' while the guest runs");
 }
 
-# The restore overwrites an empty guest, so that its volumes belong to a marked guest from their beginning.
+# Restores to a free id, because Proxmox VE 9.3 refuses to overwrite a guest with another guest's backup.
 sub restore {
     my ($trial) = @_;
     my $copy = $trial->{copy};
 
-    Storaged::TrialGuests::create($trial, undef, $copy);
-    must(undef, 'qmrestore', $trial->{backup}, $copy, '--storage', $trial->{storage}, '--force', 1);
+    must(undef, 'qmrestore', $trial->{backup}, $copy, '--storage', $trial->{storage});
     must(undef, qw(qm start), $copy);
     my $volume = Storaged::TrialGuests::disk_of($copy) // die "the restored guest $copy has no disk\n";
 

@@ -51,6 +51,17 @@ class Trial(pvereplay.Replay):
                  *pathlib.Path(self.shared).glob("nodes/*/qemu-server/*"), *self.top.glob("*/run/qemu-server/*.pid")]
         return sorted(map(str, found))
 
+    def record_used_ids(self, next_id):
+        pathlib.Path(self.shared, "datacenter.cfg").write_text(f"next-id: {next_id}\n")
+        pathlib.Path(self.shared, "virtual-guest").mkdir(exist_ok=True)
+        pathlib.Path(self.shared, "virtual-guest/used-guest-ids").write_text(f"100-120\n{FIRST_ID}-{FIRST_ID + 1}\n{FIRST_ID + 3}\n")
+
+    def test_ids_that_must_not_be_used_again_are_skipped(self):
+        self.record_used_ids("enforce=1,unique=1")
+        (self.top / "start-fails").touch()  # ends the trial early
+        done = self.trial_of_sa()
+        self.assertEqual(re.findall(r"guest (\d+) is removed", done.out), [str(FIRST_ID + 4), str(FIRST_ID + 2)], done.out + done.err)
+
     def test_all_steps_pass_and_only_its_own_things_are_removed(self):
         """The site has a guest, a forgotten volume and an old backup with the first ids that the trial would choose."""
         os.makedirs(self.shared + "/nodes/n1/qemu-server", exist_ok=True)
@@ -70,6 +81,7 @@ class Trial(pvereplay.Replay):
         self.n1.d.pvesm("set", "sa", "--nodes", "n1,n3")
         wait_until(lambda: not re.search(r"(?m)^sa .* active", self.sh("n2", "pvesm status")), "n2 has dropped the storage")
         (self.top / "keeps-backups").touch()
+        self.record_used_ids("unique=1")
         done = self.trial_of_sa()
         self.assertEqual(done.rc, 0, done.out + done.err)
         self.assertIn("the guest runs on n3", done.out)
@@ -89,7 +101,7 @@ class Trial(pvereplay.Replay):
                 self.assertIn(words, done.out)
                 self.assertEqual(self.files(), before)
 
-    def test_clean_after_a_crash_in_the_restore_spares_a_clone(self):
+    def test_clean_after_a_crash_in_the_restore_spares_a_clone_and_another_restore(self):
         before, hold = self.files(), self.top / "hold-restore"
         hold.touch()
         with subprocess.Popen([TRIAL, "sa", "--backup-storage", "dumps"], env=self.env, stdout=subprocess.DEVNULL) as trial:
@@ -99,11 +111,24 @@ class Trial(pvereplay.Replay):
         os.kill(int(hold.read_text()), signal.SIGKILL)
         self.assertIn("run `storaged-pve-trial --clean`", self.trial_of_sa().err)
         guests = pathlib.Path(self.shared, "nodes/n1/qemu-server")
-        (guests / "101.conf").write_text((guests / f"{FIRST_ID + 2}.conf").read_text())
+        (guests / "101.conf").write_text((guests / f"{FIRST_ID}.conf").read_text().partition("scsi0")[0])
+        (guests / "102.conf").write_text((guests / f"{FIRST_ID + 2}.conf").read_text())
         self.env["STORAGED_ROOT"] = self.by_name["n2"].root
         done = self.trial("--clean")
         self.assertEqual(done.rc, 0, done.out + done.err)
-        self.assertEqual(self.files(), sorted([*before, f"{guests}/101.conf"]))
+        self.assertEqual(self.files(), sorted([*before, f"{guests}/101.conf", f"{guests}/102.conf"]))
+
+    def test_clean_takes_each_stage_of_a_restore_but_no_guest_of_the_site(self):
+        guests = pathlib.Path(self.shared, "nodes/n1/qemu-server")
+        guests.mkdir(parents=True, exist_ok=True)
+        marker = f"#storaged-pve-trial guests={FIRST_ID},{FIRST_ID + 1},{FIRST_ID + 2} storage=sa backup=dumps\n"
+        copy = guests / f"{FIRST_ID + 2}.conf"
+        for text, stays in (("lock: create\n", False), ("memory: 128\n", False), ("memory: 128\nname: web\n", True), ("memory: 2048\n", True)):
+            with self.subTest(text):
+                (guests / f"{FIRST_ID}.conf").write_text(marker)
+                copy.write_text(text)
+                done = self.trial("--clean")
+                self.assertEqual((done.rc, list(guests.iterdir())), (0, [copy] if stays else []), done.out + done.err)
 
     def test_refusals_change_nothing(self):
         os.unlink(self.shared + "/priv/storaged/managed/sb")
