@@ -128,7 +128,7 @@ def figures(b, record):
 
 
 def measure_moves(b: Any, record: copy_figures.Record, d: Daemon, wrapper: tuple[str, ...], title: str) -> None:
-    data, rounds = (768 * MiB, 3) if b.quick else (2048 * MiB, 5)
+    data, rounds = (768 * MiB, 3) if b.quick else (1024 * MiB, 11)
     volume = copy_figures.make_source(d, copy_figures.Case("disk", "raw", "raw"), data)
     source, target = d.path(volume), d.path("bb:vm-100-disk-0")
     peers = copy_figures.peer_commands(source, "raw", target, "raw", True, True)

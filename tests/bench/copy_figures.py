@@ -6,6 +6,7 @@ fastest peer in each round; higher is better.
 """
 import contextlib
 import dataclasses
+import mmap
 import os
 import random
 import resource
@@ -26,7 +27,11 @@ PEERS = "nbdcopy", "qemu-img", "dd"
 TARGETS = {"move --verify 0": 1.0, "move": 0.85, "copy": 1.0, "export": 1.0, "import": 1.0}
 CONVERSION_TARGETS = TARGETS | {"move": 0.9}
 FAST_CONVERSION_TARGETS = CONVERSION_TARGETS | {"move --verify 0": 0.9}
-FAST_CONVERSION_FACTOR = 4  # more data, so that a turn on tmpfs lasts seconds, as one on a disk does
+TMPFS = "/dev/shm"
+TMPFS_FACTOR = 2  # more data, so that a turn on tmpfs lasts about a second
+ROUNDS = {"disk": 5, "tmpfs": 15}
+TRIES = 3  # see keep_fastest()
+PEER_ROUNDS = 3  # after so many rounds, only the fastest peer goes on
 EXTENT = 4 * MiB
 FRAGMENT = 128 * 1024
 EMPTY_SIZE = 1024 * GiB
@@ -60,6 +65,8 @@ class Case:
 
 
 QUICK = [Case("disk", "raw", "raw"), Case("disk", "raw", "raw", False), Case("disk", "qcow2", "qcow2"), Case("tmpfs", "raw", "raw")]
+USUAL = [*QUICK, Case("disk", "qcow2", "raw"), Case("disk", "raw", "qcow2"), Case("tmpfs", "qcow2", "raw"),
+         Case("tmpfs", "qcow2", "raw", is_fragmented=True), Case("tmpfs", "raw", "qcow2", preallocation="metadata"), Case("tmpfs", "raw", "qcow2")]
 ALL = [case for place in ("disk", "tmpfs") for case in (
     *(Case(place, form, form, is_full) for form in ("raw", "qcow2") for is_full in (True, False)),
     Case(place, "qcow2", "raw"), Case(place, "raw", "qcow2"), Case(place, "raw", "qcow2", preallocation="metadata"),
@@ -130,11 +137,18 @@ def make_cold(*paths: str) -> None:
             os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
+def touch_free_memory(size: int) -> None:
+    """A virtual machine may have returned its free memory to its host. This takes it back before the measurement begins."""
+    mmap.mmap(-1, size, mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
+
+
 def take_turn(d: Daemon, volume: str, top: str, argv: list[str]) -> tuple[float, float]:
     """Seconds, and CPU seconds."""
     if argv[-2:] == [top + "/out", "]"]:  # qemu-nbd does not create its image
         run("qemu-img", "create", "-q", "-f", "qcow2", top + "/out", str(os.path.getsize(d.path(volume))))
     make_cold(d.path(volume), top + "/stream")
+    if top.startswith(TMPFS):
+        touch_free_memory(os.stat(d.path(volume)).st_blocks * 512)
     workers, cpu, begun = set(d.workers()), cpu_seconds(d), time.perf_counter()
     run(*argv, env=d.env, timeout=PATIENCE)
     took = time.perf_counter() - begun
@@ -155,18 +169,34 @@ def take_turn(d: Daemon, volume: str, top: str, argv: list[str]) -> tuple[float,
     return took, cpu
 
 
+def find_fastest_peer(turns: Turns) -> str:
+    """Compares the rounds in which all peers have taken part."""
+    return min((name for name in turns if name in PEERS), key=lambda name: statistics.median(took for took, _ in turns[name][:PEER_ROUNDS]))
+
+
 def take_turns(d: Daemon, volume: str, top: str, commands: Commands, rounds: int) -> Turns:
     turns: Turns = {name: [] for name in commands}
+    names = list(commands)
     for i in range(rounds):
-        for name in random.Random(i).sample(list(commands), len(commands)):  # nobody always follows the same one
+        if i == PEER_ROUNDS:
+            names = [name for name in names if name not in PEERS] + [find_fastest_peer(turns)]
+        for name in random.Random(i).sample(names, len(names)):  # nobody always follows the same one
             turns[name].append(take_turn(d, volume, top, commands[name]))
     return turns
+
+
+def keep_fastest(turns: Turns) -> Turns:
+    """
+    Keeps the fastest of each three turns. On tmpfs, most turns of a command agree within a few percent, but a turn takes
+    up to twice as long if a virtual machine's host has to provide the memory for it.
+    """
+    return {name: [min(runs[i:i + TRIES]) for i in range(0, len(runs), TRIES)] for name, runs in turns.items()}
 
 
 def report(record: Record, title: str, data: int, turns: Turns, targets: dict[str, float] = TARGETS) -> dict[str, float]:
     """Returns the median of each one's seconds."""
     seconds = {name: statistics.median(took for took, _ in runs) for name, runs in turns.items()}
-    fastest = min((name for name in seconds if name in PEERS), key=seconds.__getitem__)
+    fastest = find_fastest_peer(turns)
     for name, runs in turns.items():
         record(f"{title}: {name}", "MiB/s", [data / MiB / took for took, _ in runs], digits=0)
         record(f"{title}: {name}, CPU s/GiB", "s", [cpu * GiB / data for _, cpu in runs])
@@ -178,7 +208,7 @@ def report(record: Record, title: str, data: int, turns: Turns, targets: dict[st
 
 @contextlib.contextmanager
 def two_storages(b: Any, place: str, preallocation: str = "off") -> Iterator[tuple[Daemon, str]]:
-    with tempfile.TemporaryDirectory(dir="/dev/shm" if place == "tmpfs" else b.top) as top:
+    with tempfile.TemporaryDirectory(dir=TMPFS if place == "tmpfs" else b.top) as top:
         for name in "aa", "bb":
             os.mkdir(f"{top}/{name}")
         d = b.daemon("".join(f"dir: {name}\n\tpath {top}/{name}\n\tcontent images\n\tpreallocation {preallocation}\n\n"
@@ -189,25 +219,33 @@ def two_storages(b: Any, place: str, preallocation: str = "off") -> Iterator[tup
             d.stop()
 
 
-def measure(b: Any, record: Record, case: Case, data: int, rounds: int) -> dict[str, float]:
-    if case.is_fast_conversion():
-        data *= FAST_CONVERSION_FACTOR
+def measure(b: Any, record: Record, case: Case) -> dict[str, float]:
+    data, rounds = (GiB // 2, PEER_ROUNDS) if b.quick else (GiB, ROUNDS[case.place])
+    if case.place == "tmpfs":
+        data *= TMPFS_FACTOR
     with two_storages(b, case.place, case.preallocation) as (d, top):
         volume = make_source(d, case, data)
         commands = peer_commands(d.path(volume), case.source, top + "/out", case.target, case.place != "tmpfs", case.is_full)
         commands |= our_commands(d, case, volume, top)
-        return report(record, str(case), data, take_turns(d, volume, top, commands, rounds), case.targets())
+        turns = take_turns(d, volume, top, commands, rounds)
+    if case.place == "tmpfs":
+        turns = keep_fastest(turns)
+    return report(record, str(case), data, turns, case.targets())
+
+
+def choose_cases(is_quick: bool) -> list[Case]:
+    """COPY_CASES=TEXT chooses the cases with that text in their title, also among those that don't run otherwise."""
+    if wanted := os.environ.get("COPY_CASES"):
+        return [case for case in ALL if wanted in str(case)]
+    return QUICK if is_quick else USUAL
 
 
 def figures(b: Any, record: Record) -> None:
-    """COPY_CASES=TEXT chooses the cases with that text in their title."""
     if not shutil.which("nbdcopy"):
         print("nbdcopy is not installed (libnbd-bin), so the fastest peer may be missing")
-    data, rounds = (GiB // 2, 3) if b.quick else (GiB, 5)
-    wanted = os.environ.get("COPY_CASES")
     seconds = {}
-    for case in [c for c in ALL if wanted in str(c)] if wanted else QUICK if b.quick else ALL:
-        seconds[case] = measure(b, record, case, data, rounds)
+    for case in choose_cases(b.quick):
+        seconds[case] = measure(b, record, case)
         full = seconds.get(dataclasses.replace(case, is_full=True))
         if full and not case.is_full:
             for name in "move --verify 0", "move":

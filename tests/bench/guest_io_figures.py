@@ -2,6 +2,7 @@
 """A guest's I/O on a thin disk, in turns with a raw volume: first in memory, and then on a real disk.
 
 The volumes alternate several times within a turn, because a machine's speed drifts within a second (decision 0180).
+On a real disk, a series of writes is not divided, because one volume's flush would also pay for the other volume's writes.
 Each volume has its own QEMU with a virtio disk. Loop devices stand for the logical volumes, and take up to 5 GiB.
 The thin disk's layout, its options in QEMU and its tuning all come from storaged's own code.
 
@@ -47,10 +48,20 @@ FIRST_WRITE = Work("first write", "scattered", "series", 0.5, turns=1, slices=4,
 OVERWRITE = Work("overwrite", "scattered", "series", 0.9)
 READ = Work("read", "scattered", "verify", 0.9)
 FLUSHED = Work("flushed first write", "flushed", "flush", None, depth=1, turns=1, is_first=True)
-SEQUENTIAL = Work("sequential first write", "sequential", "series", 0.9, MIB, 8, slices=4, seconds=0, is_first=True)
+SEQUENTIAL = Work("sequential first write", "sequential", "series", 0.9, MIB, 8, turns=1, slices=16, seconds=0, is_first=True)
 ON_1_TIB = (FIRST_WRITE, OVERWRITE, READ, FLUSHED)
 ON_LARGE = (FIRST_WRITE, OVERWRITE._replace(target=0.85), READ._replace(target=0.85), FLUSHED)
 THROUGH_SNAPSHOTS = (READ._replace(target=0.8), FIRST_WRITE)
+
+
+def on_one_disk(works: tuple[Work, ...]) -> tuple[Work, ...]:
+    """Lets each volume end its series of writes before the next one begins. More turns make up for the coarser alternation."""
+    undivided = []
+    for work in works:
+        if work.mode == "series":
+            work = work._replace(slices=1, turns=work.turns if work.is_first else 2 * work.turns)
+        undivided.append(work)
+    return tuple(undivided)
 
 
 class Case(NamedTuple):
@@ -71,10 +82,10 @@ CASES = (Case("memory", TIB, ON_1_TIB, has_full_size=True),
          Case("memory", 16 * TIB, (*ON_LARGE, SEQUENTIAL)),
          Case("memory", TIB, THROUGH_SNAPSHOTS, snapshots=5),
          Case("memory", 16 * TIB, THROUGH_SNAPSHOTS, snapshots=5),
-         Case("disk", TIB, ON_1_TIB),
-         Case("disk", 4 * TIB, ON_LARGE),
-         Case("disk", 16 * TIB, ON_LARGE),
-         Case("disk", TIB, THROUGH_SNAPSHOTS, snapshots=5))
+         Case("disk", TIB, on_one_disk(ON_1_TIB)),
+         Case("disk", 4 * TIB, on_one_disk(ON_LARGE)),
+         Case("disk", 16 * TIB, on_one_disk(ON_LARGE)),
+         Case("disk", TIB, on_one_disk(THROUGH_SNAPSHOTS), snapshots=5))
 
 
 class Cost(NamedTuple):

@@ -14,7 +14,7 @@ from tests.lib.base.harness import main, run
 from tests.lib.cluster.cluster import Node, timed
 from tests.lib.guests.migrating import Migrating
 
-ROUNDS = 3
+ROUNDS = 7
 
 
 def make_certificates(folder: pathlib.Path) -> None:

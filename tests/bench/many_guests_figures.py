@@ -4,7 +4,7 @@
 
 Each ratio divides the time for each guest among 5000 by that among 500. It is 1 if the work grows with the guests, and
 10 if it grows with their square. The time is that of storaged, of its workers and helpers, and of the command.
-A ratio compares the cheapest turns, because storaged's periodic scans of all guests add their own time to some turns.
+The turns of both sizes are paired in the order of their cost, because storaged's periodic scans of all guests add their time to some turns.
 It needs namespaces of its own, so bench.py runs it as a program and reads its lines of JSON.
 """
 import concurrent.futures
@@ -30,11 +30,13 @@ from tests.lib.ha.hacase import STOPPED_UNITS, HaCase
 MANY = int(os.environ.get("GUESTS", "5000"))
 FEW = MANY // 10
 TARGET = 1.5
-TURNS = 3
+TURNS = 5
 QUICK_TURNS = 15
+LONG_TURNS = 3
 PATIENCE_S = 600
 QUIET_S = 1.5  # longer than the delay of a background task after an event
 TOP_PERIOD_S = 2  # how often `pvesm top` asks
+IDLE_S = 60  # the longest period of a scan of the guests
 WATCH_S = 12  # includes a listing of the disks, which storaged renews every 10 s
 STAND_IN = os.path.join(BUILD, "tests/bench/qemu-system-stand-in")
 UNUSED_MAJOR = 240  # reserved for local use
@@ -129,10 +131,14 @@ class Guests:
         return reply.data
 
     def pvesm(self, *words: str, expected: str = "") -> None:
-        """The exit code is not checked, because `doctor` has things to say about such a node."""
         result = self.node.d.pvesm(*words, check=False, timeout=PATIENCE_S)
-        assert result.rc in (0, 1) and expected in result.out, result
-        assert "LIBVIRT_SILENT" not in result.out, "libvirtd was too slow, so its files were read instead"
+        assert result.rc in (0, 1) and expected in result.out, result  # 1: a plan or a report has found something to say
+
+    def run_doctor(self, expected: str) -> None:
+        """Expects the code of a finding that needs all guests. A doctor that gives up early would seem to grow slowly."""
+        result = self.node.d.pvesm("doctor", "--output-format", "json", check=False, timeout=PATIENCE_S)
+        codes = {row["code"] for row in json.loads(result.out)}
+        assert expected in codes and not codes & {"CHECK_FAILED", "LIBVIRT_SILENT"}, result.out[:20000]
 
     def settle(self) -> None:
         """Waits until storaged has had no job for a while."""
@@ -165,8 +171,8 @@ class Guests:
         self.costs[what, len(self.vmids)] = values
         record(f"{self.kind}: {what}, {len(self.vmids)} guests", "CPU ms", values)
         if len(self.vmids) == MANY:
-            ratio = (min(values) / MANY) / (min(self.costs[what, FEW]) / FEW)
-            record(f"{self.kind}: {what}, for each guest, {MANY} / {FEW}", "", [ratio], TARGET)
+            ratios = [(many / MANY) / (few / FEW) for many, few in zip(sorted(values), sorted(self.costs[what, FEW]), strict=True)]
+            record(f"{self.kind}: {what}, for each guest, {MANY} / {FEW}", "", ratios, TARGET)
 
     def measure_command(self, *words: str, expected: str = "", turns: int = TURNS) -> None:
         self.measure(" ".join(word for word in words if not word.startswith("-")), lambda: self.pvesm(*words, expected=expected), turns)
@@ -240,16 +246,16 @@ class ProxmoxGuests(Guests, ClusterfsTest):  # type: ignore[misc]
         Path(self.node.root, "proc/diskstats").write_text("".join(lines), "ascii")
 
     def measure_all(self) -> None:
-        self.measure_command("doctor")
-        self.measure("a round of the health checks", self.wake_monitor)
+        self.measure("doctor", lambda: self.run_doctor("GUESTS"))
+        self.measure(f"idle for {IDLE_S} s", lambda: time.sleep(IDLE_S), 1)
         self.measure_command("guest", "list", expected=get_volume(self.vmids[-1]))
         self.measure("a change of storage.cfg", self.change_config)
-        self.measure("report", self.write_report)
+        self.measure("report", self.write_report, LONG_TURNS)
         self.measure("the plan of a drain", lambda: self.pvesm("drain", "shared", "other", "--dry-run", expected=get_volume(1000)))
         wait_until(lambda: f'guest="{self.vmids[-1]}"'.encode() in self.scrape(), "the metrics have the disks", PATIENCE_S, 1)
         self.measure("metrics", self.scrape, QUICK_TURNS)
         wait_until(lambda: sum(row["counted"] for row in self.ask("/cluster/io")["disks"]) == len(self.vmids), "top has all disks", PATIENCE_S, 1)
-        self.measure(f"top for {WATCH_S} s", self.watch_top)
+        self.measure(f"top for {WATCH_S} s", self.watch_top, LONG_TURNS)
 
 
 @unittest.skipUnless(has_libvirt(), "needs root and libvirtd")
@@ -284,14 +290,14 @@ class LibvirtGuests(Guests, ClusterfsTest):  # type: ignore[misc]
         self.libvirtd.start()
 
     def measure_all(self) -> None:
-        self.measure_command("doctor")
+        self.measure("doctor", lambda: self.run_doctor("GUESTS"))
         self.measure_command("guest", "list", expected=get_volume(self.vmids[-1]))
         self.measure("a change of storage.cfg", self.change_config)
         self.pvesm("backup-job", "add", "year", "--schedule", "*-01-01", "--storage", "other", "--all", "1")
         self.measure("a round of the backup schedule", self.wake_scheduler)
         assert [row["state"] for row in self.ask("/cluster/backup-info/guests")] == ["current"] * len(self.vmids)
         self.pvesm("backup-job", "remove", "year")
-        self.measure(f"top for {WATCH_S} s", self.watch_top)
+        self.measure(f"top for {WATCH_S} s", self.watch_top, LONG_TURNS)
 
     def wake_scheduler(self) -> None:
         self.pvesm("backup-job", "set", "year", "--comment", str(uuid.uuid4()))
@@ -333,7 +339,7 @@ class HaGuests(Guests, HaCase):  # type: ignore[misc]
         self.measure("ha-manager plan", lambda: self.ha_manager("plan"), QUICK_TURNS)
         self.measure("a round of the manager", self.wake_manager)
         self.measure("a change of storage.cfg", self.change_config)
-        self.measure_command("doctor")
+        self.measure("doctor", lambda: self.run_doctor("HA_READY"))
         self.measure("a round of the health checks", self.wake_monitor)
         self.measure("metrics", self.scrape, QUICK_TURNS)
 

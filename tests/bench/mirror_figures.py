@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from tests.lib.base.harness import Daemon, GiB, MiB, wait_until
 from tests.lib.guests.qemuguest import PATIENCE, QemuGuest
 
-ROUNDS = 3
+ROUNDS = 5
 IDLE_SECONDS = 2.2  # after two, storaged takes a guest without requests for idle
 DRIVE = "drive-virtio0"
 

@@ -16,9 +16,11 @@ from tests.lib.base.harness import BUILD, REPO, GiB, MiB, run
 from tests.lib.storage.lockd import Worker
 
 DISKS, DATA, EXTENT = 300, 80 * GiB, 4 * MiB
-GROUP, SAMPLES = 36 << 40, 30  # it ends up 92% full
+GROUP = 36 << 40  # it ends up 92% full
+SERIES, SAMPLES = 5, 20  # the kernel counts the time of ended processes in steps of 10 ms, so a figure is the mean of a series
 WITH_OWN_RUN = ("unshare", "-m", "sh", "-c", 'mount -t tmpfs none /run && exec "$@"', "sh")  # away from this machine's lvmlockd
 RULE = """#include "modules/thin/rules.c"
+#include "wire/image/layout.c"
 uint64_t next_size(uint64_t size)
 {
         const ThinPace pace = { .step = 1 << 30 };
@@ -46,7 +48,9 @@ def sizes_of_a_slow_guest(folder: str) -> list[int]:
 
 def measure(worker: Worker, sizes: list[int], record: Record) -> None:
     def busy_ms() -> float:
-        return int(Path(f"/proc/{worker.p.pid}/schedstat").read_text().split()[0]) / 1e6
+        """Includes the worker's children, in which LVM's changes run."""
+        ticks = Path(f"/proc/{worker.p.pid}/stat").read_text().rpartition(")")[2].split()[11:15]
+        return 1000 * sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
 
     def extend(name: str, extents: int) -> float:
         before = busy_ms()
@@ -57,10 +61,11 @@ def measure(worker: Worker, sizes: list[int], record: Record) -> None:
     for name in names:
         worker.must(f"lvcreate -y -an -Zn -n {name} -l {sizes[0]} {TAGS} old {worker.do('spread 1024')[1]}")
     turns = [[extend(name, size) for name in names] for size in sizes[1:]]
-    fresh, old = turns[0][:SAMPLES], [extend(name, sizes[-1] + GiB // EXTENT) for name in names[::DISKS // SAMPLES]]
+    last = [extend(name, sizes[-1] + GiB // EXTENT) for name in names[::DISKS // (SERIES * SAMPLES)]]
+    fresh, old = ([statistics.mean(turn[i * SAMPLES:(i + 1) * SAMPLES]) for i in range(SERIES)] for turn in (turns[0], last))
     record(f"an extension among {DISKS} fresh disks, processor time", "ms", fresh)
     record(f"after {len(turns)} turns, at 80 GiB", "ms", old)
-    record("ratio", "", [statistics.median(old) / statistics.median(fresh)], 5)
+    record("an extension in the old group, of one in the fresh group", "", [a / b for a, b in zip(old, fresh, strict=True)], 5)
 
 
 def figures(record: Record) -> None:

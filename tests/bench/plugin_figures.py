@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Calls of the real PVE::Storage on LVM, in turns through storaged's plugin and through Proxmox VE's own code.
+"""Calls of the real PVE::Storage on LVM and on directories, in turns through storaged's plugin and through Proxmox VE's own code.
 
 The lab has three nodes and no lock manager. The project has none of Proxmox VE's code, so PVE_LIB must name a directory
 with PVE/Storage.pm and the Perl modules that it needs.
@@ -19,6 +19,7 @@ from tests.lib.proxmox import pveplugin
 
 # PVE::Storage can limit a status only by the content type, so each storage has a type of its own.
 CONTENT = {"ibm": "images", "builtin": "rootdir"}
+DIRECTORIES = "files", "builtinfiles"
 VOLUMES = 10
 
 
@@ -39,6 +40,13 @@ class Cluster(LvmWords, LabCase):  # type: ignore[misc]
                      "mkdir -p /etc/pve/priv/storaged/managed; touch /etc/pve/priv/storaged/managed/ibm", timeout=120)
         for storage in CONTENT:
             self.call([("vdisk_alloc", storage, 200, "raw", None, 4096)] * (VOLUMES - 1))
+
+    def create_directories(self) -> None:
+        for storage in DIRECTORIES:
+            self.must(1, f"mkdir /run/{storage} && pvesm add dir {storage} --path /run/{storage} --content images --shared 1 --nodes n1")
+        self.must(1, f"touch /etc/pve/priv/storaged/managed/{DIRECTORIES[0]}")
+        for storage in DIRECTORIES:
+            self.call([("vdisk_alloc", storage, 200, "raw", None, 4096)] * VOLUMES)
 
     def call(self, calls: list[tuple[Any, ...]]) -> list[Any]:
         """Makes the calls in one process, and returns their outcomes."""
@@ -65,6 +73,24 @@ class Cluster(LvmWords, LabCase):  # type: ignore[misc]
         assert len(outcomes[f"list of {VOLUMES} volumes"].result[0][storage]) == VOLUMES, "the list is not current"
         return {name: outcome.seconds for name, outcome in outcomes.items()}
 
+    def measure_directory(self, storage: str) -> dict[str, float]:
+        volume = f"{storage}:200/vm-200-disk-0.raw"
+        steps = {"first list": ("vdisk_list", storage),  # loads the libraries
+                 f"list of {VOLUMES} images": ("vdisk_list", storage),
+                 "activate an image": ("activate_volumes", [volume]),
+                 "deactivate an image": ("deactivate_volumes", [volume])}
+        outcomes = dict(zip(steps, self.call(list(steps.values())), strict=True))
+        assert len(outcomes.pop("first list").result[0][storage]) == VOLUMES, "the list is not complete"
+        return {name: outcome.seconds for name, outcome in outcomes.items()}
+
+
+def report(record: Record, rounds: list[list[dict[str, float]]]) -> None:
+    """Each round has the seconds of a managed storage, and then those of an unmanaged one."""
+    for name in rounds[0][0]:
+        record(f"plugin: {name}", "ms", [1000 * ours[name] for ours, _ in rounds])
+        record("  Proxmox VE's own code", "ms", [1000 * theirs[name] for _, theirs in rounds])
+        record(f"  speed of {name}, relative to that code's", "", [theirs[name] / ours[name] for ours, theirs in rounds])
+
 
 def figures(b: Any, record: Record) -> None:
     if machine.missing():
@@ -78,9 +104,10 @@ def figures(b: Any, record: Record) -> None:
         lab = Cluster()
         lab.install(os.environ["PVE_LIB"])
         lab.create_storages()
-        rounds = [{storage: lab.measure(storage) for storage in CONTENT} for _ in range(b.runs(15))]
+        on_lvm = [[lab.measure(storage) for storage in CONTENT] for _ in range(b.runs(15))]
+        lab.create_directories()  # only now, because a status on LVM would include them
+        on_directories = [[lab.measure_directory(storage) for storage in DIRECTORIES] for _ in range(b.runs(15))]
     finally:
         Cluster.tearDownClass()
-    for name in rounds[0]["ibm"]:
-        record(f"plugin: {name}", "s", [seconds["ibm"][name] for seconds in rounds])
-        record("  Proxmox VE's own code", "s", [seconds["builtin"][name] for seconds in rounds])
+    report(record, on_lvm)
+    report(record, on_directories)

@@ -5,16 +5,18 @@ Three nodes share the volume group without a lock manager, and the guests run on
 That node has one processor, which guests, LVM and storaged share, and its system calls are many times slower than a real one's.
 What needs exact times runs inside it: thin_node.py.
 """
+import contextlib
 import json
 import os
 import re
 import shutil
 import statistics
 import time
-from typing import Any, NamedTuple
+from typing import Any, Iterator, NamedTuple
 
 from tests.bench.copy_figures import Record
 from tests.lab.labkit import machine
+from tests.lib.base.harness import wait_until
 from tests.lib.lab.labthin import MIB, NO_GROWTH, ThinCase
 
 GIB = 1 << 30
@@ -140,28 +142,44 @@ class Node(ThinCase):  # type: ignore[misc]
     def idle(self, record: Record, count: int, seconds: int) -> None:
         self.set_step(16)
         without = self.inside(f"load {seconds // 8}")
-        self.inside(f"multiply 100 {count}")
+        self.sh("for i in 0 1; do pvesm alloc ibm 300 '' 1G; done")
+        self.inside(f"multiply 2 {count}")
         self.sh("pvesm activate ibm:vm-300-disk-1.qcow2")
         self.inside(f"attach {count}")
+        wait_until(lambda: int(self.sh("ls /etc/pve/priv/storaged/leases/ibm | wc -l")) == count, "the guests have their leases", 600, 5)
         self.inside("load 30")  # each image is measured once
         record("storaged and its workers, no active thin disk", "%", [without])
         record(f"{count} idle thin disks in guests add", "%", [self.inside(f"load {seconds}") - without], 1)
+
+
+@contextlib.contextmanager
+def running_node() -> Iterator[Node]:
+    Node.setUpClass()
+    try:
+        node = Node()
+        shutil.copy(os.path.join(os.path.dirname(__file__), "thin_node.py"), node.lab.share)
+        node.setUp()
+        yield node
+    finally:
+        Node.tearDownClass()
 
 
 def figures(b: Any, record: Record) -> None:
     if machine.missing():
         print(f"no lab: {machine.missing()}")
         return
-    Node.setUpClass()
-    try:
-        node = Node()
-        shutil.copy(os.path.join(os.path.dirname(__file__), "thin_node.py"), node.lab.share)
-        node.setUp()
+    with running_node() as node:
         lvextend = node.delay(record, 3 if b.quick else 7)
         node.recovery(record, 1 if b.quick else 3)
         node.speed(record, 1 if b.quick else 3, lvextend)
         node.crowd(record, 20, 1 if b.quick else 2)
         node.space(record)
+
+
+def idle_figures(b: Any, record: Record) -> None:
+    """Needs a new group, because it puts its disks at the group's end."""
+    if machine.missing():
+        print(f"no lab: {machine.missing()}")
+        return
+    with running_node() as node:
         node.idle(record, *((100, 120) if b.quick else (500, 250)))  # long enough to include one listing of the disks
-    finally:
-        Node.tearDownClass()

@@ -102,7 +102,7 @@ def multiply(first: str, count: str) -> None:
     run(f"vgcfgrestore -y -f {backup} ibm")
     run("vgchange -aey -K ibm")
     with open("/dev/ibm/vm-300-disk-1.qcow2", "rb") as f:
-        image = f.read(4 * CLUSTER)
+        image = f.read(8 * CLUSTER)
     for i in numbers:
         pathlib.Path(f"/dev/ibm/vm-300-disk-{i}.qcow2").write_bytes(image)
     run("udevadm settle --timeout 900")

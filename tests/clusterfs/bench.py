@@ -10,6 +10,7 @@ import contextlib
 import json
 import os
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -17,6 +18,7 @@ import time
 from dataclasses import dataclass
 from typing import Callable
 
+from tests.bench.results import spread
 from tests.clusterfs.cluster import BUILD, Cluster, Process, run, wait_until
 from tests.clusterfs.clustercase import Writer, get, put
 from tests.clusterfs.test_local import Local
@@ -121,6 +123,7 @@ def percentiles(times):
 
 
 def measure(row, tops, bare, turns):
+    """Returns the percentiles of each file system, and its median in each turn."""
     times = {name: [] for name in tops}
     order = list(tops)
     for _ in range(turns):
@@ -133,7 +136,8 @@ def measure(row, tops, bare, turns):
             with contextlib.chdir(tops[name]):
                 times[name] += [timed(row.action) for _ in range(row.repeats)]
         order.append(order.pop(0))  # whoever comes first finds the processor's caches cold
-    return {name: percentiles(t) for name, t in times.items()}
+    medians = {name: [statistics.median(t[i:i + row.repeats]) for i in range(0, len(t), row.repeats)] for name, t in times.items()}
+    return {name: percentiles(t) for name, t in times.items()}, medians
 
 
 def print_row(*cells):
@@ -155,15 +159,18 @@ def compare(tops, bare, args):
             populate(top)
         others = [name for name in ("limit", "pmxcfs") if name in tops]
         has_targets = ours == "log" and "pmxcfs" in tops
-        print_head("ms, p50 / p99", *tops, *(f"{ours} ÷ {name}" for name in others), *["target"] * has_targets)
+        print_head("ms, p50 / p99", *tops, *(f"{ours} ÷ {name} (spread)" for name in others), *["target"] * has_targets)
         for row in ROWS:
-            times = measure(row, tops, bare, args.turns)
-            ratios = {name: times[ours][0] / times[name][0] for name in others}
+            times, medians = measure(row, tops, bare, args.turns)
+            in_turns = {name: [a / b for a, b in zip(medians[ours], medians[name], strict=True)] for name in others}
+            ratios = {name: statistics.median(values) for name, values in in_turns.items()}
+            spreads = {name: spread(values) or 0 for name, values in in_turns.items()}
             reached = ratios["pmxcfs"] <= row.target if has_targets and row.target else None
             verdict = "" if reached is None else f"≤ {row.target}: {'met' if reached else '**missed**'}"
             print_row(row.name, *(f"{p50:.3g} / {p99:.3g}" for p50, p99 in times.values()),
-                      *(f"{r:.2f}" for r in ratios.values()), *[verdict] * has_targets)
-            results.append({"name": row.name, "unit": "ms", **times, "ratios": ratios, "target": row.target or None, "reached": reached})
+                      *(f"{ratios[name]:.2f} ({spreads[name]:.2f})" for name in others), *[verdict] * has_targets)
+            results.append({"name": row.name, "unit": "ms", **times, "ratios": ratios, "spreads": spreads,
+                            "target": row.target or None, "reached": reached})
     return results
 
 
