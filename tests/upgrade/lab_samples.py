@@ -4,7 +4,8 @@
 import os
 
 from tests.lab.labkit import san
-from tests.lib.base.harness import main, run
+from tests.lab.scenarios import lab_full_array
+from tests.lib.base.harness import main, run, wait_until
 from tests.lib.lab.labthin import Filler, ThinCase
 
 CAPTURE = os.environ["STORAGED_CAPTURE"]
@@ -20,14 +21,19 @@ sys.exit(0 if answer.status == 200 else answer.read())
 ' /api2/json"""
 
 
+def capture_on_nodes(test):
+    """Shows the capture folder to the lab's nodes, and fetches their copies when the test ends."""
+    run("cp", "-a", CAPTURE, f"{test.lab.share}/capture")
+    test.addCleanup(run, "cp", "-a", f"{test.lab.share}/capture/copies", CAPTURE)
+
+
 class San(ThinCase):
     KIND = "sa"
     UP = ("--nodes", "1", "--luns", "2", "--size", "1024", "--lock", "sanlock" if "host-ids" in WANTED else "none", "--cluster")
 
     def setUp(self):
-        run("cp", "-a", CAPTURE, f"{self.lab.share}/capture")
+        capture_on_nodes(self)
         self.run_on(1, "sed 's/ --node-grace 20//' /share/node/storaged-up | sh")  # 0.1.0 lacks that option
-        self.addCleanup(run, "cp", "-a", f"{self.lab.share}/capture/copies", CAPTURE)
 
     def use_thin_disk(self):
         self.run_on(1, "pvesm set ibm --thin 1 --thin-step 16")
@@ -50,6 +56,24 @@ class San(ThinCase):
             self.use_thin_disk()
         self.run_on(1, "sed -i '/global_filter\\|use_devicesfile/d' /etc/lvm/lvm.conf; pvesm vg guard; "
                        "sh /share/capture/copy-state guarded /etc/pve/storage.cfg")
+
+
+class FullArray(lab_full_array.FullArray):
+    def test_warning_and_inflation(self):
+        capture_on_nodes(self)
+        self.state.write_text("warn")
+        self.run_on(1, f"pvesm inflate {self.alloc(1, 100, '128M')}")
+        self.wait_for_problem(1, "ARRAY_NEARLY_FULL")
+
+
+class TwoNodes(ThinCase):
+    KIND = "sb"
+    UP = ("--nodes", "2", "--luns", "2", "--size", "256", "--lock", "none", "--cluster", "--storaged")
+
+    def test_spare_lun(self):
+        capture_on_nodes(self)
+        wait_until(lambda: self.on(1, "pvesm status --node n2")[0] == 0, "n1 reaches n2", 180, 1)
+        self.run_on(1, f"pvesm lun test {san.wwid(2)} --confirm {san.wwid(2)}")
 
 
 if __name__ == "__main__":
