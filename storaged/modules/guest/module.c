@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "core/module.h"
 #include "core/problem/problem.h"
+#include "modules/guest/agreed-guests.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/claim/double-use.h"
@@ -103,7 +104,7 @@ const Module guest_module = {
                 &pve_ha_background_task, &double_use_background_task, &rename_background_task,
                 &resume_background_task, &ceph_login_background_task, &configs_background_task,
                 &definitions_background_task, &superseded_background_task, &publish_running_background_task,
-                &follow_background_task, &lone_side_background_task),
+                &follow_background_task, &lone_side_background_task, &agreed_guests_background_task),
         .records = guest_record_kinds,
         .problem_checks = problem_checks,
         .state = &state,

@@ -6,6 +6,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/fenced.h"
+#include "modules/guest/agreed-guests.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/lone-side.h"
@@ -143,6 +144,49 @@ static bool belongs_to_this_side(const Core *c, const Inventory *guests, const c
         return is_named_here && !is_named_there;
 }
 
+/* Returns whether, among the guests before the split, this one wrote to the volume or was the only one to name it. */
+static bool had_volume(const Inventory *before, const Guest *g, const char *volid)
+{
+        bool was_named = false, was_named_by_other = false;
+
+        INVENTORY_EACH (old, before) {
+                const bool is_same = str_eq(old->uuid ?: old->id, g->uuid ?: g->id);
+
+                if (!guest_find_disk_ref(old, volid))
+                        continue;
+                if (is_same && writes_at_start(old, volid))
+                        return true;
+                was_named |= is_same;
+                was_named_by_other |= !is_same;
+        }
+        return was_named && !was_named_by_other;
+}
+
+/* Refuses a volume that this side's guests have got since the split. The other side may have done the same. */
+static int check_known_to_both_sides(Job *j, const Inventory *guests, const char *volid, const char *rival,
+                                     struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory before = { 0 };
+        const Core *c = job_get_core(j);
+
+        if (guests->ha_volumes.n > 0) /* the owner of an HA guest does not change without a majority */
+                return 0;
+        TRY(job_add_agreed_guests(j, &before, err));
+        INVENTORY_EACH (g, guests) {
+                const Member *m = membership_find(c->members, g->node);
+                const bool is_on_this_side = m && m->is_online;
+
+                if (is_on_this_side && guest_find_disk_ref(g, volid) && had_volume(&before, g, volid))
+                        return 0;
+        }
+        return error_set(err, -EBUSY,
+                         MSG(VOLUME_ATTACHED_SINCE_SPLIT,
+                             "volume '%s' is not known to have belonged to its guest before node '%s' went missing, "
+                             "so that node may give it to another guest: make sure that the missing nodes are off, "
+                             "then run `pvecm expected %u`"),
+                         volid, rival, (unsigned) membership_count_votes(c->members, true));
+}
+
 /* Returns a missing node that could activate the storage's unused volumes, or NULL. */
 static const char *find_rival(const Core *c, const char *storage, const StrList *missing)
 {
@@ -180,7 +224,7 @@ int job_check_split_activation(Job *j, const char *storage, const char *volid, b
         TRY(job_add_recorded_domains(j, &guests, err));
         TRY(job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = volid }, &guests, err));
         if (belongs_to_this_side(c, &guests, volid))
-                return 0;
+                return check_known_to_both_sides(j, &guests, volid, rival, err);
         return error_set(
                 err, -EBUSY,
                 MSG(VOLUME_BELONGS_NO_GUEST_NODE,

@@ -138,6 +138,37 @@ class TwoNodes(Split):
         wait_until(lambda: self.node_state("n2", on=n2)["state"] == "incomplete", "n2 learns that it is fenced", 60)
         self.assertEqual((self.writers(), Path(n1.root, "dev/watchdog").stat().st_size), (["n1"], 0))
 
+    def wait_for_agreement_on(self, *volumes):
+        for n in self.nodes:
+            record = Path(n.root, "var/lib/storaged/agreed-guests.json")
+            wait_until(lambda r=record: r.exists() and all(v in r.read_text() for v in volumes), f"{n.name} has recorded the guests")
+
+    def test_no_side_activates_a_disk_that_was_attached_during_the_split(self):
+        n1, n2 = self.nodes
+        self.hold_volume(n1)
+        own, spare, contested, unused, moved = (n1.d.alloc("plain", vmid) for vmid in (101, 101, 103, 104, 105))
+        write_conf(n1.pve, 101, f"scsi0: {own}\nunused0: {spare}\nunused1: {contested}\n", node="n1")
+        write_conf(n1.pve, 102, f"unused0: {contested}\n", node="n2")
+        write_conf(n1.pve, 105, f"scsi0: {moved}\n", node="n2")
+        self.wait_for_agreement_on(own, moved)
+        n1.wait_unlocked()
+        self.split(n1, n2)
+        for n, vmid in (n1, 101), (n2, 102):
+            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+            write_conf(n.pve, vmid, f"scsi0: {own}\nscsi1: {spare}\nscsi2: {contested}\nscsi3: {unused}\n", node=n.name)
+        n1.d.stop()
+        n1.start(*self.arguments)
+        wait_until(n1.quorate, "n1 is back")
+        for n in self.nodes:
+            for volume in contested, unused:
+                self.denied("is not known to have belonged to its guest", "activate", volume, on=n)
+        for volume, refusal in (own, "belongs to guest 101"), (spare, "is not known to have belonged to its guest"):
+            self.denied(refusal, "activate", volume, on=n2)
+            n1.d.pvesm("activate", volume)
+        with self.subTest("a guest that is moved by hand keeps its disk"):
+            Path(n1.pve, "nodes/n2/qemu-server/105.conf").rename(Path(n1.pve, "nodes/n1/qemu-server/105.conf"))
+            n1.d.pvesm("activate", moved)
+
     def test_each_side_activates_only_the_disks_of_its_own_guests(self):
         n1, n2 = self.nodes
         Path(n1.pve, "corosync.conf").write_text(Path(n1.conf).read_text())
@@ -150,6 +181,7 @@ class TwoNodes(Split):
         unused, detached = (n1.d.alloc("plain", vmid) for vmid in (103, 104))
         for n, vmid in (n1, 101), (n2, 102):
             write_conf(n1.pve, vmid, f"scsi0: {disks[n]}\nunused0: {detached}\n", node=n.name)
+        self.wait_for_agreement_on(*disks.values())
         n1.wait_unlocked()
         self.split(n1, n2)
         for n in self.nodes:
