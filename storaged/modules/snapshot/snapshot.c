@@ -2,6 +2,7 @@
 /* The snapshot commands find the guest and its disks, and decide whether the guest or the storage makes the change. */
 #include <assert.h>
 
+#include "base/shell.h"
 #include "base/try.h"
 #include "modules/snapshot/change.h"
 
@@ -14,7 +15,6 @@
 #include "modules/guest/guest.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/name-conflict.h"
-#include "wire/command-name.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -517,6 +517,7 @@ static int refuse_unseen(Job *j, const char *name, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory stranded = { 0 };
+        AUTO(freep) char *word = shell_quote(name);
         const Guest *g =
                 job_stranded_collect(j, &stranded, &ignored) < 0 ? NULL : inventory_find_named(&stranded, name);
 
@@ -528,7 +529,7 @@ static int refuse_unseen(Job *j, const char *name, struct storaged_error *err)
         return error_set(err, -ENOENT,
                          MSG(GUEST_OFFLINE_NODE, "guest '%s' is on the offline node '%s': to start it on another node, "
                                                  "run `pvesm guest recover %s`"),
-                         name, g->node, command_name_argument(name, "GUEST"));
+                         name, g->node, word ?: "GUEST");
 }
 
 int job_snapshot_locate_guest(Job *j, const char *guest, json_object **ret, struct storaged_error *err)
