@@ -15,9 +15,10 @@ from tests.random.owners import Refused, format_of
 from tests.random.world import storage_of
 
 CLUSTER = 128 << 10  # of a thin disk
+LEAD_STEPS = 16  # the most that a fast guest gets beyond the usual size
 HA_MARGIN = 8  # seconds in which Corosync drops a node, and HA starts a guest after the watchdog's timeout
 ALARM_SECONDS = 150  # until an alarm names an HA guest that is down; --scale does not shorten that
-ALIVE = ("others-start", "start-waits", "site-changes", "fails-over", "keeps-running", "starts-again",
+ALIVE = ("others-start", "start-waits", "site-changes", "reports", "fails-over", "keeps-running", "starts-again",
          "quorum", "no-hang", "no-reset", "nothing-left")
 UNFINISHED = ("/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots "
               "/var/lib/storaged/guest-backups /var/lib/storaged/guest-restores")
@@ -90,7 +91,9 @@ def no_write_is_lost(w, may_skip_qemu=False):
     guest = w.guest
     if not guest.look():
         raise Violation("still-defined", "the guest is defined on no node")
-    for letter, disk in w.disks.items():
+    if returned := w.removed & set(guest.volumes):
+        raise Violation("still-defined", f"the configuration has disk {min(returned)}, which was removed or refused")
+    for letter, disk in list(w.disks.items()):
         if letter not in guest.volumes:
             raise Violation("still-defined", f"the configuration lacks disk {letter}")
         is_stopped, states = not guest.nodes, disk.watch()
@@ -98,7 +101,7 @@ def no_write_is_lost(w, may_skip_qemu=False):
         if not (may_skip_qemu and passes_without_qemu(w, path, states, is_stopped)):
             image_holds(w, "no-write-lost", f"disk {letter}", path, states, is_stopped)
         if w.site.is_lab and guest.volumes[letter] not in w.inflated:
-            layers_are_thin(w, path)
+            layers_are_thin(w, letter, path)
 
 
 def disks_are_of_one_time(w):
@@ -146,9 +149,21 @@ def measure_layers(path):
             for layer, done in reports.items() if done.out}
 
 
-def layers_are_thin(w, path):
+def has_recorded_lead(w, letter, size):
+    """storaged records a lead on the guest's node before it gives it. After a migration or a power cut, the volume may keep that size."""
+    records = w.peek(w.guest.home, "cat /var/lib/storaged/loans/*.json") or ""
+    if any(record.get("lead") and record["volume"] == w.guest.volumes[letter] for record in map(json.loads, records.splitlines())):
+        w.tell(f"# disk {letter} has a lead, and takes {size >> 20} MiB")
+        w.leads[letter] = size
+    return size <= w.leads.get(letter, 0)
+
+
+def layers_are_thin(w, letter, path):
+    """Only the layer that the guest writes to can have a lead."""
     for name, (size, end, _) in measure_layers(path).items():
-        if size > 1.5 * end + 2 * w.site.step + w.site.extent:
+        excess = size - (1.5 * end + 2 * w.site.step + w.site.extent)
+        may_be_lead = name == Path(path).name and excess <= LEAD_STEPS * w.site.step
+        if excess > 0 and not (may_be_lead and has_recorded_lead(w, letter, size)):
             raise Violation("stays-thin", f"{name} takes {size >> 20} MiB for an image of {end >> 20} MiB")
 
 
@@ -208,7 +223,11 @@ def nothing_has_crashed(site):
 def guest_writes(w, guest, check="keeps-running"):
     w.witness.catch_up()
     before, end = w.witness.reports.copy(), time.monotonic() + w.patience
-    while silent := [letter for letter in guest.volumes if w.witness.reports[guest.name, letter] < before[guest.name, letter] + 2]:
+
+    def is_silent(letter):
+        return letter not in {*w.undecided, *w.removed} and w.witness.reports[guest.name, letter] < before[guest.name, letter] + 2
+
+    while silent := list(filter(is_silent, guest.volumes)):
         witness_is_content(w)
         if not guest.nodes and not guest.should_run and check == "keeps-running":
             return

@@ -88,7 +88,7 @@ def restart_storaged(w, n, env=""):
 def arm_crash(w, step):
     """`crash=N` kills the process that passes the verb's fault points for the Nth time."""
     n = sicken(w, step, "storaged", lambda n: restart_storaged(w, n))
-    restart_storaged(w, n, "STORAGED_FAULTS=" + ",".join(f"{point}*=kill@{step.crash}" for point in VERBS[step.verb].points))
+    restart_storaged(w, n, "STORAGED_FAULTS=" + VERBS[step.verb].crash_rules(int(step.crash)))
     w.peek(n, "timeout 10 sh -c 'until pvesm task list --node n$0; do sleep 0.1; done' " + str(w.healthy()))
 
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The guest of the random tests. It takes the place of the BIOS, so it boots in milliseconds. It drives the virtio
- * disks in four PCI slots, including hot-plugged disks.
+ * disks in four PCI slots, including hot-plugged disks, and gives a disk up when it is asked to.
  *
  * The guest writes in rounds. A round consists of LANES concurrent writes, followed by a flush. Each sector holds the
  * round's number and the incarnation, an id that is new for each boot and disk.
@@ -24,6 +24,12 @@
 #endif
 #define DISKS 4
 #define FIRST_PCI_SLOT 16
+#define ADDED_DISK 2 /* this disk can also be in the first free slot, where libvirt puts a disk without an address */
+#define FREE_PCI_SLOT 2
+#define UNPLUG_REQUESTS_PORT 0xae04 /* ACPI's hot plug, with a bit for each slot */
+#define EJECT_PORT 0xae08
+#define SERIAL_PORT 0x3f8
+#define SERIAL_STATUS_PORT 0x3fd
 #define VIRTIO_VENDOR 0x1af4
 #define QUEUE_MAX 1024 /* the largest virtio queue; the size differs between QEMU versions */
 #define POWER_PORT 0x600
@@ -60,7 +66,7 @@ typedef volatile struct Disk {
         uint64_t used[QUEUE_MAX + 1];
         Request requests[LANES];
         volatile Descriptor *table; /* the last of `descriptors`, because the ring must follow them */
-        uint32_t port, queue_size, incarnation, round;
+        uint32_t slot, port, queue_size, incarnation, round;
         enum { ABSENT, WRITING, FLUSHING, FAILED } state;
 } Disk;
 
@@ -106,6 +112,22 @@ static void out32(uint16_t port, uint32_t value)
         __asm__ volatile("outl %0, %1" : : "a"(value), "d"(port));
 }
 
+static uint8_t in8(uint16_t port)
+{
+        uint8_t value = 0;
+
+        __asm__ volatile("inb %1, %0" : "=a"(value) : "d"(port));
+        return value;
+}
+
+static uint32_t in32(uint16_t port)
+{
+        uint32_t value = 0;
+
+        __asm__ volatile("inl %1, %0" : "=a"(value) : "d"(port));
+        return value;
+}
+
 static uint16_t in16(uint16_t port)
 {
         uint16_t value = 0;
@@ -127,20 +149,26 @@ static uint16_t select_pci(uint32_t slot, uint32_t function, uint32_t offset)
  */
 static void report(Disk *d, unsigned index)
 {
-        out8(0x3f8, 0x80 | (d->state == FAILED) << 6 | index);
+        out8(SERIAL_PORT, 0x80 | (d->state == FAILED) << 6 | index);
         for (int shift = 0; shift < 21; shift += 7) {
-                out8(0x3f8, d->incarnation >> shift & 0x7f);
-                out8(0x3f8, d->round >> shift & 0x7f);
+                out8(SERIAL_PORT, d->incarnation >> shift & 0x7f);
+                out8(SERIAL_PORT, d->round >> shift & 0x7f);
         }
+}
+
+static int has_virtio_device(uint32_t slot)
+{
+        return in16(select_pci(slot, 0, 0)) == VIRTIO_VENDOR;
 }
 
 static void attach(Disk *d, unsigned index)
 {
-        if (in16(select_pci(FIRST_PCI_SLOT + index, 0, 0)) != VIRTIO_VENDOR)
+        d->slot = index == ADDED_DISK && has_virtio_device(FREE_PCI_SLOT) ? FREE_PCI_SLOT : FIRST_PCI_SLOT + index;
+        if (!has_virtio_device(d->slot))
                 return;
         d->port = 0xc000 + index * 0x100;
-        out32(select_pci(FIRST_PCI_SLOT + index, 0, 0x10), d->port);
-        out32(select_pci(FIRST_PCI_SLOT + index, 0, 4), 5); /* enables I/O ports and bus mastering */
+        out32(select_pci(d->slot, 0, 0x10), d->port);
+        out32(select_pci(d->slot, 0, 4), 5); /* enables I/O ports and bus mastering */
         out8(d->port + PORT_STATUS, 3);
         out32(d->port + PORT_FEATURES, 1 << 9); /* Enable the flush feature, without which QEMU would write through. */
         d->queue_size = in16(d->port + PORT_QUEUE_SIZE);
@@ -149,6 +177,13 @@ static void attach(Disk *d, unsigned index)
         out8(d->port + PORT_STATUS, 7);
         d->incarnation = (uint32_t) __builtin_ia32_rdtsc() % 0x1ffff7;
         d->state = FLUSHING; /* makes the guest report round 0 before it writes */
+}
+
+static void eject(Disk *d)
+{
+        out32(EJECT_PORT, 1U << d->slot);
+        d->n_offered = d->n_used = d->round = 0;
+        d->state = ABSENT;
 }
 
 /* Without SPACING, each write goes to the middle of a cluster of its own, anywhere in a terabyte (test_pauses.py). */
@@ -222,6 +257,7 @@ static void start_timer(void)
 void guest_main(void)
 {
         Disk *disks = (Disk *) 0x100000;
+        uint8_t keeps_disks = 0; /* the last byte from the witness */
 
         for (uintptr_t page = BALLAST_BEGIN; page < BALLAST_END; page += 4096)
                 *(volatile uint8_t *) page = 1;
@@ -230,11 +266,21 @@ void guest_main(void)
         out16(POWER_PORT + 2, 0x100); /* enables the power button */
         start_timer();
         for (;;) {
+                if (in8(SERIAL_STATUS_PORT) & 1)
+                        keeps_disks = in8(SERIAL_PORT);
+                const uint32_t unwanted = keeps_disks ? 0 : in32(UNPLUG_REQUESTS_PORT);
+
                 for (unsigned i = 0; i < DISKS; i++) {
-                        if (disks[i].state == ABSENT)
-                                attach(&disks[i], i);
-                        else if (disks[i].state != FAILED && disks[i].n_used == disks[i].n_offered)
-                                advance(&disks[i], i);
+                        Disk *d = &disks[i];
+
+                        if (d->state == ABSENT)
+                                attach(d, i);
+                        else if (d->state == FAILED || d->n_used != d->n_offered)
+                                continue;
+                        else if (unwanted >> d->slot & 1)
+                                eject(d);
+                        else
+                                advance(d, i);
                 }
                 if (in16(POWER_PORT) & 0x100)
                         out16(POWER_PORT + 4, 0x2000); /* power off */

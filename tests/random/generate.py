@@ -6,13 +6,15 @@ import random
 from dataclasses import replace
 
 from tests.random import faults, operations as ops
-from tests.random import members  # noqa: F401 (it adds verbs)
+from tests.random import guest_disks, members, routine  # noqa: F401 (they add verbs)
 from tests.random.history import FLAGS, LAYOUTS, OWNERS, TWO_SICK, History, Step, shapes_for
 from tests.random.holds import ByTool
 
 VERBS = {name: verb for name, verb in ops.VERBS.items() if verb.weight or verb.points or verb.is_fault}
 SERVICES = ("storaged", "storaged", "libvirtd", "libvirtd", "clusterfs", "corosync")
-LASTING = ("start", "plug", "new-id", "save", "autostart", "overlay", "commit", "deep-commit", "backup")  # they need no hold
+LASTING = ("start", "plug", "new-id", "save", "autostart", "overlay", "commit", "deep-commit", "backup",
+           "disk-add", "disk-attach", "disk-remove", "remanage")  # they need no hold
+ADDITIONS = ("plug", "disk-add", "disk-attach")  # of the disk c
 PASSING = ("restart", "stall")  # faults that end with their step
 PREPARATIONS = {ops.running: "start", ops.has_overlay: "overlay", faults.is_off: "power-cut", ops.stopped: "stop",
                 ops.has_local_disk: "move b to=own"}
@@ -68,7 +70,7 @@ def with_two_sick(rng, history):
 def shaped(rng, history, is_lab):
     """Gives two of three histories another shape of cluster, and adds the steps that change the site."""
     if is_lab:
-        changes = [Step("add-lun", disk, there=there) for disk in "ab" for there in (False, True)]
+        changes = [Step("add-lun", disk, there=there) for disk in "ab" for there in (False, True)] + [Step("lun-test")]
     elif rng.random() < 1 / 3:
         return history
     else:
@@ -168,7 +170,7 @@ def worlds_for(rng, steps, needs, is_lab):
 
 def pair(rng, world, first, second, needs):
     """The guest gets a past, and each step what it needs. The probes at the end are those that show a forgotten lease, user or definition."""
-    disk = "c" if first.verb == "plug" else rng.choice("ab")
+    disk = "c" if first.verb in ADDITIONS and not first.crash and not first.hold else rng.choice("ab")
 
     def prepared(step):
         verb = VERBS[step.verb]
@@ -179,9 +181,10 @@ def pair(rng, world, first, second, needs):
     n_snapshots = 0 if world.layout == "raw" else rng.choice((1, 2) if needs & {ops.has_snapshot, ops.all_have_snapshot} else (0, 1))
     past = ["stop", "snapshot a", "snapshot b", *[f"snapshot {disk} name=s2"] * (n_snapshots - 1), "start"] if n_snapshots else []
     may_run = VERBS[first.verb].hold is not ByTool and first.verb not in ("copy", "export", "rename")
+    may_run |= first.verb == "disk-add"  # only a new volume waits for the tool
     may_run &= ops.stopped not in VERBS[first.verb].needs
     may_run &= world.owner != "pve" or ops.movable not in needs
-    is_running = may_run and (ops.running in needs or first.verb in ("migrate", *LASTING) or rng.random() < 0.6)
+    is_running = may_run and (ops.running in needs or first.verb in ("migrate", "disk-free", *LASTING) or rng.random() < 0.6)
     probes = ["end"] * first.hold + ["tidy", "start", f"rescue {disk}{' alias' * (rng.random() < 0.15)}"]
     probes += ["power-cut"] * ("ha" in world.options) + ["end", "stop", "tidy"]
     steps = [*past, "start" if is_running else "stop", *prepared(first), *["end"] * bool(first.crash), *prepared(second), *probes]

@@ -74,6 +74,21 @@ class ByManager(ByLimit):
         super().release()
 
 
+class ByGuest(ByLimit):
+    """The guest takes its time to give a disk up."""
+
+    def __init__(self, w, n):
+        super().__init__(w, n)
+        self.options = ""
+        w.witness.let_keep_disks(w.guest.name, True)
+
+    def is_reached(self):
+        return bool(self.w.guest.nodes) and any(task["type"] == "qmremovedisk" for _, task in self.tasks())
+
+    def release(self):
+        self.w.witness.let_keep_disks(self.w.guest.name, False)
+
+
 class ByTool(Unheld):
     """qemu-img takes long, as on a large image."""
 

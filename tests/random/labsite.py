@@ -21,7 +21,7 @@ from tests.random.namespaces import NODES
 from tests.random.timeouts import Timeouts
 
 LUNS = {"one": 1, "two": 2}
-SNAPSHOT_LUN = 9
+SPARE_LUN, SNAPSHOT_LUN = 8, 9
 LOCKING = os.environ.get("LOCKING", "none")
 LUN_MIB = 4096
 SPARE = "vm-200-disk-0"
@@ -188,6 +188,15 @@ class LabSite:
             yield san.wwid(SNAPSHOT_LUN)
         finally:
             self.command("fault", "lun-remove", SNAPSHOT_LUN)
+
+    @contextlib.contextmanager
+    def spare_lun(self):
+        """The array maps an empty LUN meanwhile. Gives its WWID."""
+        self.command("fault", "lun-add", SPARE_LUN, SPARE_LUN, 64)
+        try:
+            yield san.wwid(SPARE_LUN)
+        finally:
+            self.command("fault", "lun-remove", SPARE_LUN)
 
     def free_mib_of_first_lun(self, storage):
         used = sum(size for segments in self.volumes(storage).values() for lun, _, size in segments if lun == LUNS[storage])

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Verbs that change the site itself: nodes join and leave, and a volume group gains a LUN. They are in the table of operations.py."""
+"""Verbs that change the site itself: nodes join and leave, a volume group gains a LUN, and a spare LUN is tested.
+
+They are in the table of operations.py.
+"""
 from tests.random.model import Violation
 from tests.random.operations import all_healthy, has_disk, quiet, verb
 from tests.random.owners import Refused
@@ -56,3 +59,14 @@ def add_lun(w, step, hold):
     n, storage = w.node_of(step), storage_of(w.guest.volumes[step.disk])
     must_succeed(w, n, f"pvesm lun scan && pvesm vg extend {w.site.add_lun(storage)} --vgname {storage}")
     w.sh(n, f"pvesm alloc {w.ids[storage]} 700 vm-700-disk-0 {w.site.free_mib_of_first_lun(storage)}M --format raw")
+
+
+@verb(quiet, lambda w, step: w.site.is_lab, words="there", weight=0, routes=("POST /cluster/lun-tests", "DELETE /cluster/lun-tests/{wwid}"))
+def lun_test(w, step, hold):
+    """Each node is fenced in turn on a spare LUN of the guest's array. The guest must not notice that."""
+    n = w.node_of(step)
+    with w.site.spare_lun() as wwid:
+        must_succeed(w, n, f"pvesm lun scan && pvesm lun test {wwid} --confirm {wwid}")
+        must_succeed(w, n, f"pvesm lun-test remove {wwid}")
+        w.eventually(w.sh, n, f"pvesm lun remove {wwid} --force")
+    w.sh(n, f"pvesm lun remove {wwid} --force")

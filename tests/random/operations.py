@@ -28,6 +28,7 @@ class Verb:
     words: tuple  # the members of a step that matter
     hold: type | None = None  # how it is held half-way
     points: tuple = ()  # beginnings of the fault points that it passes
+    takes_points_in_turn: bool = False  # `points` are whole names, and `crash=N` chooses one; `@2` after a name means its second pass
     is_atomic: bool = False  # if it fails, nothing has changed
     is_fault: bool = False
     owners: tuple = ("qemu", "libvirt", "pve")
@@ -36,6 +37,13 @@ class Verb:
 
     def applies(self, w, step):
         return w.history.owner in self.owners and all(need(w, step) for need in self.needs)
+
+    def crash_rules(self, number):
+        """The value of STORAGED_FAULTS for `crash=NUMBER`."""
+        if not self.takes_points_in_turn:
+            return ",".join(f"{point}*=kill@{number}" for point in self.points)
+        point, _, count = self.points[(number - 1) % len(self.points)].partition("@")
+        return f"{point}=kill@{count or 1}"
 
 
 def verb(*needs, words="", **more):
@@ -115,7 +123,12 @@ def has_snapshot(w, step):
 
 
 def all_have_snapshot(w, step):
-    return all(step.name in disk.snapshots for disk in w.disks.values())
+    return not w.undecided and all(step.name in disk.snapshots for disk in w.disks.values())
+
+
+def no_backup_job(w, step):
+    """It would prune the step's backup. The removal of a job may be postponed."""
+    return not w.postponed and not (w.held and w.held.verb == "backup-job")
 
 
 def is_alone(w, step):
@@ -124,7 +137,10 @@ def is_alone(w, step):
 
 
 def target_of(w, step):
-    return step.to if step.to in w.site.storages else "two" if storage_of(w.guest.volumes[step.disk]) == "one" else "one"
+    """A sparse disk would fit on the storage that is nearly full, and fill it later."""
+    if step.to in w.site.storages and not (step.to == "tight" and w.has_sparse_disk):
+        return step.to
+    return "two" if storage_of(w.guest.volumes[step.disk]) == "one" else "one"
 
 
 # --- guests
@@ -198,7 +214,7 @@ def can_plug(w, step):
 
 @verb(can_plug, lambda w, step: len(w.disks) < 3, unlocked, unsaved, no_overlay, routes=("POST /content",))
 def plug(w, step, hold):
-    letter = min({"a", "b", "c"} - {*w.disks, *w.guest.volumes}, default=None)
+    letter = min({"a", "b", "c"} - {*w.disks, *w.undecided, *w.guest.volumes}, default=None)
     if not letter:
         raise Refused("no slot is free")
     volume = w.make_disk(w.healthy() if w.sick else w.guest.home, letter, "one", "qcow2")
@@ -271,8 +287,8 @@ def file_of_backup(w, volume, disk):
     return f"{w.site.host_scratch}/vault/dump/{Path(volume).stem}.vd{disk}.qcow2"
 
 
-@verb(has_disk, on_files, words="disk", owners=LIBVIRT, hold=ByLimit, points=("backup.", "export.guest."), is_atomic=True, weight=0,
-      routes=("POST /{guest}/backup", "POST /content/{volume}/verify"))
+@verb(has_disk, on_files, no_backup_job, words="disk", owners=LIBVIRT, hold=ByLimit, points=("backup.", "export.guest."), is_atomic=True,
+      weight=0.5, routes=("POST /{guest}/backup", "POST /content/{volume}/verify"))
 def guest_backup(w, step, hold):
     check = checks.watch_source(w, step)
     volume = make_backup(w, hold.options)
@@ -280,7 +296,8 @@ def guest_backup(w, step, hold):
     w.sh(w.guest.home, f"pvesm guest verify {volume}")
 
 
-@verb(has_disk, on_files, words="disk to", owners=LIBVIRT, points=("restore.", "import."), weight=0, routes=("POST /guests/restore",))
+@verb(has_disk, on_files, no_backup_job, words="disk to", owners=LIBVIRT, points=("restore.", "import."), weight=0.5,
+      routes=("POST /guests/restore",))
 def guest_restore(w, step, hold):
     """Restores the disks of a new backup beside the guest."""
     n, check = w.guest.home, checks.watch_source(w, step)
@@ -321,11 +338,16 @@ def export(w, step, hold):
     stream.unlink()
 
 
+def enlarge(w, step, command, can_check):
+    before = can_check and checks.size_of(w, step.disk)
+    w.sh(w.node_of(step), command)
+    checks.has_effect(not before or checks.size_of(w, step.disk) == before + (4 << 20), "the disk has not grown by 4 MiB")
+
+
 @verb(has_disk, unsaved, words=VOLUME, hold=ByTool, points=("lock.",), is_atomic=True, routes=("PUT /resize",))
 def resize(w, step, hold):
-    before = (quiet(w, step) if w.site.is_lab else is_alone(w, step) and stopped(w, step)) and checks.size_of(w, step.disk)
-    w.sh(w.node_of(step), f"pvesm resize {w.volume_of(step)} +4M")
-    checks.has_effect(not before or checks.size_of(w, step.disk) == before + (4 << 20), "the disk has not grown by 4 MiB")
+    can_check = quiet(w, step) if w.site.is_lab else is_alone(w, step) and stopped(w, step)
+    enlarge(w, step, f"pvesm resize {w.volume_of(step)} +4M", can_check)
 
 
 @verb(has_disk, words=VOLUME, points=("lock.", "fs.write."), is_atomic=True, routes=("POST /rename",))
@@ -550,7 +572,7 @@ def autostart(w, step, hold):
     w.guest.has_autostart = True
 
 
-@verb(running, no_overlay, unlocked, lambda w, step: not w.has_local_disk(), owners=LIBVIRT, weight=2)
+@verb(running, no_overlay, unlocked, lambda w, step: not w.has_local_disk() and not w.undecided, owners=LIBVIRT, weight=2)
 def overlay(w, step, hold):
     """The first half of the usual backup script. The checks can't follow an overlay on a node's own storage."""
     below = w.guest.volumes
@@ -561,8 +583,8 @@ def overlay(w, step, hold):
         if "full-disk" not in w.cures or name not in w.guest.virsh("domblklist"):  # it fails only after the switch
             raise
     w.overlays, w.are_overlays_unsaved = dict(below), "full-disk" in w.cures
-    if w.guest.has_ha and not w.sick:  # otherwise the result of a power cut would depend on the timing
-        w.peek(w.guest.home, f"timeout 60 sh -c 'until grep -q {name} /etc/pve/priv/storaged/ha/guests/*.xml; do sleep 0.2; done'")
+    if not w.sick:
+        w.guest.wait_published(name)
     if not w.held and not set(w.cures) - {"storaged", "full-disk"}:  # else a guard may have paused it
         checks.guest_writes(w, w.guest)
 

@@ -7,7 +7,7 @@ import threading
 import time
 
 from tests.random import checks, faults, qm
-from tests.random import members  # noqa: F401 (it adds verbs)
+from tests.random import guest_disks, members, routine  # noqa: F401 (they add verbs)
 from tests.random.history import SURVIVALS
 from tests.random.holds import Unheld
 from tests.random.model import Violation

@@ -118,7 +118,7 @@ def qm_snapshot(w, step, hold):
     add_snapshots(w, step, list(w.disks.values()), snapshot)
 
 
-@qm_verb(running, all_have_snapshot, words="name")
+@qm_verb(running, all_have_snapshot, words="name", routes=("POST /announce-change",))
 def qm_merge(w, step, hold):
     """Deletes the guest's only snapshot."""
     def merge():

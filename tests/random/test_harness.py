@@ -12,7 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 from tests.lib.base.harness import BUILD, main, run
-from tests.random import deaths, findings, generate, image_reader, known, model, volumes
+from tests.random import checks, deaths, findings, generate, image_reader, known, model, volumes
 from tests.random import qm  # noqa: F401 (it adds verbs)
 from tests.random.history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, SURVIVALS, TWO_SICK, History, Step, shrink
 from tests.random.model import Run, Violation, mismatch
@@ -120,6 +120,27 @@ class Images(unittest.TestCase):
             image_reader.read_sectors(f"{self.top}/2.qcow2", "qcow2", 1, 1)
 
 
+class ThinDisks(unittest.TestCase):
+    def test_only_a_recorded_lead_excuses_a_large_volume(self):
+        def passes(mib, record, layer="top"):
+            w.peek.return_value = record and json.dumps(record) + "\n"
+            with mock.patch.object(checks, "measure_layers", return_value={layer: (mib << 20, 8 << 20, 0)}), contextlib.suppress(Violation):
+                checks.layers_are_thin(w, "a", "/copies/top")
+                return True
+            return False
+
+        w, lead = mock.Mock(leads={}), {"volume": "one:top", "lead": 1}
+        w.site.step, w.site.extent, w.guest.volumes = 16 << 20, 4 << 20, {"a": "one:top"}
+        self.assertTrue(passes(48, None))
+        for record in None, {"volume": "one:top"}, {**lead, "volume": "one:other"}:
+            self.assertFalse(passes(52, record), record)
+        self.assertFalse(passes(52, lead, "snapshot"))
+        self.assertFalse(passes(52 + 16 * 16, lead))
+        self.assertTrue(passes(100, lead))
+        self.assertTrue(passes(100, None), "the guest has migrated with its lead")
+        self.assertFalse(passes(104, None))
+
+
 class Findings(unittest.TestCase):
     @staticmethod
     def outcome(failure):
@@ -184,7 +205,7 @@ class Histories(unittest.TestCase):
         self.assertFalse(is_excused("", "one-writer", "one-writer", ""))
 
     def test_the_first_pairs_have_each_verb_hold_place_and_world(self):
-        text = "\n".join(map(str, self.pairs[:50]))
+        text = "\n".join(map(str, self.pairs[:60]))
         words = [*generate.VERBS, *(f"hold {name}" for name in VERBS if VERBS[name].hold), "crash", *FLAGS, *OWNERS, *LAYOUTS, *OPTIONS]
         self.assertEqual([word for word in words if not re.search(rf"(?<![\w-]){word}\b", text)], [])
 
@@ -224,7 +245,8 @@ class Histories(unittest.TestCase):
     def test_the_table_of_deaths_has_each_operation_under_each_ha(self):
         operations = "migration move drain snapshot merge rollback extension export removal".split()
         rows = {(row.operation, row.world.split()[-1]) for row in deaths.ON_DIRECTORIES + deaths.ON_LVM}
-        self.assertEqual(rows, {(operation, ha) for operation in operations for ha in ("ha", "pve-ha")})
+        only_libvirt = {("hot plug", "ha"), ("hot unplug", "ha")}
+        self.assertEqual(rows, {(operation, ha) for operation in operations for ha in ("ha", "pve-ha")} | only_libvirt)
 
     def test_a_known_failure_matches_its_own_history(self):
         for entry in known.load():

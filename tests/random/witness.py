@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Listens to the guests' serial lines (firmware.c). Each QEMU has a connection of its own, whose address tells its node."""
 import collections
+import contextlib
 import dataclasses
 import re
 import socket
@@ -56,6 +57,14 @@ class Witness:
         while self.reports[guest, letter] < goal and self.nodes_of(guest) and time.monotonic() < end:
             time.sleep(0.05)
         return self.reports[guest, letter] >= goal
+
+    def let_keep_disks(self, guest, keeps):
+        """Tells the guest to ignore requests to give a disk up, or to heed them again."""
+        self.catch_up()
+        for line in self.lines:
+            if line.guest == guest:
+                with contextlib.suppress(OSError):  # its QEMU has ended
+                    line.socket.send(bytes([keeps]))
 
     def forget_node(self, n):
         """A node without power closes no connection."""

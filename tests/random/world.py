@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A site with its storages and one guest, the model of that guest's disks, and the transcript of all commands."""
+import collections
 import contextlib
 import itertools
 import os
@@ -55,7 +56,11 @@ class World(Cluster):
     def __init__(self, site, history, tell):
         super().__init__(site, history, tell)
         self.disks = {}  # letter -> model.Disk
-        self.witness = Witness(self.disks)
+        self.undecided = {}  # the same for a disk that is being added or removed; see guest_disks.py
+        self.removed = set()  # the letters of disks that the guest must not have
+        self.has_sparse_disk = False  # a disk was added empty, so it still grows
+        self.leads = {}  # letter -> the size of the thin disk when storaged had last recorded a lead for it
+        self.witness = Witness(collections.ChainMap(self.disks, self.undecided))
         self.guest = self.new_guest(100, "web")
         self.namesake = None  # another guest of that name
         self.ids, self.aliases = {}, {}  # storage -> its id; and its second id
@@ -215,6 +220,7 @@ class World(Cluster):
             base, volume = volume, self.alloc(n, storage, 100, "qcow2")
             self.sh(n, f"qemu-img create -f qcow2 -F qcow2 -b {self.path_of(base)} {self.path_of(volume)}")
         self.disks[letter] = disk
+        self.removed.discard(letter)
         return volume
 
     def fill(self, n, volume):
