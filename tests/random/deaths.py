@@ -54,8 +54,8 @@ ON_DIRECTORIES = (
     Row("export", "libvirt raw ha", "", "guest-export", phases(
         "guest.libvirt.done.export-prepare export.guest.begun guest.libvirt.before.export-end guest.libvirt.before.export-commit")),
     Row("removal", "libvirt chain ha", "", "free-unused", phases("dir.free.before dir.free.unlinked")),
-    Row("hot plug", "libvirt qcow2 ha", "", "disk-add", phases("guest-disk.activated guest.libvirt.done.plug-attach")),
-    Row("hot unplug", "libvirt qcow2 ha", "", "disk-free b", phases("guest-disk.unplugged guest.libvirt.done.plug-detach@2")),
+    Row("hot plug", "libvirt qcow2 ha", "", "disk-add", phases("guest-disk.activated")),
+    Row("hot unplug", "libvirt qcow2 ha", "", "disk-free b", phases("guest-disk.unplugged lease.before-remove")),
 
     Row("migration", "pve raw pve-ha", "start", "qm-migrate", phases(
         "qm.locked qm.activated qm.waiting qm.sending qm.sent qm.handed-over qm.resumed qm.source-ended")),

@@ -15,8 +15,8 @@ from tests.random.operations import LIBVIRT, all_healthy, enlarge, has_disk, is_
 from tests.random.owners import Refused
 
 ADDED = "c"
-ADDING = ("guest-disk.activated", "guest.libvirt.done.plug-attach", "lease.after-write")
-REMOVING = ("guest-disk.unplugged", "guest.libvirt.done.plug-detach", "guest.libvirt.done.plug-detach@2", "lease.before-remove")
+ADDING = ("guest-disk.activated", "lease.after-write", "task.before-end")
+REMOVING = ("guest-disk.unplugged", "lease.before-remove", "lease.after-remove")
 RESIZING = ("guest.libvirt.done.stack-resize", "guest.libvirt.before.stack-resize", "lock.acquired")
 
 
@@ -105,7 +105,7 @@ def disk_add(w, step, hold):
     add(w, step, model.Disk(model.Run(0, 0, 0)), f"--storage {storage} --size {w.disk_size >> 20}M --format {fmt}")
 
 
-@disk_verb(has_free_name, all_healthy, words="there", points=ADDING[:2])
+@disk_verb(has_free_name, all_healthy, words="there", points=ADDING[:1])
 def disk_attach(w, step, hold):
     """Gives the guest a volume that has data."""
     volume = w.alloc(w.guest.home, "one", 100, "qcow2")

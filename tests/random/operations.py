@@ -28,7 +28,7 @@ class Verb:
     words: tuple  # the members of a step that matter
     hold: type | None = None  # how it is held half-way
     points: tuple = ()  # beginnings of the fault points that it passes
-    takes_points_in_turn: bool = False  # `points` are whole names, and `crash=N` chooses one; `@2` after a name means its second pass
+    takes_points_in_turn: bool = False  # `points` are whole names, and `crash=N` chooses one
     is_atomic: bool = False  # if it fails, nothing has changed
     is_fault: bool = False
     owners: tuple = ("qemu", "libvirt", "pve")
@@ -40,10 +40,9 @@ class Verb:
 
     def crash_rules(self, number):
         """The value of STORAGED_FAULTS for `crash=NUMBER`."""
-        if not self.takes_points_in_turn:
-            return ",".join(f"{point}*=kill@{number}" for point in self.points)
-        point, _, count = self.points[(number - 1) % len(self.points)].partition("@")
-        return f"{point}=kill@{count or 1}"
+        if self.takes_points_in_turn:
+            return f"{self.points[(number - 1) % len(self.points)]}=kill@1"
+        return ",".join(f"{point}*=kill@{number}" for point in self.points)
 
 
 def verb(*needs, words="", **more):
