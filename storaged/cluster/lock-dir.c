@@ -490,10 +490,10 @@ int lock_dir_recover(const char *cluster_dir, const char *state_dir, const StrLi
 }
 
 /* 1: it was removed; 0: it is gone, or may have a holder. */
-static int reclaim_one(const char *parent, const char *name)
+static int reclaim_one(const char *parent, const char *name, bool must_be_inherited)
 {
         AUTO(closep) int dir = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        LockReclaim call = { .must_be_inherited = !str_skip(name, OWN_PREFIX) };
+        LockReclaim call = { .must_be_inherited = must_be_inherited };
 
         (void) snprintf(call.name, sizeof(call.name), "%s", name);
         if (dir >= 0 && ioctl(dir, LOCK_RECLAIM_IOCTL, &call) == 0)
@@ -501,11 +501,28 @@ static int reclaim_one(const char *parent, const char *name)
         return errno == EBUSY || errno == ENOENT ? 0 : -errno;
 }
 
-int lock_dir_reclaim(const char *cluster_dir, const char *state_dir, const StrList *held)
+/* Whether the lock was made during a failed attempt to take it, and has not been renewed since. */
+static bool is_from_failed_take(const char *parent, const char *name, const FailedTakes *failed)
+{
+        AUTO(closep) int dir = -EBADF;
+        struct stat lock;
+
+        VEC_EACH (take, failed) {
+                if (!str_eq(take->name, name))
+                        continue;
+                dir = open(parent, O_PATH | O_DIRECTORY | O_CLOEXEC);
+                if (dir < 0 || fstatat(dir, name, &lock, AT_SYMLINK_NOFOLLOW) < 0)
+                        return false;
+                return lock.st_mtim.tv_sec >= take->begun && lock.st_mtim.tv_sec <= take->ended;
+        }
+        return false;
+}
+
+int lock_dir_reclaim(const char *cluster_dir, const char *state_dir, const StrList *held, const FailedTakes *failed)
 {
         AUTO(freep) char *parent = NULL, *notes = NULL, *note = NULL, *boot = NULL, *last_boot = NULL;
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int n = 0, r = reclaim_one(cluster_dir, "probe"); /* an outdated tree would lack the latest locks */
+        int n = 0, r = reclaim_one(cluster_dir, "probe", true); /* an outdated tree would lack the latest locks */
         bool has_rebooted;
 
         if (r < 0)
@@ -519,9 +536,12 @@ int lock_dir_reclaim(const char *cluster_dir, const char *state_dir, const StrLi
         has_rebooted = fs_read_file("/proc/sys/kernel/random/boot_id", NOTE_MAX, &boot, NULL) >= 0 &&
                        fs_read_file(note, NOTE_MAX, &last_boot, NULL) >= 0 && !str_eq(boot, last_boot);
         for (size_t i = 0; i < names.n; i++) {
-                if (strlist_has(held, names.items[i]) || (!has_rebooted && !str_skip(names.items[i], OWN_PREFIX)))
+                const char *name = names.items[i];
+                const bool is_from_storaged = str_skip(name, OWN_PREFIX) || is_from_failed_take(parent, name, failed);
+
+                if (strlist_has(held, name) || (!has_rebooted && !is_from_storaged))
                         continue;
-                r = reclaim_one(parent, names.items[i]);
+                r = reclaim_one(parent, name, !is_from_storaged);
                 if (r < 0)
                         return r;
                 n += r;

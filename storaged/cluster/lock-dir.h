@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The directory of one lock in the cluster file system: takes, renews, recognises and removes it. For lock*.c. */
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/param.h>
@@ -9,6 +10,7 @@
 
 #include "base/fileid.h"
 #include "base/str.h"
+#include "base/vec.h"
 
 #define LOCK_LIFE_SEC 120 /* others may take over a lock that was not renewed for this long */
 /* The time on which a holder relies. A cluster file system keeps LOCK_LIFE_SEC, even if this node was given more. */
@@ -33,6 +35,17 @@ typedef struct LockDir {
         {                                                                  \
                 .life_sec = LOCK_LIFE_SEC, .fd = -EBADF, .note_fd = -EBADF \
         }
+
+/*
+ * An attempt to take a lock that has failed on this node, as when its disk is full. The other nodes may have stored the
+ * lock all the same.
+ */
+typedef struct FailedTake {
+        char name[NAME_MAX + 1];
+        time_t begun, ended;
+} FailedTake;
+
+typedef VEC(FailedTake) FailedTakes;
 
 enum {
         LOCK_DIR_E_BUSY = 1, /* somebody else holds it */
@@ -59,7 +72,7 @@ int64_t lock_dir_get_age(const LockDir *d);
 /* Those that are noted in state_dir, except for the names that this daemon holds or waits for. */
 int lock_dir_recover(const char *cluster_dir, const char *state_dir, const StrList *in_use);
 /*
- * On clusterfs, which knows the node of each lock, also those without a note: all from this node's earlier boots, and
- * those that only storaged takes. This daemon must take none meanwhile.
+ * On clusterfs, which knows the node of each lock, also those without a note: all from this node's earlier boots,
+ * those that only storaged takes, and those that a failed attempt has made. This daemon must take none meanwhile.
  */
-int lock_dir_reclaim(const char *cluster_dir, const char *state_dir, const StrList *held);
+int lock_dir_reclaim(const char *cluster_dir, const char *state_dir, const StrList *held, const FailedTakes *failed);

@@ -15,10 +15,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
@@ -241,6 +243,20 @@ static void queue_try_later(LockQueue *q)
         q->pause_usec = q->pause_usec * 3 / 2 > RETRY_MAX_USEC ? RETRY_MAX_USEC : q->pause_usec * 3 / 2;
 }
 
+/* Only the first failure is kept. It has made the cluster directory read-only, so later attempts don't reach others. */
+static void note_failed_take(const LockQueue *q)
+{
+        const uint64_t now = clock_usec(CLOCK_REALTIME), duration = clock_usec(CLOCK_BOOTTIME) - q->begun_usec;
+        FailedTake take = { .begun = (time_t) ((now - duration) / USEC_PER_SEC),
+                            .ended = (time_t) (now / USEC_PER_SEC) };
+
+        VEC_EACH (earlier, &q->locks->failed_takes)
+                if (str_eq(earlier->name, q->name))
+                        return;
+        (void) snprintf(take.name, sizeof(take.name), "%s", q->name);
+        VEC_APPEND(&q->locks->failed_takes, take);
+}
+
 /* Returns an error that all waiters must get. */
 static int on_taken(LockQueue *q, int r)
 {
@@ -248,6 +264,8 @@ static int on_taken(LockQueue *q, int r)
                 queue_try_later(q);
                 return 0;
         }
+        if (r < 0 && guard_covers(q->dir.path))
+                note_failed_take(q);
         if (r < 0)
                 return r;
         q->has_dir = true;

@@ -65,7 +65,8 @@ struct ClusterLocks {
         OffloadJob recovery; /* removes the locks that this node has left behind */
         sd_event_source *recovery_timer;
         bool is_recovering;
-        StrList in_use, held; /* the names of all queues, and of those with a directory, when it began */
+        StrList in_use, held;     /* the names of all queues, and of those with a directory, when it began */
+        FailedTakes failed_takes; /* since the last recovery */
         int n_recovered;
         unsigned life_sec;
         const Membership *membership; /* NULL: only the file system knows about quorum */

@@ -34,7 +34,7 @@ static void recovery_run(OffloadJob *job)
         int r = 0;
 
         if (n_noted >= 0 && guard_covers(l->cluster_dir))
-                r = lock_dir_reclaim(l->cluster_dir, l->state_dir, &l->held);
+                r = lock_dir_reclaim(l->cluster_dir, l->state_dir, &l->held, &l->failed_takes);
         l->n_recovered = r < 0 ? r : n_noted + r;
 }
 
@@ -43,9 +43,12 @@ static void recovery_done(OffloadJob *job)
         ClusterLocks *l = job->userdata;
 
         l->is_recovering = false;
-        if (l->n_recovered < 0) /* after a boot, quorum comes later */
+        if (l->n_recovered < 0) { /* after a boot, quorum comes later */
                 locks_recover_soon(l);
-        else if (l->n_recovered > 0)
+                return;
+        }
+        l->failed_takes.n = 0;
+        if (l->n_recovered > 0)
                 log_warning("released %d cluster lock(s) that this node had left behind", l->n_recovered);
 }
 
@@ -205,6 +208,7 @@ ClusterLocks *cluster_locks_free(ClusterLocks *l)
                 lock_queue_remove(q);
         (void) sd_event_source_disable_unref(l->tell_failed);
         (void) sd_event_unref(l->event);
+        VEC_DEINIT(&l->failed_takes);
         strlist_deinit(&l->in_use);
         strlist_deinit(&l->held);
         free(l->cluster_dir);
