@@ -46,16 +46,20 @@ static int work_of_mark(json_object *record, Work w, WorkList *list)
         w.since = json_get_int(record, "since", w.since);
         w.state = WORK_UNKNOWN;
         w.undo = "pvesm unmark {name}";
-        if (str_eq(w.step, "rolling-back") || str_eq(w.step, "merged")) {
+        if (str_eq(w.step, "rolling-back")) {
                 resume = xasprintf("pvesm snapshot rollback {name} %s", WORK_TEXT(record, "id"));
                 w.resume = resume;
                 w.kind = "snapshot";
                 w.state = WORK_STOPPED;
         }
-        if (str_eq(w.step, "merging") || str_eq(w.step, "merged"))
+        if (str_eq(w.step, "merging") || str_eq(w.step, "merged")) {
+                w.resume = "pvesm snapshot finish-merge {name}";
                 w.kind = "snapshot";
-        if (str_eq(w.step, "merged"))
+        }
+        if (str_eq(w.step, "merged")) {
+                w.state = WORK_STOPPED;
                 w.undo = NULL; /* that would bring old data back */
+        }
         return str_eq(w.step, "moved") || str_eq(w.step, "incomplete") ? 0 : work_list_add(list, &w);
 }
 

@@ -159,17 +159,17 @@ static int check_merge(const VolumeRecords *v, const VolumeAccess *a, struct sto
                 return 0;
         if (v->move_state.state == MOVE_PHASE_MERGED)
                 return error_set(err, -EBUSY,
-                                 MSG(VOLUME_MERGED_SNAPSHOT,
+                                 MSG(VOLUME_MERGE_NOT_FINISHED,
                                      "volume '%s' was merged into its snapshot '%s', and node '%s' has not finished "
-                                     "that: wait, or stop its guest and roll the volume back to that snapshot"),
+                                     "that: wait, or stop its guest and run `pvesm snapshot finish-merge`"),
                                  v->move_state.volume, v->move_state.snapshot, v->move_state.node);
         if (is_merger_at_work(v, a))
                 return 0;
         return error_set(
                 err, -EBUSY,
-                MSG(MERGED_SNAPSHOT_WHEN_NODE_FAILED,
-                    "volume '%s' was being merged into its snapshot '%s' when node '%s' failed: run `pvesm unmark`; "
-                    "and if the task's log shows a completed block job, roll the volume back to that snapshot"),
+                MSG(MERGE_OUTCOME_UNKNOWN,
+                    "volume '%s' was being merged into its snapshot '%s' when node '%s' failed: if the task's log "
+                    "shows a completed block job, run `pvesm snapshot finish-merge`, and otherwise `pvesm unmark`"),
                 v->move_state.volume, v->move_state.snapshot, v->move_state.node);
 }
 

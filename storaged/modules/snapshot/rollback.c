@@ -22,9 +22,11 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "core/config/traits.h"
+#include "core/nodes/nodes.h"
 #include "core/storage/action.h"
 #include "core/volume/access.h"
 #include "core/volume/lock.h"
+#include "core/volume/lost-holder.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "modules/guest/domain/domain.h"
@@ -509,3 +511,74 @@ const Settler snapshot_settlers[] = {
         { &volume_move_state_record_kind, settle_rollbacks },
         { 0 },
 };
+
+/* --- finishing a merge whose outcome only the administrator knows */
+
+static int check_interrupted_merge(Job *j, const VolumeRecords *v, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const bool is_own = str_eq(v->move_state.node, c->node);
+        const bool may_be_running =
+                v->move_state.state == MOVE_PHASE_MERGING && is_own && v->move_state.is_of_this_boot;
+
+        if (!volume_move_phase_is_of_merge(v->move_state.state) || may_be_running)
+                return error_set_param(err, -ENOENT, "volume",
+                                       MSG(NO_INTERRUPTED_MERGE, "volume '%s' has no interrupted merge"), v->volid);
+        if (is_own)
+                return 0;
+        if (!settle_is_lost(c, v->move_state.node))
+                return error_set(
+                        err, -EBUSY,
+                        MSG(MERGE_OF_ONLINE_NODE,
+                            "the merge of volume '%s' belongs to node '%s', which is online: run the command there"),
+                        v->volid, v->move_state.node);
+        return job_volume_require_proof(j, v->volid, v->move_state.node, WORD_NAMED, err);
+}
+
+/*
+ * Records that the guest had switched to the snapshot, and reads the new state into *m. One write replaces the old
+ * state, so there is no moment at which the guest could start on the outdated top image.
+ */
+static int confirm_switch(Job *j, const char *volid, VolumeMoveState *m, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) VolumeRecords *v = NULL;
+        AUTO_JSON *old = NULL, *record = NULL;
+        char storage[STORAGE_ID_MAX];
+        const StorageConfig *s;
+        const RecordKind *kind;
+        const char *volname;
+
+        TRY(volid_split(volid, storage, &volname, err));
+        s = core_find_usable(job_get_core(j), storage, err);
+        if (!s)
+                return err->code;
+        kind = volume_move_state_get_kind(!s->is_shared);
+        TRY(node_check_quorum(job_get_core(j), s, err));
+        TRY(job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err));
+        TRY(job_read_records(j, volid, &v, err));
+        TRY(check_interrupted_merge(j, v, err));
+        TRY(job_record_read(j, kind, v->move_state.volume, &old, err));
+        if (!old || volume_move_state_from_json(old, m) < 0)
+                return record_damaged(&job_get_core(j)->paths, kind, v->move_state.volume, err);
+        m->state = MOVE_PHASE_MERGED;
+        str_assign(&m->last, m->volume);
+        record = volume_move_state_to_json(m);
+        return job_record_write(j, kind, m->volume, record, lock, err);
+}
+
+int job_finish_merge(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(volume_move_state_deinit) VolumeMoveState m = { 0 };
+        Core *c = job_get_core(j);
+        bool is_own;
+        int r;
+
+        TRY(confirm_switch(j, volid, &m, err));
+        is_own = str_eq(m.node, c->node);
+        /* A lost node keeps its lease until there is a proof. Without one, the start of the guest asks for it. */
+        r = is_own ? finish_disk(j, &m, err) : job_settle_volume(j, &(Settling) { m.volume }, err);
+        if (r != 0)
+                background_task_schedule(c, is_own ? &merge_background_task : &settle_background_task, 0);
+        return r == SETTLE_E_PENDING ? 0 : r;
+}

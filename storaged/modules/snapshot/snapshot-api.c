@@ -146,6 +146,18 @@ static int run_announcement(Job *j, Request *r, json_object **ret, struct storag
         return job_announce(j, &request, ret, err);
 }
 
+static int run_finish_merge(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *volid = NULL;
+        const char *volname = request_get_volname(r, err);
+
+        (void) ret;
+        if (!volname)
+                return -EINVAL;
+        volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
+        return job_finish_merge(j, volid, err);
+}
+
 static int permit(const Request *r, struct storaged_error *err)
 {
         return guest_permit(r, get_privilege(r), err);
@@ -181,6 +193,7 @@ static const ParamSpec announce_params[] = {
                .max_length = 1024),
         { 0 },
 };
+static const ParamSpec finish_merge_params[] = { VOLUME_PARAM, { 0 } };
 static const ParamSpec remove_params[] = { BWLIMIT_PARAM, { 0 } };
 
 /* job_snapshot_run() gives the job the name of its action. */
@@ -205,5 +218,10 @@ const Route snapshot_routes[] = {
           .description = "Records a step of a merge or rollback by Proxmox VE, so that a node's death can't leave the "
                          "guest with mixed data.",
           .job = { "announce", "{volume}", run_announcement } },
+        { "POST", "/nodes/{node}/storage/{storage}/finish-merge", finish_merge_params,
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "Finishes an interrupted merge after which the guest wrote to the snapshot. Discards the "
+                         "volume's top image.",
+          .job = { "finish-merge", "{volume}", run_finish_merge } },
         { 0 },
 };

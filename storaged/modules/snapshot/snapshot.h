@@ -26,6 +26,11 @@ int job_snapshot_run(Job *j, const SnapshotRequest *request, json_object **ret, 
 void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata);
 /* Finds the node that has the guest, and returns {"node"}. */
 int job_snapshot_locate_guest(Job *j, const char *guest, json_object **ret, struct storaged_error *err);
+/*
+ * Finishes the interrupted merge of a volume, on the administrator's word that the guest had switched to the snapshot.
+ * If the merge's node is lost and may still write, the volume stays blocked, and is finished once there is a proof.
+ */
+int job_finish_merge(Job *j, const char *volid, struct storaged_error *err);
 
 /* These background tasks finish or undo the snapshots, rollbacks and merges that were interrupted on this node. */
 extern const BackgroundTask snapshot_background_task, rollback_background_task, merge_background_task;

@@ -1,7 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Thin disks with each kind of locking: growth during a migration, without quorum, in a full group, and after kills."""
+import shlex
+
+from tests.lab.labkit import cluster
 from tests.lib.base.harness import main, wait_until
+from tests.lib.lab.labfence import FenceWords
 from tests.lib.lab.labthin import MIB, PATIENCE, ThinCase
 
 
@@ -78,6 +82,33 @@ class Stories(Migrations):
 
 class Leases(Migrations, ThinCase):
     UP = ("--nodes", "2", "--luns", "1", "--size", "4096", "--lock", "none", "--cluster", "--storaged")
+
+
+class LostNode(FenceWords, ThinCase):
+    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "none", "--cluster", "--storaged")
+
+    def post_as_plugin(self, route):
+        """Calls a route on node 3 that only the plugin for Proxmox VE uses."""
+        script = f"""import socket; s = socket.socket(socket.AF_UNIX); s.connect("/run/storaged/api.sock")
+s.sendall(b"POST /api2/json/nodes/n3/storage/ibm/{route} HTTP/1.0\\r\\n\\r\\n")
+answer = s.recv(4096); assert b" 200 " in answer, answer"""
+        self.run_on(3, shlex.join(["python3", "-c", script]))
+
+    def test_the_administrator_finishes_an_unwatched_merge(self):
+        volume, top, snapshot = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2", "/dev/ibm/snap_vm-100-disk-0_s1.qcow2"
+        wait_until(lambda: len(set(self.keys())) == 3 and len(self.keys()) >= 12, "a key on each path of each node", PATIENCE, 1)
+        self.run_on(3, f"pvesm alloc ibm 100 '' 64M --format qcow2; pvesm snapshot add {volume} s1; pvesm activate {volume}")
+        self.run_on(3, f"qemu-io -t none -c 'write -P 1 0 64k' {top}")
+        self.post_as_plugin(f"prepare-merge?volume={volume}&snapname=s1&sync=1")
+        self.post_as_plugin(f"announce-change?volume={volume}&snapname=s1&step=merging")
+        self.run_on(3, f"qemu-io -t none -c 'write -P 2 0 64k' {snapshot}")  # as the guest does after the switch
+        self.fault("power-cut", 3)
+        cluster.wait_quorum(self.lab, 1, True, (1, 2))
+        self.run_on(1, "pvesm fence n3")
+        self.refused(1, f"pvesm activate {volume} --force", "pvesm snapshot finish-merge")
+        self.run_on(1, f"pvesm snapshot finish-merge {volume}; pvesm activate {volume}")
+        self.run_on(1, f"qemu-io -r -t none -c 'read -P 2 0 64k' {top}")
+        self.run_on(1, f"pvesm deactivate {volume}")
 
 
 class Dlm(Stories, ThinCase):

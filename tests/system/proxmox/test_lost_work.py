@@ -137,6 +137,45 @@ class Snapshots(LostWork):
             self.n1.d.pvesm("unmark", unknown)
             self.assert_starts_with(unknown, 1)
 
+    def switch_unwatched(self, vmid):
+        """Like begin_merge(), but the guest then switches to the snapshot, and storaged is not told."""
+        volume, snapshot, guest = self.begin_merge(vmid, has_monitor=False)
+        guest.qmp("block-commit", **{"job-id": "commit", "device": "drive-virtio0", "top-node": "top"})
+        wait_until(lambda: guest.qmp("query-block-jobs")[0]["ready"], "the merge has caught up", PATIENCE)
+        guest.qmp("job-complete", id="commit")
+        wait_until(lambda: numbers(snapshot)[1] > max(numbers(self.path_of(volume))), "the top image is outdated", PATIENCE)
+        return volume, snapshot, guest
+
+    def test_the_administrator_finishes_an_unwatched_merge(self):
+        def finish(node, volume):
+            return node.d.pvesm("snapshot", "finish-merge", volume, check=False)
+
+        volume, snapshot, guest = self.switch_unwatched(100)
+        self.assertIn("has no interrupted merge", finish(self.n3, volume).err)
+        self.assertIn("node 'n3', which is online", finish(self.n1, volume).err)
+        self.assertEqual(self.marks(), {volume: "merging"})
+        self.cut_power(self.n3, guest)
+        written = max(numbers(snapshot))
+        self.assertLess(max(numbers(self.path_of(volume))), written)
+
+        pveha.recover(self.n1.pve, "n3", "n1", [100], is_armed=True)
+        self.assertIn("run `storagectl snapshot finish-merge`", self.start_on_n1(volume).err)
+        [problem] = (row for row in self.n1.d.get("/nodes/n1/problems") if row["code"] == "GUEST_START_BLOCKED")
+        self.assertIn(f" snapshot finish-merge {volume}`", problem["action"])
+        self.assertEqual(finish(self.n1, volume).err, "")
+        self.assertEqual(self.marks(), {})
+        self.assert_starts_with(volume, written)
+        self.assertIn("has no interrupted merge", finish(self.n1, volume).err)
+
+    def test_an_unwatched_merge_is_finished_after_a_reboot(self):
+        volume, snapshot, guest = self.switch_unwatched(100)
+        guest.kill()
+        [mark] = Path(self.n1.pve, "priv/storaged/marks").glob("*.json")
+        mark.write_text(json.dumps(json.loads(mark.read_text()) | {"boot": "an earlier boot"}))
+        written = max(numbers(snapshot))
+        self.n3.d.pvesm("snapshot", "finish-merge", volume)
+        self.assertEqual((self.marks(), max(numbers(self.path_of(volume)))), ({}, written))
+
     def test_a_merge_on_a_node_that_stays(self):
         finished, _, guest = self.begin_merge(100, ("monitor", 100, "job-complete", {"id": "commit"}))
         self.assertEqual(self.marks(), {finished: "merged"})

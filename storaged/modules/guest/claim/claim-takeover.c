@@ -247,6 +247,17 @@ static void report_missing_proof(Problems *list, const char *guest, const Settli
                     guest, lost, s->volid, p.remedy);
 }
 
+static const char *advise_on_move_state(Problems *list, const VolumeRecords *v, const char *volid)
+{
+        if (v->move_state.state != MOVE_PHASE_MERGING)
+                return problem_text(list, "find out which copy has the data, and run `pvesm unmark %s`", volid);
+        return problem_text(list,
+                            MSG(DO_FINISH_MERGE_OR_UNMARK,
+                                "if the task's log shows a completed block job, run `pvesm snapshot finish-merge %s`, "
+                                "and otherwise `pvesm unmark %s`"),
+                            volid, volid);
+}
+
 /* For a volume with a move state of the lost node. Returns 1 if it has reported the guest. */
 static int report_if_unsettled(Problems *list, const char *guest, const Settling *s, const char *lost,
                                struct storaged_error *err)
@@ -260,8 +271,7 @@ static int report_if_unsettled(Problems *list, const char *guest, const Settling
         if (volume_access_next(v, &(VolumeAccess) { TO_TAKE_OVER, list->core->node }, &why) >= 0)
                 return 0;
         if (volume_awaits_administrator(v)) {
-                p.remedy = problem_text(list, "find out which copy has the data, and run `pvesm unmark %s`",
-                                        command_name_argument(s->volid, "VOLUME"));
+                p.remedy = advise_on_move_state(list, v, command_name_argument(s->volid, "VOLUME"));
                 problem_add(list, &p, "guest %s can't start: %s", guest, why.text);
                 return 1;
         }
