@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The member's side of a join: adds the node to corosync.conf, and hands out that file and Corosync's key. */
 #include <errno.h>
+#include <string.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
+#include "core/nodes/releases.h"
 #include "core/record-kinds.h"
 #include "modules/fencing/power.h"
 #include "modules/ha-state/record-kinds.h"
@@ -237,7 +239,7 @@ static int hand_out(Job *j, const Admission *a, json_object **ret, struct storag
  * If HA is used, refuses a node whose release does not follow HA's rules. `pvecm addnode` sends no version, because
  * that command does not run on the new node.
  */
-static int check_release(const Core *c, const Admission *a, struct storaged_error *err)
+static int check_follows_ha(const Core *c, const Admission *a, struct storaged_error *err)
 {
         if (!ha_is_used(c) || coroconf_get_number(a->args, "apiversion", JOIN_API_VERSION_HA) >= JOIN_API_VERSION_HA)
                 return 0;
@@ -245,6 +247,25 @@ static int check_release(const Core *c, const Admission *a, struct storaged_erro
                          MSG(NODE_RUNS_OLDER_RELEASE_HA, "node '%s' runs an older release, which could start a second "
                                                          "copy of an HA guest: upgrade storaged on it first"),
                          a->name);
+}
+
+/*
+ * Refuses a node that is older than all members. Once the last member is upgraded, the cluster begins to use what the
+ * older release can't handle, such as larger clusters in thin disks.
+ *
+ * A joining node always sends `staged`, and from 0.6.0 on also its release. `pvecm addnode` sends neither.
+ */
+static int check_release(const Core *c, const Admission *a, struct storaged_error *err)
+{
+        const char *release = json_get_string(a->args, "release");
+        const bool is_older = release ? strverscmp(release, STORAGED_VERSION) < 0 : member_get_flag(a->args, "staged");
+
+        if (!is_older || releases_find_before(c, STORAGED_VERSION))
+                return 0;
+        return error_set(err, -EBUSY,
+                         MSG(NODE_OLDER_THAN_MEMBERS,
+                             "node '%s' runs an older release than all members: upgrade storaged on it to %s first"),
+                         a->name, STORAGED_VERSION);
 }
 
 static int admit(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
@@ -256,6 +277,7 @@ static int admit(Job *j, json_object *args, json_object **ret, struct storaged_e
                         .votes = member_get_flag(args, "staged") ? 0 : coroconf_get_number(args, "votes", 1) };
         if (secret) /* checked first, so that a caller without a valid token can't take the lock */
                 TRY(job_token_check(j, secret, err));
+        TRY(check_follows_ha(job_get_core(j), &a, err));
         TRY(check_release(job_get_core(j), &a, err));
         TRY(link_set_parse(args, &a.links, err));
         TRY(member_check_storages(job_get_core(j), a.name, json_get_string(args, "storages") ?: "", err));

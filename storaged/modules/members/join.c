@@ -92,6 +92,7 @@ static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
         return 0;
 }
 
+/* Returns -EPROTONOSUPPORT if the member refuses the parameter `release`. */
 static int post(Job *j, const PinnedCall *member, const char *path, const char *headers, const StrBuf *form,
                 json_object **ret, struct storaged_error *err)
 {
@@ -120,7 +121,8 @@ static int post(Job *j, const PinnedCall *member, const char *path, const char *
                                                                   "with this node's disks: upgrade it, or use --force"),
                                  call.host);
         if (r >= 0 && call.status != 200)
-                return error_set(err, -EPERM, MSG(REFUSES_STATUS, "%s refuses (status %d): %s"), call.host, call.status,
+                return error_set(err, json_get(json_get(answer, "errors"), "release") ? -EPROTONOSUPPORT : -EPERM,
+                                 MSG(REFUSES_STATUS, "%s refuses (status %d): %s"), call.host, call.status,
                                  everywhere_get_reason(answer) ?: MSG(NO_REASON_GIVEN, "no reason given"));
         *ret = json_object_get(json_get(answer, "data"));
         return r;
@@ -175,6 +177,25 @@ static int describe_node(Job *j, json_object *args, StrBuf *form, struct storage
         return r;
 }
 
+/* Posts the request for admission with this node's release, or without it to a member before 0.6.0, which refuses it.
+ */
+static int post_with_release(Job *j, const PinnedCall *member, const char *path, const char *headers,
+                             const StrBuf *form, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf longer = STRBUF_INIT;
+        int r;
+
+        if (strbuf_error(form) < 0)
+                return error_oom(err);
+        strbuf_adds(&longer, form->data);
+        everywhere_add_param(&longer, "release", STORAGED_VERSION);
+        r = post(j, member, path, headers, &longer, ret, &why);
+        if (r == -EPROTONOSUPPORT)
+                return post(j, member, path, headers, form, ret, err);
+        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
+}
+
 /* Returns the command's parameter `param` if it was given, and otherwise the field `key` of the join token. */
 static const char *get_contact(json_object *args, const char *param, json_object *token, const char *key)
 {
@@ -204,7 +225,7 @@ static int ask_member(Job *j, json_object *args, json_object **ret, struct stora
                 everywhere_add_param(&form, "secret", json_get_string(token, "secret"));
         path = xasprintf("/cluster/config/%s/%s", token ? "admit" : "nodes", job_get_core(j)->node);
         job_log(j, "asking %s to add this node without a vote", member.host);
-        return post(j, &member, path, headers ?: "", &form, ret, err);
+        return post_with_release(j, &member, path, headers ?: "", &form, ret, err);
 }
 
 static int copy(json_object *to, json_object *from, const char *key)

@@ -111,6 +111,7 @@ static const ParamSpec admit_params[] = {
         { "force", PARAM_BOOLEAN, .description = "Replace an offline node; accept offline members." },
         { "new_node_ip", .description = "Its address, if no link is given." },
         { "apiversion", PARAM_INTEGER, 0, 0, JOIN_API_VERSION + 1, .description = "Its version of the join protocol." },
+        { "release", .max_length = 64, .description = "Its release of storaged." },
         { "storages", .max_length = 65536, .description = "The storages that it must keep, with semicolons." },
         { "staged", PARAM_BOOLEAN,
           .description = "Add it without a vote: it takes its votes when it has the cluster's files." },

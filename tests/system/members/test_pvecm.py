@@ -11,6 +11,7 @@ from tests.lib.api.logins import SANDBOX
 from tests.lib.base.harness import BUILD, DaemonTest, main, run, wait_until
 from tests.lib.cluster.clusterfs import clusterfs_is_possible
 from tests.lib.cluster.machines import DEBIAN_CONF, MachinesTest, writing
+from tests.lib.releases.release import previous_release
 
 # As Proxmox VE writes it.
 CREATED = """logging {
@@ -223,6 +224,34 @@ class Growing(MachinesTest):
         self.assertIsNone(n1.d.request("DELETE", "/cluster/config/nodes/n3", timeout=300).data)
         n1.pvecm("delnode", "n2")
         self.wait_cluster([n1])
+
+
+class TwoReleases(MachinesTest):
+    def test_a_node_that_is_older_than_all_members_is_refused(self):
+        n1, n2, _ = self.nodes
+        n1.boot()
+        n2.boot(build=previous_release())
+        n1.pvecm("create", "depot")
+        token = n1.token()
+        self.pvecm_refused(n2, f"add --token {token}", "node 'n2' runs an older release than all members: upgrade storaged")
+        named = {"release": "0.5.9", "staged": 1, "new_node_ip": n2.ip}
+        self.assertIn("an older release than all members", n1.d.request("POST", "/cluster/config/nodes/n2", named).message)
+        self.assertEqual(n1.path("etc/pve/corosync.conf").read_text(), CREATED)
+        n2.d.stop()
+        n2.start()
+        n2.pvecm("add", "--token", token)
+        self.wait_cluster([n1, n2])
+
+    def test_both_releases_join_while_a_member_has_the_older_one(self):
+        n1, n2, n3 = self.nodes
+        n1.boot(build=previous_release())
+        n2.boot()
+        n3.boot(build=previous_release())
+        n1.pvecm("create", "depot")
+        n2.pvecm("add", "--token", n1.token())
+        self.wait_cluster([n1, n2])
+        n3.pvecm("add", "--token", n2.token())
+        self.wait_cluster(self.nodes)
 
 
 if __name__ == "__main__":
