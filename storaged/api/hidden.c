@@ -233,7 +233,7 @@ static bool names_hidden(View v, const char *text)
                         continue;
                 if ((n_volname > 0 || v.is_step) && is_hidden_storage(v.request, w.now))
                         return true;
-                if (n_volname > 0 && IS_ONE_OF(w.now, "vm", "guest-paused", "guest-data") &&
+                if (n_volname > 0 && IS_ONE_OF(w.now, "vm", "guest-paused", "guest-frozen", "guest-data") &&
                     names_hidden_resource(v.request, volname))
                         return true;
                 const bool may_be_vmid = v.is_step && !v.sees_disks && strspn(w.now, DIGITS) == len;

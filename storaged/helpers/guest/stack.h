@@ -14,7 +14,7 @@
  *   carry     copies the dirty bitmaps of "top" to "base", before the pivot; only in storaged-guest
  *   resize    gives the disk the "size"
  *   inside    adds the snapshot "name" inside its qcow2 image, or does "remove" it
- *   freeze    → {"frozen"?}: by the guest's agent. thaw fails only with that argument. Only in storaged-libvirt
+ *   freeze    → {"frozen"?}: by the guest's agent. thaw takes "frozen" or "had-agent". Only in storaged-libvirt
  *   thin-copy makes the target of the disk's copy detect zeroes; only in storaged-libvirt
  *   tidy      cancels the commit, and closes what the guest no longer uses
  *   flush     writes the cached tables of "node" to its image; only in storaged-guest

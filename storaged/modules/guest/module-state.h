@@ -15,6 +15,7 @@ typedef struct GuestModuleState {
         struct Pauses *pauses;      /* the guests that an I/O error has paused (pauses.h); NULL until the first check */
         struct Incident *incidents; /* cases of possible data damage, the newest first (incidents.h) */
         json_object *lost_nodes;    /* when each other node was last seen and observed (claim/pve-ha.c) */
+        json_object *frozen;        /* the guests that could not be thawed, by their ids (frozen.h) */
 } GuestModuleState;
 
 GuestModuleState *guest_module_state(const Core *c);

@@ -19,6 +19,7 @@
 #include "modules/guest/domain/superseded.h"
 #include "modules/guest/domain/unsaved.h"
 #include "modules/guest/follow.h"
+#include "modules/guest/frozen.h"
 #include "modules/guest/in-use.h"
 #include "modules/guest/incidents.h"
 #include "modules/guest/inventory.h"
@@ -77,6 +78,7 @@ static int add_volume_details(Job *j, const char *storage, const char *words, js
 static void deinit_module(Core *c)
 {
         (void) sd_event_source_disable_unref(TAKE(guest_module_state(c)->definitions_watch));
+        json_object_put(TAKE(guest_module_state(c)->frozen));
         follow_end(c);
         publish_domains_end(c);
         publish_running_end(c);
@@ -92,6 +94,7 @@ static const ProblemCheck problem_checks[] = {
         { "guests", follow_report_conflicts, .order = 170 },
         { "guests", incidents_report, .order = 180 },
         { "paused guests", problems_of_paused_guests, .order = 190 },
+        { "guests", problems_of_frozen_guests, .order = 192 },
         { "guests", problems_of_blocked_starts, .order = 195 },
         { 0 },
 };

@@ -89,7 +89,8 @@ const RecordKind migration_record_kind = {
 const RecordKind export_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "guest-exports/*",
-        ABOUT("0.4.0", "Says that a guest is being exported. Written before libvirt's backup begins."),
+        ABOUT("0.4.0", "Says that a guest is being exported. Written before libvirt's backup begins. Until the "
+                       "guest is thawed, it names the guest's QEMU process if the guest has an agent."),
         FATE(KEPT, KEPT),
         .flags = RECORD_OPAQUE,
 };

@@ -9,7 +9,9 @@
 #include "base/fault.h"
 #include "base/try.h"
 #include "core/job/record.h"
+#include "host/guest-process.h"
 #include "modules/guest/agent.h"
+#include "modules/guest/frozen.h"
 #include "modules/guest/record-kinds.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"
@@ -33,11 +35,39 @@ static void session_deinit(Session *s)
         json_object_put(s->answer);
 }
 
+/* Writes the export's record. If the guest has an agent, which may freeze it, the record names this run of the guest.
+ */
+static int record_begin(Job *j, const Guest *g, struct storaged_error *err)
+{
+        AUTO_JSON *run = JSON_OBJECT(J_STRING("id", g->id), J_INT("pid", g->pid), J_STRING("started", g->started));
+        const bool has_agent = TRY(job_guest_has_agent(j, g, err));
+        const char *text = has_agent ? json_object_to_json_string_ext(run, JSON_C_TO_STRING_PLAIN) : "";
+
+        return text ? job_record_write_text(j, &export_record_kind, g->uuid, text, NULL, err) : error_oom(err);
+}
+
+/* Returns the run of the guest that its agent may have frozen, as a new reference, or NULL. */
+static json_object *load_frozen_run(const Core *c, const char *uuid)
+{
+        AUTO(freep) char *text = NULL;
+        json_object *run = NULL;
+
+        if (record_load_text(&c->paths, &export_record_kind, uuid, &text, NULL) >= 0 && text)
+                (void) json_parse(text, strlen(text), &run); /* the text is empty if there is no such run */
+        return run;
+}
+
 static int end_backup(Job *j, const char *uuid, bool may_be_frozen, struct storaged_error *err)
 {
         const Guest g = { .id = (char *) uuid, .uuid = (char *) uuid, .owner = GUEST_LIBVIRT };
-        int r = job_guest_agent(j, &g, NULL, "export-end", TEXTS("thaw", may_be_frozen ? "1" : NULL), NULL, err);
+        AUTO_JSON *run = load_frozen_run(job_get_core(j), uuid);
+        const bool had_agent = run && !guest_process_has_ended(run, 0);
+        int r = job_guest_agent(j, &g, NULL, "export-end",
+                                TEXTS("thaw", may_be_frozen ? "1" : NULL, "had-agent", had_agent ? "1" : NULL), NULL,
+                                err);
 
+        if (run)
+                frozen_note(job_get_core(j), run, had_agent && r < 0 && r != -ESRCH);
         return r < 0 && r != -ESRCH ? r : job_record_remove(j, &export_record_kind, uuid, NULL, err);
 }
 
@@ -125,7 +155,7 @@ int job_pull_backup(Job *j, PullBackup *backup, struct storaged_error *err)
 {
         AUTO(session_deinit) Session s = { backup, backup->guest };
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        int r = job_record_write_text(j, &export_record_kind, s.guest->uuid, "", NULL, err);
+        int r = record_begin(j, s.guest, err);
 
         if (r == 0)
                 r = job_guest_agent(j, s.guest, NULL, "export-begin",
@@ -134,6 +164,8 @@ int job_pull_backup(Job *j, PullBackup *backup, struct storaged_error *err)
                 (void) watch_scratch(j, &s, &ignored);
                 return r;
         }
+        /* The guest is thawed again. If this write fails, an interrupted export merely waits for the agent. */
+        (void) record_store_text(&job_get_core(j)->paths, &export_record_kind, s.guest->uuid, "", FENCE_NONE, NULL);
         (void) fault_point("export.guest.begun");
         backup->socket = json_get_string(s.answer, "socket");
         backup->was_frozen = json_get(s.answer, "frozen") != NULL;

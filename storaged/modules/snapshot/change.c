@@ -16,6 +16,7 @@
 #include "core/job/record.h"
 #include "core/storage/action.h"
 #include "modules/guest/agent.h"
+#include "modules/guest/frozen.h"
 #include "modules/snapshot/record-kinds.h"
 #include "modules/thin/extend.h"
 #include "wire/json-literal.h"
@@ -43,6 +44,7 @@ static const JsonField fields[] = {
         JSON_STRUCTS(Change, disks, "disks", disk_fields, JSON_REQUIRED),
         JSON_BOOL(Change, has_paused, "paused"),
         JSON_BOOL(Change, may_be_frozen, "frozen"),
+        JSON_BOOL(Change, had_agent, "had-agent"),
         JSON_BOOL(Change, is_in_place, "in-place"),
         JSON_STRING(Change, child_name, "child"),
         JSON_STRING(Change, child_link, "child-link"),
@@ -366,6 +368,7 @@ int change_freeze(Job *j, Change *c, struct storaged_error *err)
 
         if (c->guest.owner != GUEST_LIBVIRT)
                 return 0;
+        c->had_agent = TRY(job_guest_has_agent(j, &c->guest, err));
         c->may_be_frozen = true;
         TRY(change_save(j, c, err));
         TRY(change_call_guest(j, c, c->disks.items, "freeze", json_empty_object(), &answer, err));
@@ -374,17 +377,20 @@ int change_freeze(Job *j, Change *c, struct storaged_error *err)
 }
 
 /*
- * Thaws the guest's file systems. Only the first attempt treats the guest as certainly frozen, because a guest that has
- * rebooted since may no longer have an agent.
+ * Thaws the guest's file systems. Only the first attempt treats the guest as certainly frozen. A later one also ends if
+ * the agent refuses it, as it does each time if its hook fails after the thaw.
  */
 int change_thaw(Job *j, Change *c, struct storaged_error *err)
 {
-        int r = 0;
+        int r;
 
-        if (c->may_be_frozen)
-                r = change_call_guest(j, c, c->disks.items, "thaw",
-                                      JSON_OBJECT(J_IF(c->is_frozen, J_STRING("frozen", "1"))), NULL, err);
+        if (!c->may_be_frozen)
+                return 0;
+        r = change_call_guest(j, c, c->disks.items, "thaw",
+                              TEXTS("frozen", c->is_frozen ? "1" : NULL, "had-agent", c->had_agent ? "1" : NULL), NULL,
+                              err);
         c->is_frozen = false;
         c->may_be_frozen = r < 0;
+        frozen_note(job_get_core(j), c->process, c->had_agent && r < 0);
         return r;
 }

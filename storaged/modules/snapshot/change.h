@@ -35,6 +35,7 @@ typedef struct Change {
         VEC(ChangeDisk) disks;
         bool has_paused;    /* the change has to resume the guest */
         bool may_be_frozen; /* the change has to thaw the guest's file systems */
+        bool had_agent;     /* the guest's agent was connected before the freeze */
         bool is_in_place;   /* the guest keeps the images that it has open (in-place.c), or is stopped */
         /* The newer snapshot that is being merged into the snapshot `name`, or NULL. */
         char *child_name, *child_link, *child_file;

@@ -9,6 +9,7 @@ import socket
 import threading
 import unittest
 
+from tests.lib.api.monitoring import Inbox
 from tests.lib.base.harness import IS_ASAN, DaemonTest, main, wait_until
 from tests.lib.guests.backups import WithBackups
 from tests.lib.guests.libvirtd import PATIENCE, has_libvirt
@@ -55,12 +56,39 @@ class Freezes(WithBackups, DaemonTest):
         self.virsh("define", xml)
         self.virsh("detach-disk", "web", "vda", "--config")  # a raw file can't have snapshots
         self.virsh("start", "web")
+        self.start_agent()
+
+    def edit_status(self, old, new):
+        status = pathlib.Path(self.root, "run/libvirt/qemu/web.xml")
+        status.write_text(status.read_text().replace(old, new))
+
+    def start_agent(self):
         self.libvirtd.stop()
-        os.unlink(path)
-        self.agent = Agent(path)
+        self.edit_status("<alias name='ua-gone'", "<alias name='ua-agent'")
+        os.unlink(self.tmp + "/agent")
+        self.agent = Agent(self.tmp + "/agent")
         self.addCleanup(self.agent.may_continue.set)
         self.libvirtd.start()
         self.virsh("guest-agent-timeout", "web", "--timeout", "1")
+
+    def end_agent(self):
+        """A console never closes. But libvirtd keeps the stored state of a channel whose alias QEMU does not know."""
+        self.libvirtd.stop()
+        self.edit_status("<alias name='ua-agent'", "<alias name='ua-gone'")
+        self.edit_status("state='connected'", "state='disconnected'")
+        self.libvirtd.start()
+        self.assertIn("state='disconnected'", self.virsh("dumpxml", "web"))
+
+    def crash_agent_in(self, command, words):
+        """Also restarts storaged, so that all its later attempts to thaw meet a disconnected agent."""
+        self.agent.hangs_in = command
+        self.assertNotEqual(self.d.pvesm(*words, check=False).rc, 0)
+        self.d.stop()
+        self.end_agent()
+        self.start_daemon()
+
+    def find_frozen(self):
+        return [row["object"] for row in self.d.get("/nodes/localhost/problems") if row["code"] == "GUEST_FROZEN"]
 
     def was_frozen(self):
         return json.loads(self.file_of(self.back_up(), "json").read_text())["frozen"]
@@ -77,6 +105,35 @@ class Freezes(WithBackups, DaemonTest):
             wait_until(lambda: self.agent.commands[:2] == ["freeze", "thaw"], "the guest is thawed", PATIENCE, 0.1)
             wait_until(lambda words=words: self.d.pvesm(*words, check=False).rc == 0, "the command works again", PATIENCE, 0.2)
             self.assertEqual(self.agent.commands[-2:], ["freeze", "thaw"])
+
+    def test_a_guest_is_thawed_when_its_crashed_agent_is_back(self):
+        inbox = Inbox(self.d, self.tmp)
+        alarm = "guest-frozen:web@" + self.d.get("/nodes")[0]["node"]
+        for command, words in (("guest-fsfreeze-thaw", ("guest", "backup", "web", "--storage", "nas")),
+                               ("guest-fsfreeze-freeze", ("guest", "snapshot", "add", "web", "s1"))):
+            self.crash_agent_in(command, words)
+            self.assertIn("`virsh destroy web`", inbox.expect(alarm, "raised", self.d)["summary"])
+            self.start_agent()
+            inbox.expect(alarm, "ended", self.d)
+            self.assertEqual(self.agent.commands, ["thaw"])
+            wait_until(lambda words=words: self.d.pvesm(*words, check=False).rc == 0, "the command works again", PATIENCE, 0.2)
+
+    def test_a_crashed_agent_is_not_awaited_in_the_next_run_of_its_guest(self):
+        backup = "guest", "backup", "web", "--storage", "nas"
+        self.crash_agent_in("guest-fsfreeze-thaw", backup)
+        wait_until(self.find_frozen, "the guest is reported", PATIENCE, 0.1)
+        self.d.stop()
+        self.virsh("destroy", "web")
+        self.start_daemon(env={"STORAGED_FAULTS": "export.guest.begun=kill"})
+        self.virsh("start", "web")
+        self.end_agent()
+        self.assertEqual(self.find_frozen(), [])
+
+        with self.subTest("nor is an agent that was never there, after a crash of storaged"):
+            wait_until(lambda: "still ending" not in self.d.pvesm(*backup, check=False).err, "a backup begins", PATIENCE, 0.2)
+            self.d.wait_dead(PATIENCE)
+            self.start_daemon()
+            wait_until(lambda: self.d.pvesm(*backup, check=False).rc == 0, "backups work again", PATIENCE, 0.2)
 
     def test_an_agent_that_hangs_or_refuses_does_not_prevent_backups(self):
         self.agent.refuses = "guest-fsfreeze-freeze"

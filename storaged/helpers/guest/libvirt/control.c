@@ -53,6 +53,13 @@ static int read_progress(virDomain *domain, const char *slot, json_object **ret,
         return 0;
 }
 
+static bool may_have_agent(virDomain *domain)
+{
+        AUTO(freep) char *xml = virDomainGetXMLDesc(domain, 0);
+
+        return !xml || strstr(xml, "name='org.qemu.guest_agent.0' state='connected'");
+}
+
 int control_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                           struct storaged_error *err)
 {
@@ -62,6 +69,10 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
 
         if (str_eq(op, "progress"))
                 return read_progress(domain, json_get_string(args, "slot") ?: "", ret, err);
+        if (str_eq(op, "has-agent")) {
+                *ret = JSON_OBJECT(J_BOOL01("connected", may_have_agent(domain)));
+                return 0;
+        }
         if (str_eq(op, "suspend"))
                 return virDomainSuspend(domain) < 0 ? domain_fail(ACTION_MSG(TO_PAUSE_IT, "pause it"), err) : 0;
         if (str_eq(op, "resume") && await_suspension(domain, err) < 0)
@@ -125,14 +136,7 @@ int control_freeze(virDomain *domain, struct storaged_error *err)
         return virDomainFSThaw(domain, NULL, 0, 0) >= 0 ? CONTROL_NOT_FROZEN : r;
 }
 
-static bool may_have_agent(virDomain *domain)
-{
-        AUTO(freep) char *xml = virDomainGetXMLDesc(domain, 0);
-
-        return !xml || strstr(xml, "name='org.qemu.guest_agent.0' state='connected'");
-}
-
-int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err)
+int control_thaw(virDomain *domain, enum control_freezing known, struct storaged_error *err)
 {
         bool has_refused;
         int r;
@@ -141,5 +145,16 @@ int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err)
                 return 0;
         has_refused = has_agent_refused();
         r = domain_fail("thaw it", err);
-        return is_frozen || (!has_refused && may_have_agent(domain)) ? r : 0;
+        if (known == FREEZE_CERTAIN)
+                return r;
+        if (has_refused || virDomainIsActive(domain) == 0)
+                return 0;
+        return known == FREEZE_HAD_AGENT || may_have_agent(domain) ? r : 0;
+}
+
+enum control_freezing control_read_freezing(json_object *args)
+{
+        if (json_get(args, "frozen"))
+                return FREEZE_CERTAIN;
+        return json_get(args, "had-agent") ? FREEZE_HAD_AGENT : FREEZE_UNKNOWN;
 }

@@ -314,7 +314,7 @@ static int op_begin(const Export *x)
         r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0
                     ? domain_fail(ACTION_MSG(TO_START_COPY, "start the copy"), x->err)
                     : 0;
-        if (is_frozen && control_thaw(x->domain, true, x->err) < 0)
+        if (is_frozen && control_thaw(x->domain, FREEZE_CERTAIN, x->err) < 0)
                 r = x->err->code;
         *x->ret = TEXTS("socket", socket, "frozen", is_frozen ? "1" : NULL);
         return r;
@@ -326,7 +326,7 @@ static int op_end(const Export *x)
 
         if (backup && strstr(backup, "/" OURS "-") && virDomainAbortJob(x->domain) < 0)
                 return domain_fail(ACTION_MSG(TO_END_IT, "end it"), x->err);
-        return json_get(x->args, "thaw") ? control_thaw(x->domain, false, x->err) : 0;
+        return json_get(x->args, "thaw") ? control_thaw(x->domain, control_read_freezing(x->args), x->err) : 0;
 }
 
 int export_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,

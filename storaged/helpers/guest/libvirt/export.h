@@ -5,7 +5,7 @@
  *
  *   prepare*  creates the files, each named NAME.partial → {"disks": their targets, "tpm"?: where its state was}
  *   begin     starts a backup of those "disks" in pull mode → {"socket", "frozen"}
- *   end       ends that backup, and no other. With "thaw" it also thaws the guest
+ *   end       ends that backup, and no other. With "thaw" it also thaws the guest; see control.h for "had-agent"
  *   commit*   gives the files their names, the definition last
  *   discard*  removes them
  */

@@ -142,7 +142,8 @@ static virConnect *connect_below(const char *root)
 
 static bool is_control(const char *op)
 {
-        return str_eq(op, "state") || str_eq(op, "progress") || str_eq(op, "suspend") || str_eq(op, "resume");
+        return str_eq(op, "state") || str_eq(op, "progress") || str_eq(op, "suspend") || str_eq(op, "resume") ||
+               str_eq(op, "has-agent");
 }
 
 static int run_connected(virConnect *connection, const char *op, json_object *call, json_object **ret,

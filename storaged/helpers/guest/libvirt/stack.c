@@ -405,7 +405,7 @@ static int op_freeze(Stack *s)
 
 static int op_thaw(Stack *s)
 {
-        return control_thaw(s->domain, json_get(s->args, "frozen"), s->err);
+        return control_thaw(s->domain, control_read_freezing(s->args), s->err);
 }
 
 /* Adds or removes an internal snapshot by QMP, because libvirt's own would include a running guest's memory. */
