@@ -7,6 +7,7 @@ typedef struct GuestModuleState {
         struct GuestAgents *agents; /* the helper processes (agent.h); NULL until the first call */
         struct GuestCache *guests;  /* the cached configuration files (inventory.h); NULL until the first call */
         sd_event_source *definitions_watch; /* watches libvirt's definitions for changes (domain/definitions.c) */
+        int publish_error;                  /* why the list of guests does not fit, or 0 (domain/definitions.c) */
         json_object *published_domains; /* each guest's state when it was last published (domain/published-domain.c) */
         struct Follower *follower;      /* tracks the disks of running guests (follow.h); NULL without libvirt */
         /* publishes the volumes in use without a lease (publish-running.h) */

@@ -91,6 +91,7 @@ static void deinit_module(Core *c)
 static const ProblemCheck problem_checks[] = {
         { "libvirt", problems_of_libvirtd, .order = 150 },
         { "definitions", problems_of_unsaved, .order = 160 },
+        { "definitions", problems_of_unpublished, .order = 165 },
         { "guests", follow_report_conflicts, .order = 170 },
         { "guests", incidents_report, .order = 180 },
         { "paused guests", problems_of_paused_guests, .order = 190 },

@@ -98,7 +98,7 @@ const RecordKind export_record_kind = {
 const RecordKind definitions_record_kind = {
         .path = OURS "definitions/*.json",
         ABOUT("0.3.0", "The volumes of a node's guests. That node writes them a second after a "
-                       "definition has changed."),
+                       "definition has changed. A list above 1 MiB continues in NODE@1.json and so on."),
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .version = 1,

@@ -5,6 +5,7 @@ import json
 import shutil
 from pathlib import Path
 
+from tests.lib.api.monitoring import Inbox
 from tests.lib.base.harness import main, wait_until
 from tests.lib.ha.halibvirt import LibvirtCase
 
@@ -96,6 +97,65 @@ class Recover(LibvirtCase):
             "<os>", f"<os><loader readonly='yes' type='pflash'>/usr/share/OVMF/OVMF_CODE_4M.fd</loader><nvram>{self.tmp}/vars.fd</nvram>"))
         self.n1.virsh("define", xml)
         self.assertIn("UEFI variables are only on this node", self.n1.d.pvesm("guest", "migrate", "web", "n2", check=False).err)
+
+
+class LongList(LibvirtCase):
+    """A few guests with many long paths stand in for thousands of guests."""
+    arguments = ("--gone-after", "1")
+
+    def define_large(self, name, n_disks):
+        folder = self.tmp + "/missing" + ("/" + "x" * 200) * 15
+        disks = "".join(f"<disk type='file'><driver type='raw'/><source file='{folder}/{name}-{i}'/>"
+                        f"<target dev='sd{chr(97 + i // 26)}{chr(97 + i % 26)}' bus='scsi'/></disk>" for i in range(n_disks))
+        xml = Path(self.tmp, "large.xml")
+        xml.write_text(f"<domain type='qemu'><name>{name}</name><memory unit='MiB'>16</memory><os><type arch='x86_64'>hvm</type></os>"
+                       f"<devices>{disks}</devices></domain>")
+        self.n1.virsh("define", xml)
+
+    def read_parts(self):
+        paths = Path(self.n2.pve, "priv/storaged/definitions").glob("n1*.json")
+        try:
+            return {path.stem: [row["name"] for row in json.loads(path.read_text())["guests"]] for path in paths}
+        except FileNotFoundError:  # a part was removed meanwhile
+            return self.read_parts()
+
+    def wait_published(self, names):
+        self.wait(lambda: sorted(sum(self.read_parts().values(), [])) == sorted(names), "each guest is published once")
+
+    def test_a_list_above_one_mib_is_published_and_read_in_full(self):
+        large = [f"large{i}" for i in range(8)]
+        for name in large:
+            self.define_large(name, 50)
+        self.wait_published(["web", *large])
+        self.assertEqual(sorted(self.read_parts()), ["n1", "n1@1"])
+
+        with self.subTest("a part without guests is removed"):
+            for name in self.read_parts()["n1@1"]:
+                if name != "web":
+                    self.n1.virsh("undefine", name)
+                    large.remove(name)
+            self.n1.virsh("undefine", "web")
+            self.wait_published(large)
+            self.assertEqual(list(self.read_parts()), ["n1"])
+
+        # This guest is too large for the rest of the first part.
+        self.define_large("last", 100)
+        self.n1.virsh("attach-disk", "last", self.disk, "vda", "--config")
+        self.wait(lambda: any(self.volid in path.read_text() for path in Path(self.n2.pve, "priv/storaged/definitions").glob("n1@1.json")),
+                  "the volume is published in the second part")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        stranded = wait_until(lambda: self.n2.d.get("/cluster/guests/stranded"), "n1 is offline", 60, 0.2)
+        self.assertEqual(sorted(row["name"] for row in stranded), sorted([*large, "last"]))
+        self.assertIn("guest last", self.n2.d.pvesm("free", self.volid, check=False).err)
+
+    def test_a_list_that_does_not_fit_raises_an_alarm(self):
+        inbox = Inbox(self.n1.d, self.tmp)
+        self.define_large("huge", 400)
+        self.assertIn("the other nodes have an outdated one", inbox.expect("guests-unpublished:n1", "raised", *(n.d for n in self.nodes))["summary"])
+        self.assertIn("GUESTS_NOT_PUBLISHED", self.n1.d.pvesm("doctor", "--output-format", "json", check=False).out)
+        self.n1.virsh("undefine", "huge")
+        inbox.expect("guests-unpublished:n1", "ended", *(n.d for n in self.nodes))
 
 
 class WithoutFence(LibvirtCase):

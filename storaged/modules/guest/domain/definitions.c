@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Publishes which volumes this node's libvirt guests use, and reads what other nodes have published. A node's record is
- * {"guests": […]}, in the JSON form of wire/guest.h, without the members that change while a guest runs.
+ * Publishes which volumes this node's libvirt guests use, and reads what other nodes have published. A node's list
+ * (published-list.h) has its guests in the JSON form of wire/guest.h, without the members that change while they run.
  */
 #include "modules/guest/domain/definitions.h"
 
@@ -18,6 +18,7 @@
 #include "core/job/record.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/published-domain.h"
+#include "modules/guest/domain/published-list.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory-index.h"
 #include "modules/guest/module-state.h"
@@ -164,15 +165,15 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory published = { 0 };
-        AUTO_JSON *record = NULL;
+        AUTO(published_list_deinit) PublishedList list = { 0 };
 
         INVENTORY_EACH (g, v)
                 GUEST_EACH_DISK_REF (n, g)
                         v->lacks_layers |= n->is_unresolved;
         if (!v->lacks_layers)
                 return 0;
-        (void) job_record_read(j, &definitions_record_kind, job_get_core(j)->node, &record, &ignored);
-        TRY(inventory_add_json(&published, json_get(record, "guests")));
+        (void) job_published_list_read(j, &list, &ignored);
+        TRY(inventory_add_json(&published, list.rows));
         inventory_index_build(&published);
         INVENTORY_EACH (g, v)
                 TRY(recall_guest(g, &published, q->with_layers ? q->volid : NULL, err));
@@ -258,6 +259,22 @@ static int withdraw_undefined(Job *j, json_object *old_rows, json_object *rows, 
         return 0;
 }
 
+static int replace_list(Job *j, json_object *rows, struct storaged_error *err)
+{
+        AUTO(published_list_deinit) PublishedList old = { 0 };
+        Core *c = job_get_core(j);
+        int r;
+
+        TRY(job_published_list_read(j, &old, err));
+        TRY(withdraw_undefined(j, old.rows, rows, err));
+        if (json_count_rows(rows) > 0)
+                background_task_schedule(c, &publish_domains_background_task, 0);
+        r = job_published_list_write(j, &old, rows, err);
+        /* Other failures mean that the cluster directory does not work, which has its own alarm. */
+        guest_module_state(c)->publish_error = r == -EFBIG || r == -ENOSPC ? r : 0;
+        return r;
+}
+
 static int publish(Job *j, void *data, struct storaged_error *err)
 {
         /*
@@ -265,8 +282,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
          * image.
          */
         const InventoryQuery query = { INVENTORY_ALL, .with_layers = true, .part = INVENTORY_BEFORE_LOCK };
-        AUTO_JSON *record = json_object_new_object(), *old = NULL;
-        json_object *rows = json_ensure(record, "guests", json_object_new_array);
+        AUTO_JSON *rows = json_array();
         AUTO(inventory_deinit) Inventory v = { 0 };
         Core *c = job_get_core(j);
         char file[DEFINITION_PATH_SIZE];
@@ -286,15 +302,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                 background_task_schedule(c, &definitions_background_task, SILENCE_USEC);
         if (!membership_is_cluster(c->members) || !membership_is_quorate(c->members))
                 return 0;
-        TRY(job_record_read(j, &definitions_record_kind, c->node, &old, err));
-        TRY(withdraw_undefined(j, json_get(old, "guests"), rows, err));
-        if (json_count_rows(rows) > 0)
-                background_task_schedule(c, &publish_domains_background_task, 0);
-        if (json_object_equal(rows, json_get(old, "guests")))
-                return 0;
-        if (json_count_rows(rows) > 0)
-                return job_record_write(j, &definitions_record_kind, c->node, record, NULL, err);
-        return old ? job_record_remove(j, &definitions_record_kind, c->node, NULL, err) : 0;
+        return replace_list(j, rows, err);
 }
 
 static void on_event(Core *c, const BackgroundEvent *e)
@@ -315,6 +323,22 @@ const BackgroundTask definitions_background_task = {
         .retry_max_usec = 300 * USEC_PER_SEC,
         .failure = "can't publish the volumes of libvirt's guests",
 };
+
+void problems_of_unpublished(Problems *list)
+{
+        const int error = guest_module_state(list->core)->publish_error;
+        const Problem p = { "GUESTS_NOT_PUBLISHED", SEVERITY_ERROR, .member = list->core->node,
+                            .remedy = MSG(DO_MAKE_ROOM_FOR_GUEST_LIST,
+                                          "make room in /etc/pve; if a file is too large, give the guest with the most "
+                                          "disks fewer of them"),
+                            .alarm = { "guests-unpublished", .is_of_node = true, .is_immediate = true } };
+
+        if (error < 0 && membership_is_cluster(list->core->members))
+                problem_add(list, &p,
+                            MSG(GUEST_LIST_NOT_PUBLISHED, "node '%s' can't publish the list of its libvirt guests, so "
+                                                          "the other nodes have an outdated one: %s"),
+                            list->core->node, strerror(-error));
+}
 
 /* --- reading the libvirt guests that other nodes have published */
 
@@ -340,7 +364,7 @@ int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
-        int r = silent->n > 0 ? job_record_list(j, &definitions_record_kind, &records, err) : 0;
+        int r = silent->n > 0 ? job_published_list_read_all(j, &records, err) : 0;
 
         if (r >= 0 && records.n > 0)
                 r = job_list_ha_domains(j, &under_ha, err);
@@ -356,17 +380,31 @@ typedef struct Search {
         StrList *nodes;
 } Search;
 
+/* Returns 1 if a part of the node's list contains the UUID, else 0. `names` are the parts of all nodes. */
+static int lists_uuid(const Core *c, const StrList *names, const char *node, const char *uuid,
+                      struct storaged_error *err)
+{
+        VEC_EACH (name, names) {
+                AUTO(freep) char *text = NULL;
+
+                if (published_list_is_part(*name, node))
+                        TRY(record_load_text(&c->paths, &definitions_record_kind, *name, &text, err));
+                if (text && strstr(text, uuid))
+                        return 1;
+        }
+        return 0;
+}
+
 static int drop_other_nodes(Core *c, void *search, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin();
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         const Search *s = search;
 
+        if (s->nodes->n > 0)
+                TRY(record_list_names(&c->paths, &definitions_record_kind, &names, err));
         for (size_t i = s->nodes->n; i-- > 0;) {
-                AUTO(freep) char *text = NULL;
-
-                if (record_load_text(&c->paths, &definitions_record_kind, s->nodes->items[i], &text, err) < 0)
-                        return err->code;
-                if (text && strstr(text, s->uuid))
+                if (TRY(lists_uuid(c, &names, s->nodes->items[i], s->uuid, err)))
                         continue;
                 free(s->nodes->items[i]);
                 VEC_REMOVE(s->nodes, i);
@@ -383,7 +421,7 @@ int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         const Core *c = job_get_core(j);
-        int r = membership_is_cluster(c->members) ? job_record_list(j, &definitions_record_kind, &records, err) : 0;
+        int r = membership_is_cluster(c->members) ? job_published_list_read_all(j, &records, err) : 0;
 
         VEC_EACH (record, &records) {
                 const Member *m = membership_find(c->members, record->name);
@@ -417,7 +455,7 @@ bool job_has_other_clone(Job *j, const Guest *g, const DiskRef *layer)
         AUTO(record_list_deinit) RecordList records = { 0 };
         AUTO(inventory_deinit) Inventory all = { 0 };
 
-        (void) job_record_list(j, &definitions_record_kind, &records, &ignored);
+        (void) job_published_list_read_all(j, &records, &ignored);
         VEC_EACH (record, &records)
                 (void) inventory_add_json(&all, json_get(record->data, "guests"));
         INVENTORY_EACH (other, &all) {

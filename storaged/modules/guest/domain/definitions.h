@@ -2,11 +2,14 @@
 #pragma once
 /* Publishes the volumes of each node's libvirt definitions, so that they are known while the node can't be asked. */
 #include "core/job/background-task.h"
+#include "core/problem/problem.h"
 #include "modules/guest/inventory.h"
 
 #define DEFINITION_PATH_SIZE 320
 
 extern const BackgroundTask definitions_background_task;
+/* Reports that this node's list does not fit into the cluster directory. */
+void problems_of_unpublished(Problems *list);
 
 /*
  * Whether libvirt has a definition on this node, and where; also true if that can't be found out. Empty files don't
