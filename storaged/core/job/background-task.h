@@ -40,6 +40,7 @@ typedef struct BackgroundEvent {
         const char *storage;          /* set for WAKE_ON_STATUS and WAKE_ON_VOLUME */
         const char *action, *volname; /* set for WAKE_ON_VOLUME */
         const char *snapshot;         /* WAKE_ON_VOLUME: the snapshot that the action concerned, or NULL */
+        bool is_new;                  /* WAKE_ON_VOLUME: this node has just created the volume */
         json_object *inventory;       /* WAKE_ON_LUNS: the new inventory, or NULL if the last one is outdated */
 } BackgroundEvent;
 

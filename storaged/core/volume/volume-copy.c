@@ -365,7 +365,7 @@ static int import_here(Job *j, void *data, struct storaged_error *err)
                         copy->target_storage);
         background_tasks_notify(job_get_core(j),
                                 &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = copy->target_storage, .action = "copy",
-                                                     .volname = json_get_string(answer, "volume") });
+                                                     .volname = json_get_string(answer, "volume"), .is_new = true });
         r = str_printf(&copy->volid, "%s:%s", copy->target_storage, json_get_string(answer, "volume"));
         return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }

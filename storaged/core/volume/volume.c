@@ -86,6 +86,7 @@ static void job_report(const VolumeJob *j, json_object *result)
                 background_tasks_notify(
                         j->core,
                         &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = j->storage, .action = j->op->name,
+                                             .is_new = !volume_op_has(j->op, OP_WRITES),
                                              .volname = json_object_get_string(result) + strlen(j->storage) + 1 });
 }
 

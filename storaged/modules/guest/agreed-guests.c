@@ -1,15 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/agreed-guests.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/guest/domain/definitions.h"
+#include "modules/guest/module-state.h"
 #include "modules/guest/record-kinds.h"
 #include "wire/json-literal.h"
 
+static bool can_split(const Core *c)
+{
+        return c->members && membership_get_split_option(c->members);
+}
+
 static bool should_record(const Core *c)
 {
-        return c->members && membership_get_split_option(c->members) && membership_is_majority(c->members);
+        return can_split(c) && membership_is_majority(c->members);
 }
 
 /* Reads the guests from the cluster directory alone, because the other nodes know no more than that. */
@@ -46,15 +53,22 @@ static int record_guests(Job *j, void *data, struct storaged_error *err)
 
 static void on_event(Core *c, const BackgroundEvent *e)
 {
-        (void) e;
-        if (should_record(c))
+        StrList *created = &guest_module_state(c)->created_alone;
+
+        if (should_record(c)) {
+                strlist_deinit(created);
                 background_task_schedule(c, &agreed_guests_background_task, 0);
+        } else if (e->is_new && can_split(c)) {
+                AUTO(freep) char *volid = xasprintf("%s:%s", e->storage, e->volname);
+
+                strlist_append(created, volid);
+        }
 }
 
 const BackgroundTask agreed_guests_background_task = {
         .name = "record",
         .id = "guests",
-        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG | WAKE_ON_VOLUME,
         .files = WATCHED_FILES("nodes*", "priv/storaged/definitions*"),
         .on_event = on_event,
         .run = record_guests,
@@ -70,4 +84,9 @@ int job_add_agreed_guests(Job *j, Inventory *ret, struct storaged_error *err)
 
         TRY(job_record_read(j, &agreed_guests_record_kind, NULL, &record, err));
         return inventory_add_json(ret, json_get(record, "guests")) < 0 ? error_oom(err) : 0;
+}
+
+bool agreed_guests_is_created_here(const Core *c, const char *volid)
+{
+        return strlist_has(&guest_module_state(c)->created_alone, volid);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The state that the module `guest` keeps in each Core. Each comment names the file that owns the member. */
+#include "base/str.h"
 #include "core/module.h"
 
 typedef struct GuestModuleState {
@@ -17,6 +18,7 @@ typedef struct GuestModuleState {
         struct Incident *incidents; /* cases of possible data damage, the newest first (incidents.h) */
         json_object *lost_nodes;    /* when each other node was last seen and observed (claim/pve-ha.c) */
         json_object *frozen;        /* the guests that could not be thawed, by their ids (frozen.h) */
+        StrList created_alone;      /* the volumes that this node has created without a majority (agreed-guests.h) */
 } GuestModuleState;
 
 GuestModuleState *guest_module_state(const Core *c);

@@ -79,6 +79,7 @@ static void deinit_module(Core *c)
 {
         (void) sd_event_source_disable_unref(TAKE(guest_module_state(c)->definitions_watch));
         json_object_put(TAKE(guest_module_state(c)->frozen));
+        strlist_deinit(&guest_module_state(c)->created_alone);
         follow_end(c);
         publish_domains_end(c);
         publish_running_end(c);

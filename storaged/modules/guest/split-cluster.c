@@ -162,7 +162,7 @@ static bool had_volume(const Inventory *before, const Guest *g, const char *voli
         return was_named && !was_named_by_other;
 }
 
-/* Refuses a volume that this side's guests have got since the split. The other side may have done the same. */
+/* Refuses an existing volume that a guest has got since the split. The other side may have done the same. */
 static int check_known_to_both_sides(Job *j, const Inventory *guests, const char *volid, const char *rival,
                                      struct storaged_error *err)
 {
@@ -170,6 +170,8 @@ static int check_known_to_both_sides(Job *j, const Inventory *guests, const char
         const Core *c = job_get_core(j);
 
         if (guests->ha_volumes.n > 0) /* the owner of an HA guest does not change without a majority */
+                return 0;
+        if (agreed_guests_is_created_here(c, volid))
                 return 0;
         TRY(job_add_agreed_guests(j, &before, err));
         INVENTORY_EACH (g, guests) {

@@ -165,6 +165,12 @@ class TwoNodes(Split):
         for volume, refusal in (own, "belongs to guest 101"), (spare, "is not known to have belonged to its guest"):
             self.denied(refusal, "activate", volume, on=n2)
             n1.d.pvesm("activate", volume)
+        with self.subTest("a new volume belongs to the node that has created it"):
+            new = n2.d.alloc("plain", 106)
+            for n in self.nodes:
+                write_conf(n.pve, 106, f"scsi0: {new}\n", node=n.name)
+            self.denied("is not known to have belonged to its guest", "activate", new, on=n1)
+            n2.d.pvesm("activate", new)
         with self.subTest("a guest that is moved by hand keeps its disk"):
             Path(n1.pve, "nodes/n2/qemu-server/105.conf").rename(Path(n1.pve, "nodes/n1/qemu-server/105.conf"))
             n1.d.pvesm("activate", moved)
