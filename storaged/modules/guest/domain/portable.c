@@ -656,18 +656,33 @@ static int is_leftover(Job *j, const char *id, const char *name, struct storaged
         return !d.is_active && domain_has_definition(&d, agreed);
 }
 
-int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
+/* Returns 1 if the definition was synchronized, and 0 if the resource belongs to another node or is gone. */
+static int sync_if_owner(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        int r = lock_definition(j, id, &lock, err);
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE;
 
-        if (r >= 0)
-                r = is_authority ? is_leftover(j, id, name, err) : 1;
-        if (r > 0)
-                r = adopt_copy(j, id, name, err);
-        if (r < 0)
-                return r;
-        return publish(j, id, name, err);
+        /*
+         * A node that returns to the cluster first reads its old copy of the cluster directory, in which it still owns
+         * the guests that have failed over. It gets a lock only once that copy is current, so ask for the owner then.
+         */
+        TRY(lock_definition(j, id, &lock, err));
+        TRY(job_ha_store_load_one(j, id, &s, &i, err));
+        if (i == HA_NONE || s.records[i].owner != s.self)
+                return 0;
+        if (!is_authority || TRY(is_leftover(j, id, name, err)) > 0)
+                TRY(adopt_copy(j, id, name, err));
+        TRY(publish(j, id, name, err));
+        return 1;
+}
+
+int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
+{
+        if (TRY(sync_if_owner(j, id, name, is_authority, err)) > 0)
+                return 0;
+        return error_set(err, -EBUSY, MSG(HA_OWNER_HAS_CHANGED, "it no longer belongs to node '%s'"),
+                         job_get_core(j)->node);
 }
 
 /* Finds the id of the guest's HA resource. It is NULL unless HA manages the guest, and has given it to this node. */
@@ -685,21 +700,12 @@ static int find_own_resource(Job *j, const char *name, char **ret_id, struct sto
 
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
 {
-        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        AUTO(freep) char *id = NULL, *current_id = NULL;
-        char lock_name[NODE_NAME_MAX + 16];
+        AUTO(freep) char *id = NULL;
 
         TRY(find_own_resource(j, name, &id, err));
-        if (!id)
-                return 0;
-        /*
-         * A node that returns to the cluster first reads its old copy of the cluster directory, in which it still owns
-         * the guests that have failed over. It gets a lock only once that copy is current, so ask again with one.
-         */
-        (void) snprintf(lock_name, sizeof(lock_name), "ha-publish-%s", job_get_core(j)->node);
-        TRY(job_lock(j, lock_name, false, LOCK_WAIT_USEC, &lock, err));
-        TRY(find_own_resource(j, name, &current_id, err));
-        return current_id ? job_definition_sync(j, current_id, name, true, err) : 0;
+        if (id)
+                TRY(sync_if_owner(j, id, name, true, err));
+        return 0;
 }
 
 int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,

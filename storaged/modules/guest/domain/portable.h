@@ -31,7 +31,7 @@ int job_portable_make_media_optional(Job *j, const char *name, Portable *p, stru
 int portable_make_profile(const Portable *p, HaProfile *ret);
 
 /*
- * Synchronizes the local definition of the HA resource `id` with the cluster's copy. Call this on the node that owns
+ * Synchronizes the local definition of the HA resource `id` with the cluster's copy. Fails unless this node owns
  * the resource. If another node has changed the copy since this node last saw it, the domain is first redefined from
  * that copy, unless `is_authority` says that the local definition wins. Then the local definition is copied to the
  * cluster.
