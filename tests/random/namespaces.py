@@ -161,7 +161,7 @@ class Namespaces:
         for name in self.services:
             on_each([n for n in self.nodes if name in self.services_of(n)], self.start, name)
             if name == "qdevice":
-                self.must(1, "until corosync-quorumtool -s | grep -q 'Total votes: *3'; do sleep 0.1; done")
+                self.wait_for_all_votes(1)
             if name == "clusterfs":
                 self.must(1, f"until grep -c 'online\": *1' /etc/pve/.members | grep -qx {len(self.nodes)} && mkdir -p /etc/pve/ha; "
                              "do sleep 0.1; done")
@@ -223,6 +223,10 @@ class Namespaces:
         said = holder.stdout.readline()
         assert said == "up\n", f"n{n} does not boot: {said}"
         self.inits[n] = children_of(holder.pid)[0][0]
+
+    def wait_for_all_votes(self, n):
+        """Until the quorum device has given a node its vote, a split counts as a second fault for that node."""
+        self.must(n, "until corosync-quorumtool -s | grep -q 'Total votes: *3'; do sleep 0.1; done")
 
     def boot(self, n):
         with self.power:

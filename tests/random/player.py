@@ -180,6 +180,8 @@ class Player:
         if w.sick:
             for n in w.site.nodes:
                 w.wait_quorum(n)
+                if "qdevice" in w.history.options:
+                    w.site.wait_for_all_votes(n)
             w.wait_linked()
         if self.held:
             w.tell(f"# {self.held.step.verb} continues")
