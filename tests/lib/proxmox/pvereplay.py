@@ -210,7 +210,9 @@ class Player:
         self.sh(node, f"{{ {f'echo lock: {lock};' if lock else ''} grep -v ^lock: {path}; }} > {path}.tmp && mv {path}.tmp {path}")
 
     def do_adopt(self, node, vmid):
-        """The configuration moves here."""
+        """The configuration moves here. From a dead node, it moves only once the cluster has noticed the loss."""
+        if (home := self.homes[vmid]) in self.dead:
+            wait_until(lambda: "offline" in self.sh(node, f"pvesm status --node {home} 2>&1 || true"), f"{home} is missed", PATIENCE, 0.5)
         path = self.conf_path(vmid, node)
         self.sh(node, f"mkdir -p {os.path.dirname(path)} && mv {self.conf_path(vmid)} {path}")
         self.homes[vmid] = node
