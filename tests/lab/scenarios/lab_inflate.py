@@ -129,11 +129,12 @@ class OneNode(InflateCase):
         wait_until(lambda: not self.work(), "no work is left", PATIENCE, 1)
 
     def test_a_restarted_daemon_finishes_by_itself(self):
-        volume = self.disk(103, ["first"])
-        self.interrupt(volume, "inflate.stepped=kill@2")
-        self.restart(1)
-        wait_until(lambda: not self.work(), "no work is left", PATIENCE, 1)
-        self.assert_full_size(volume)
+        for vmid, fault in (103, "inflate.stepped=kill@2"), (133, "inflate.ended=kill"):
+            volume = self.disk(vmid, ["first"])
+            self.interrupt(volume, fault)
+            self.restart(1)
+            wait_until(lambda: not self.work(), "no work is left", PATIENCE, 1)
+            self.assert_full_size(volume)
 
     def test_snapshots_wait_for_an_unfinished_inflation_or_its_abort(self):
         guest = self.filler(104, 8, size=f"{SIZE}M")
