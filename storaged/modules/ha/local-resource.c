@@ -398,10 +398,13 @@ static int answer(LocalResource *r, enum ha_outcome outcome, const struct storag
 
 static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        FsSeen before = ha_domain_query(r->core, r->guest.name), live = ha_domain_query_live(r->core, r->guest.name);
+        FsSeen before, live;
         int n;
 
         TRY(job_local_resource_follow_rename(j, r, err));
+        /* Look under the new name. The old one has no file, so a second rename would not count as a change. */
+        before = ha_domain_query(r->core, r->guest.name);
+        live = ha_domain_query_live(r->core, r->guest.name);
         if (local_resource_has_name_conflict(r))
                 return error_set(err, -EEXIST,
                                  MSG(NODE_ANOTHER_DOMAIN_NAMED,
