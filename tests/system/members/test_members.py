@@ -156,8 +156,9 @@ class Changes(MachinesTest):
     def test_node_with_volumes_is_not_removed_because_it_is_offline(self):
         n1, n2, n3 = self.form_cluster()
         n3.d.add_dir("pool", shared=1)
-        volid = n3.d.alloc("pool")
-        n3.d.pvesm("activate", volid)
+        volid, second = (n3.d.alloc("pool", vmid) for vmid in (100, 101))
+        for volume in volid, second:
+            n3.d.pvesm("activate", volume)
         n3.wait_unlocked()
         n3.service("stop", "corosync")
         self.wait_cluster([n1, n2])
@@ -168,11 +169,13 @@ class Changes(MachinesTest):
         n1.pvecm("delnode", "n3", "--force")
         self.wait_cluster([n1, n2])
         wait_until(lambda: len(n1.d.get("/nodes")) == 2, "n1 has forgotten n3")
-        wait_until(lambda: "needs --dead-node" in n1.d.pvesm("activate", volid, "--force", check=False).err, "n2 is not taken for n3")
+        # `delnode --force` has declared n3 dead, so it need not be named again.
+        wait_until(lambda: n1.d.pvesm("activate", volid, "--force", check=False).rc == 0, "n2 is not taken for n3")
+        self.assertIn(f"volume '{volid}': taken over from node 'n3'", n1.d.log)
         n1.pvecm("delnode", "n2")
         self.assertRegex(n1.path("etc/pve/priv/storaged/removed-nodes").read_text(), r"^3 \d+ n3\n2 \d+ n2 clean\n$")
         self.wait_cluster([n1])
-        n1.d.pvesm("activate", volid, "--force", "--dead-node", "n3")
+        n1.d.pvesm("activate", second, "--force", "--dead-node", "n3")
 
     def test_node_that_missed_a_change_is_named(self):
         n1, _, n3 = self.form_cluster()
