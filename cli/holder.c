@@ -1,9 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "cli/holder.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "wire/json.h"
 #include "wire/volname.h"
+
+/* Whether the node reports that the storage hangs there. A command would then only wait on that node. */
+static bool is_storage_stuck(Cli *c, const char *node, const char *storage)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *path = xasprintf("/nodes/%s/storage/%s/status", node, storage);
+        AUTO(strbuf_deinit) StrBuf params = STRBUF_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+
+        client_add_param(&params, "fresh", "1");
+        if (cli_try_call(c, &(Request) { .method = "GET", .path = path, .params = &params }, &a, &ignored) < 0)
+                return false;
+        return str_eq(json_get_string(a.data, "state"), "unresponsive");
+}
 
 int holder_choose_node(Cli *c)
 {
@@ -23,7 +38,9 @@ int holder_choose_node(Cli *c)
         if (cli_try_call(c, &(Request) { .method = "GET", .path = path.data, .params = &params }, &a, &ignored) < 0)
                 return 0;
         node = a.status == 200 ? json_get_string(a.data, "node") : NULL;
-        if (node && args_set(&c->args, "node", node, verb_find_param(c->verb, "node")) < 0)
+        if (!node || is_storage_stuck(c, node, storage))
+                return 0;
+        if (args_set(&c->args, "node", node, verb_find_param(c->verb, "node")) < 0)
                 return cli_oom();
         return 0;
 }

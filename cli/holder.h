@@ -5,6 +5,7 @@
 
 /*
  * Sets the option --node to the other online node that holds the command's volume, unless the command line names a
- * node. Without such a node nothing changes, and the command itself reports what is wrong. Returns 0 or an exit code.
+ * node. Without such a node, or if the storage hangs there, nothing changes, and the command itself reports what is
+ * wrong. Returns 0 or an exit code.
  */
 int holder_choose_node(Cli *c);
