@@ -656,6 +656,18 @@ static int is_leftover(Job *j, const char *id, const char *name, struct storaged
         return !d.is_active && domain_has_definition(&d, agreed);
 }
 
+/*
+ * Waits until this node's copy of the cluster directory is current. A node that returns to the cluster first reads its
+ * old copy, in which it still owns the guests that have failed over. It gets a cluster lock only after that.
+ */
+static int await_current_directory(Job *j, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) char *name = xasprintf("ha-publish-%s", job_get_core(j)->node);
+
+        return job_lock(j, name, false, LOCK_WAIT_USEC, &lock, err);
+}
+
 /* Returns 1 if the definition was synchronized, and 0 if the resource belongs to another node or is gone. */
 static int sync_if_owner(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
 {
@@ -663,11 +675,8 @@ static int sync_if_owner(Job *j, const char *id, const char *name, bool is_autho
         AUTO(ha_store_deinit) HaStore s = { 0 };
         int i = HA_NONE;
 
-        /*
-         * A node that returns to the cluster first reads its old copy of the cluster directory, in which it still owns
-         * the guests that have failed over. It gets a lock only once that copy is current, so ask for the owner then.
-         */
         TRY(lock_definition(j, id, &lock, err));
+        TRY(await_current_directory(j, err));
         TRY(job_ha_store_load_one(j, id, &s, &i, err));
         if (i == HA_NONE || s.records[i].owner != s.self)
                 return 0;
