@@ -418,6 +418,8 @@ class Groups(Pve):
         self.fails_with("set --thin 0 --snapshot-as-volume-chain 1", "unmanage", "plain")
         self.d.pvesm("set", "plain", "--thin", 0)
         self.assertNotIn("snapshot-as-volume-chain", self.d.get("/storage/plain"))
+        remembered = pathlib.Path(self.root, "etc/pve/priv/storaged/settings/plain")
+        wait_until(lambda: remembered.exists() and '"thin":"0"' in remembered.read_text(), "storaged has noted the new setting")
         self.fails_with("set plain --snapshot-as-volume-chain 1`", "unmanage", "plain")
         self.assertIn("the qcow2 disks on storage 'plain' need", self.d.pvesm("unmanage", "plain", "--force").out)
         put(self.root, "/etc/pve/priv/storaged/managed/plain")  # `manage` would need device-mapper
