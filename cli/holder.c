@@ -6,18 +6,34 @@
 #include "wire/json.h"
 #include "wire/volname.h"
 
-/* Whether the node reports that the storage hangs there. A command would then only wait on that node. */
+/* A node waits 5 s for each fresh status. Together that is longer than it lets a storage be silent. */
+#define STATUS_TRIES 8
+#define FRESH_SECONDS 1.0
+
+/*
+ * Whether the storage hangs on the node, so that a command would only wait there. While an earlier call hangs, the node
+ * reports the last known state with its age, so it is asked until it has an answer or has given up.
+ */
 static bool is_storage_stuck(Cli *c, const char *node, const char *storage)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(freep) char *path = xasprintf("/nodes/%s/storage/%s/status", node, storage);
         AUTO(strbuf_deinit) StrBuf params = STRBUF_INIT;
-        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        const Request request = { .method = "GET", .path = path, .params = &params };
 
         client_add_param(&params, "fresh", "1");
-        if (cli_try_call(c, &(Request) { .method = "GET", .path = path, .params = &params }, &a, &ignored) < 0)
-                return false;
-        return str_eq(json_get_string(a.data, "state"), "unresponsive");
+        for (int i = 0; i < STATUS_TRIES; i++) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+                AUTO(answer_deinit) Answer a = ANSWER_INIT;
+                json_object *age;
+
+                if (cli_try_call(c, &request, &a, &ignored) < 0 || a.status != 200)
+                        return false;
+                if (str_eq(json_get_string(a.data, "state"), "unresponsive"))
+                        return true;
+                if (json_object_object_get_ex(a.data, "age", &age) && json_object_get_double(age) < FRESH_SECONDS)
+                        return false;
+        }
+        return true;
 }
 
 int holder_choose_node(Cli *c)
