@@ -146,7 +146,7 @@ class Identity(LvmWords, LabCase):
             self.assertEqual(self.day(2), day)
 
         self.refused(1, f"pvesm lun remove {san.wwid(OURS)} --force", "storage 'ibm' uses")
-        self.assertIn("now unmap", self.must(1, row["action"].split("`")[1], timeout=300))
+        self.assertIn("now unmap", self.must(1, row["action"].split("`")[-2], timeout=300))
         self.assertIn("removing it from the nodes again", self.must(1, "pvesm lun scan", timeout=300))  # it is still mapped
         self.assertEqual([self.on(n, f"dmsetup info {san.wwid(SNAPSHOT)}")[0] != 0 for n in NODES], [True, True])
 
