@@ -63,9 +63,11 @@ class Cluster(LoginChecks, ClusterfsTest):
     def test_sessions_end_on_all_nodes(self):
         n1, n2, n3 = self.start_all()
         n1.d.post("/access/users", userid="ann@pve", password=PASSWORD)
-        ticket = self.admitted(on=n2.d)["ticket"]
+        stolen = self.admitted(on=n2.d)["ticket"]
         n1.d.put("/access/password", userid="ann@pve", password=PASSWORD)
+        ticket = self.admitted(on=n2.d)["ticket"]
         for n in self.nodes:
+            self.denied("since this login", password=stolen, on=n.d)
             self.admitted(password=ticket, on=n.d)
         n3.d.stop()
         n1.d.delete("/access/users/ann@pve")
