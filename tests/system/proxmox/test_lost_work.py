@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Moves, merges and rollbacks under Proxmox VE whose node is lost. The guests are real QEMUs; qm and HA are stand-ins."""
+import contextlib
 import json
 import os
 import signal
@@ -42,7 +43,10 @@ class LostWork(LostNodeCase):
         self.assertEqual(damage(self.path_of(volume)), [])
 
     def marks(self):
-        rows = (json.loads(path.read_text()) for path in Path(self.n1.pve, "priv/storaged/marks").glob("*.json"))
+        rows = []
+        for path in Path(self.n1.pve, "priv/storaged/marks").glob("*.json"):
+            with contextlib.suppress(FileNotFoundError):  # storaged has just removed it
+                rows.append(json.loads(path.read_text()))
         return {row["volume"]: row["state"] for row in rows}
 
 
