@@ -58,8 +58,8 @@ class Trouble(ThinCase):
         guest = self.filler(110, 24)
         self.run_on(2, "pvesm activate ibm:vm-100-disk-0; udevadm control --stop-exec-queue")
         try:
-            self.run_on(2, "pvesm resize ibm:vm-100-disk-0 16M; setsid pvesm alloc ibm 111 '' 4M --format raw > /dev/null 2>&1 < /dev/null &")
-            self.until(2, "dmsetup info ibm-vm--111--disk--0")
+            self.run_on(2, "pvesm resize ibm:vm-100-disk-0 16M; setsid pvesm alloc ibm 111 '' 4M --format qcow2 > /dev/null 2>&1 < /dev/null &")
+            self.until(2, "dmsetup ls | grep ibm-vm--111--disk--0")  # it is activated to write its header, and udev hangs
             self.assertEqual(self.run_on(1, MARKS), "")
             guest.start(1)
             guest.finish()
