@@ -107,7 +107,7 @@ static void rows_check_their_values(void **state)
 /* A row does not compile if its condition is false. */
 static void members_of_other_types_do_not_fit(void **state)
 {
-        const Order *order = NULL;
+        const Order *order = &(Order) { 0 };
 
         (void) state;
         assert_false(OPTION_HAS_TYPE(order->name, PARAM_BOOLEAN));
