@@ -14,7 +14,7 @@ import { RunningTask } from '../tasks/running-task';
 import { checksumParams, isFileName, suggestName } from './file-params';
 import { type Site, useVolumes } from './site';
 import { t } from './texts';
-import { askOffset, earlierChecksum, startUpload, type Upload } from './uploads';
+import { askOffset, patiently, earlierChecksum, startUpload, type Upload } from './uploads';
 
 const EXTENSIONS: Record<string, RegExp> = {
   iso: /\.(iso|img)$/i,
@@ -130,7 +130,7 @@ function useTarget({ site, resumed }: Props, sourceName: string, mayReplace: boo
 /** A refusal of the name or the size is better shown in the dialog than in the list. */
 async function check({ site, resumed }: Props, upload: Upload) {
   const [state, { total, avail = 0 }] = await Promise.all([
-    askOffset(upload),
+    resumed ? patiently(() => askOffset(upload)) : askOffset(upload),
     request<StorageStatus>('GET', `${site.route}/status`, { fresh: true }).catch(() => site.status),
   ]);
   const missing = upload.file.size - state.offset - avail;

@@ -54,7 +54,7 @@ export const askOffset = (upload: Upload) =>
   request<PartialUpload>('GET', `${upload.route}/partial`, paramsOf(upload));
 
 /** After a lost connection, the daemon answers 409 until it has noticed that. */
-async function patiently(work: () => Promise<unknown>, signal?: AbortSignal) {
+export async function patiently<T>(work: () => Promise<T>, signal?: AbortSignal) {
   for (let tries = 1; ; tries++) {
     try {
       return await work();
