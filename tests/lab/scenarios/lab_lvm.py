@@ -203,7 +203,7 @@ class Lvm(LvmWords, Moves, LabCase):
         for how in ("-aey", "-asy"):
             self.assertEqual(self.on(3, f"lvchange {how} ibm/{name}")[0], 5, f"LVM itself, {how}")
         self.assertEqual(self.active(2) + self.active(3), [])
-        self.refused(2, f"pvesm free {volume}", "n1")
+        self.refused(2, f"pvesm free {volume} --node n2", "n1")  # without --node, the command runs on n1
         self.assertIn("n1", self.must(3, f"pvesm holders {volume}"))
 
     def test_4_stale_devices_on_other_nodes_are_removed(self):
