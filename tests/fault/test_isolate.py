@@ -119,6 +119,19 @@ class Two(Isolate):
         self.assertEqual([path.name for path in self.node.path("etc/pve/priv").glob("*.keyring")], ["ceph.client.own.keyring"])
         self.assertTrue(self.first.path("etc/pve/priv/ceph.client.vms.keyring").exists())
 
+    def test_a_record_that_appears_while_its_directory_is_removed(self):
+        """The stand-in for rm fails once, as the real one does when storaged has just published a record again."""
+        self.prepare()
+        rm = self.node.path("racing/rm")
+        rm.parent.mkdir()
+        rm.write_text(f'#!/bin/sh\ncase "$*" in */storaged/fencing) mkdir {rm}.failed && exit 1 ;; esac\nexec /bin/rm "$@"\n')
+        rm.chmod(0o755)
+        self.restart(self.node, {"PATH": f"{rm.parent}:{os.environ['PATH']}"})
+        self.wait_cluster(self.nodes)
+        self.separate("isolate")
+        self.check_both_sides()
+        self.assertTrue(os.path.exists(f"{rm}.failed"))
+
     def test_two_nodes_with_a_device(self):
         self.whole_way(device=True)
 

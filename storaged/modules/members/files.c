@@ -12,6 +12,7 @@
 
 #define FILE_SIZE_MAX (1u << 20)
 #define TIMEOUT_S 60
+#define RACE_TRIES 3
 
 typedef struct FileAccess {
         const char *path;
@@ -132,7 +133,17 @@ int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err)
         AUTO(freep) char *path = member_path(job_get_core(j), dir);
         const char *argv[] = { "rm", "-rf", "--one-file-system", "--", path, NULL };
 
-        return path ? job_run(j, argv, TIMEOUT_S, NULL, err) : error_oom(err);
+        if (!path)
+                return error_oom(err);
+        /* rm fails if this daemon publishes a record in the directory meanwhile, so try again. */
+        for (int tries = 1; tries < RACE_TRIES; tries++) {
+                AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+
+                TRY(job_run(j, argv, TIMEOUT_S, &result, err));
+                if (result.status == 0)
+                        return 0;
+        }
+        return job_run(j, argv, TIMEOUT_S, NULL, err);
 }
 
 int job_member_find(Job *j, const char *const *tests, char **ret, struct storaged_error *err)
@@ -147,7 +158,7 @@ int job_member_find(Job *j, const char *const *tests, char **ret, struct storage
         argv[n++] = "-print0";
         argv[n] = "-quit";
         /* find fails if a lock's directory vanishes while find enters it, so try again. */
-        for (int tries = 0; tries < 3; tries++) {
+        for (int tries = 0; tries < RACE_TRIES; tries++) {
                 proc_result_deinit(&result);
                 r = job_run(j, argv, TIMEOUT_S, &result, err);
                 if (r < 0 || result.status == 0)
