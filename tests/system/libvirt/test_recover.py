@@ -53,6 +53,12 @@ class Recover(LibvirtCase):
         self.assertNotIn("last writes", self.n1.d.log)
 
     def test_the_last_definition_stays_if_the_recovery_was_undone(self):
+        def published_by_n2():
+            try:
+                return (records / "definitions/n2.json").read_text()
+            except FileNotFoundError:  # a node without guests removes its record
+                return ""
+
         records = Path(self.n2.pve, "priv/storaged")
         self.wait(lambda: all(any(records.glob(kind + "/*")) for kind in ("domains", "definitions")), "it is published")
         self.n1.wait_unlocked()
@@ -60,7 +66,7 @@ class Recover(LibvirtCase):
         self.wait(lambda: self.n2.d.pvesm("guest", "recover", "web", check=False).rc == 0, "n1 counts as gone")
         self.n2.virsh("destroy", "web")
         self.n2.virsh("undefine", "web")
-        self.wait(lambda: not any('"web"' in path.read_text() for path in records.glob("definitions/n2.json")), "n2 has published that")
+        self.wait(lambda: '"web"' not in published_by_n2(), "n2 has published that")
         self.n1.power_on()
         wait_until(lambda: not any(records.glob("superseded/*")), "n1 has dropped the note", 120, 0.5)
         self.n1.virsh("start", "web")
