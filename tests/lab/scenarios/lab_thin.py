@@ -168,6 +168,10 @@ class Growth(ThinCase):
     def test_a_device_that_a_killed_lvextend_has_left_suspended_is_resumed(self):
         guest = self.filler(108, 48, burst=4)
         guest.start(1, "-S")
+        # storaged dies with its lvextend. A living one could be tuning the new guest, whose monitor would then wait for the device.
+        self.run_on(1, "pkill -KILL -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")
+        self.addCleanup(self.restart, 1)
+        guest.qmp("query-status")
         self.run_on(1, f"dmsetup suspend {guest.disk}")
         guest.qmp("cont")
         self.restart(1)
