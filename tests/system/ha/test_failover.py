@@ -271,6 +271,13 @@ class ShortOutage(Case):
         self.n3.d.alloc("shared", 100)
         wait_locks("storaged-luns", "script")
 
+    def bring_n1_back(self):
+        """Until it is writable, n1 shows the records from before it was cut off."""
+        self.n1.start_network()
+        self.wait(self.n1.is_writable, "n1 is back")
+        beats = set()
+        self.wait(lambda: beats.add(self.last_beat(self.n1)) or len(beats) > 2, "n1 has held an election")
+
     def test_a_manager_that_was_cut_off_leaves_its_successor_in_office(self):
         self.add_guests(web=self.n3)
         for n in self.others(self.n1):
@@ -281,7 +288,7 @@ class ShortOutage(Case):
         self.assertIs(self.manager(), self.n1)
         self.n1.stop_network()
         self.wait(lambda: any(self.stored(f"beats/{n.name}").get("manager") for n in self.others(self.n1)), "it has a successor")
-        self.n1.start_network()
+        self.bring_n1_back()
         self.assertIsNot(self.manager(), self.n1)
 
     def test_a_node_that_was_cut_off_leaves_the_manager_in_office(self):
@@ -292,10 +299,7 @@ class ShortOutage(Case):
         manager = self.manager()
         self.n1.stop_network()
         self.wait(lambda: not self.n1.quorate(), "n1 has lost the others")
-        self.n1.start_network()
-        self.wait(self.n1.is_writable, "n1 is back")
-        beats = set()
-        self.wait(lambda: beats.add(self.last_beat(self.n1)) or len(beats) > 2, "n1 has held an election")
+        self.bring_n1_back()
         self.assertIs(self.manager(), manager)
 
 
