@@ -28,8 +28,9 @@
 
 typedef struct HaPresence {
         /*
-         * Each node's latest heartbeat: {NODE: {"usec", "boot", "manager", "behind", "heard": the local monotonic time
-         * at which it arrived}}.
+         * Each node's latest heartbeat: {NODE: {"usec", "boot", "manager", "behind"}}. This node adds "heard", the
+         * local monotonic time at which it arrived; "claims", see claims_office(); and "left", if the node has left
+         * the majority since.
          */
         json_object *heartbeats;
         json_object *times; /* {NODE: {"published", "member"}}: the times of ha_presence_get_times() */
@@ -124,7 +125,7 @@ const char *ha_presence_get_manager(const Core *c)
                 alive |= ha_presence_is_alive(c, node) ? ha_node_bit(i) : 0;
                 fenced |= fenced_has(ha_module_state(c)->presence->fenced, node) ? ha_node_bit(i) : 0;
                 if (members[i].is_local ? ha_module_state(c)->presence->manager_usec > 0
-                                        : json_get_bool(get_heartbeat(c, node), "manager", false))
+                                        : json_get_bool(get_heartbeat(c, node), "claims", false))
                         claiming |= ha_node_bit(i);
         }
         chosen = ha_elect(alive, fenced, claiming);
@@ -167,7 +168,7 @@ static void elect(Core *c)
                 alive |= (uint64_t) ha_presence_is_alive(c, members[i].name) << (i % HA_NODES_MAX);
                 /* A node that has left the majority is no longer the manager, whatever its last heartbeat says. */
                 if (membership_is_majority(c->members) && !members[i].is_online && get_heartbeat(c, members[i].name))
-                        json_object_object_del(get_heartbeat(c, members[i].name), "manager");
+                        JSON_SET(get_heartbeat(c, members[i].name), J_BOOL01("claims", false), J_BOOL01("left", true));
         }
         if (is_manager != was_manager)
                 p->manager_usec = is_manager ? now_usec() : 0;
@@ -183,6 +184,19 @@ static int note_time(HaPresence *p, const char *node, const char *what, uint64_t
         return json_add_uint(json_ensure(p->times, node, json_object_new_object), what, wall_usec / USEC_PER_SEC);
 }
 
+/*
+ * Whether a node claims to be the manager, after `heartbeat` has followed `last`. A heartbeat that was under way when
+ * the node was cut off can arrive after its return. And the file can be older than the last message.
+ */
+static bool claims_office(json_object *last, json_object *heartbeat)
+{
+        if (json_get_bool(last, "left", false))
+                return false;
+        if (last && json_get_uint(heartbeat, "usec", 0) <= json_get_uint(last, "usec", 0))
+                return json_get_bool(last, "claims", false);
+        return json_get_bool(heartbeat, "manager", false);
+}
+
 /* Records a heartbeat. A node's first heartbeat sets no "published" time, as it may come from a file of any age. */
 static int record_heartbeat(HaPresence *p, const char *node, json_object *heartbeat)
 {
@@ -191,7 +205,8 @@ static int record_heartbeat(HaPresence *p, const char *node, json_object *heartb
         if (json_get(p->heartbeats, node) && !json_get_bool(heartbeat, "behind", false) &&
             note_time(p, node, "published", clock_usec(CLOCK_REALTIME)) < 0)
                 return -ENOMEM;
-        TRY(json_add_uint(heartbeat, "heard", now_usec()));
+        JSON_SET(heartbeat, J_UINT("heard", now_usec()),
+                 J_BOOL01("claims", claims_office(json_get(p->heartbeats, node), heartbeat)));
         return json_add(p->heartbeats, node, json_object_get(heartbeat));
 }
 
