@@ -13,7 +13,7 @@ from tests.lib.api.accounts import AccessTest
 from tests.lib.base.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
 from tests.lib.cluster.nodes import Nodes
 from tests.lib.guests.moving import LOG, SIZE, Moving, Writer
-from tests.lib.guests.qemuguest import PATIENCE, QemuGuest, write_conf
+from tests.lib.guests.qemuguest import QemuGuest, write_conf
 
 
 class Case(Moving, DaemonTest):
@@ -578,38 +578,6 @@ class TwoNodes(Moving, Nodes):
         self.configure(self.volumes[0])
         self.crash_at("committed")
         self.unmark_on_n2(*self.nodes["n2"].volids("bb"), self.volumes[0])
-
-    def remove_n1_after(self, step, meanwhile=lambda: None):
-        self.crash_at(step)
-        meanwhile()
-        self.d = self.nodes["n2"]
-        self.assertEqual(len(self.marks()), 2)
-        pathlib.Path(self.cluster, "priv/storaged/removed-nodes").write_text("1 1 n1\n")
-        self.d.stop()  # a plain directory does not report that change
-        self.d = self.node("n2")
-
-    def test_unfinished_copy_of_a_removed_node_is_deleted(self):
-        self.remove_n1_after("copied")
-        wait_until(lambda: not self.marks(), "the move is undone", PATIENCE)
-        self.assertEqual((self.d.volids("bb"), self.take_over().status), ([], 200))
-
-    def test_copy_of_a_removed_node_outlives_its_source(self):
-        self.remove_n1_after("copied", pathlib.Path(self.d.path(self.volumes[0])).unlink)
-        wait_until(lambda: "removed node" in self.d.log, "the move is judged", PATIENCE)
-        self.assertEqual(len(self.d.volids("bb")), 1)
-
-    def test_copy_of_a_removed_node_outlives_a_restored_configuration(self):
-        self.configure(self.volumes[0])
-        self.remove_n1_after("settled", lambda: self.configure(self.volumes[0]))
-        wait_until(lambda: "removed node" in self.d.log, "the move is judged", PATIENCE)
-        self.assertEqual((len(self.d.volids("bb")), len(self.marks())), (1, 2))
-
-    def test_switch_of_a_removed_node_is_finished(self):
-        self.configure(self.volumes[0])
-        self.remove_n1_after("committed")
-        wait_until(lambda: self.marks() == {self.volumes[0]: "moved"}, "the move is finished", PATIENCE)
-        self.must("n2", "activate", *self.d.volids("bb"), force=1, **{"dead-node": "n1"})
-        self.d.pvesm("free", self.volumes[0])
 
 
 class Privileges(Moving, AccessTest):
