@@ -14,7 +14,7 @@ import { RunningTask } from '../tasks/running-task';
 import { checksumParams, isFileName, suggestName } from './file-params';
 import { type Site, useVolumes } from './site';
 import { t } from './texts';
-import { askOffset, patiently, earlierChecksum, startUpload, type Upload } from './uploads';
+import { askOffset, earlierChecksum, patiently, startUpload, type Upload } from './uploads';
 
 const EXTENSIONS: Record<string, RegExp> = {
   iso: /\.(iso|img)$/i,
