@@ -655,6 +655,20 @@ class Libvirt(LibvirtCase):
         os.utime(second)
         self.wait_not_held_back()
 
+    def test_the_target_of_a_move_is_not_taken_for_a_copy_of_another_disk(self):
+        self.add_storage("other")
+        second = self.n1.d.path(self.n1.d.alloc("other", 100, "vm-100-idle.raw", size="1M"))
+        self.n1.virsh("attach-disk", "web", second, "vdb", "--config")
+        self.add_and_silence_n1()
+        self.n1.start(*self.arguments, env={"STORAGED_FAULTS": "move.intended=kill"})
+        self.wait(lambda: self.n1.quorate() and self.n1.d.status("other")["active"], "n1 is back")
+        self.n1.d.pvesm("move", self.volid, "other", check=False)
+        self.n1.d.wait_dead()
+        self.cut_silent_n1()
+        for note in [note for n in self.nodes for note in Path(n.root, "run/storaged-guard").glob("disks-*")]:
+            note.unlink()  # as after a cold start
+        self.wait_not_held_back()
+
     def wait_noted(self, text):
         self.wait(lambda: all(any(text in note.read_text() for note in Path(n.root, "run/storaged-guard").glob("disks-*.json"))
                               for n in self.nodes), "all guards know of " + text)

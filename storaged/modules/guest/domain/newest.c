@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/storage/storage.h"
+#include "core/volume/records.h"
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/definitions.h"
@@ -155,7 +156,18 @@ static bool has_file(const Guest *g, const char *path, const char *volid)
         return guest_find_drive(g, path) || (volid && guest_find_disk_ref(g, volid));
 }
 
-/* Returns 1 if some guest uses the file, even through another mount of its file system. */
+/* Returns 1 if the volume is the target of an unfinished move, or is being switched to one of the guest's disks. */
+static int is_part_of_move(Job *j, const Guest *g, const char *volid, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+
+        TRY(job_read_move_state(j, volid, &v, err));
+        if (!v->is_moving)
+                return 0;
+        return volid_is_same(v->move_state.to, volid) || guest_find_disk_ref(g, v->move_state.to);
+}
+
+/* Returns 1 if some guest or a move uses the file, even through another mount of its file system. */
 static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *file, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
@@ -168,6 +180,8 @@ static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *fi
 
                 TRY(job_guest_locate(j, *path, &place, err));
                 if (has_file(g, *path, place.volid))
+                        return 1;
+                if (place.volid && TRY(is_part_of_move(j, g, place.volid, err)))
                         return 1;
                 INVENTORY_EACH (other, all)
                         if (!str_eq(other->uuid, g->uuid) && has_file(other, *path, place.volid))
