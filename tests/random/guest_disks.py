@@ -108,8 +108,15 @@ def disk_add(w, step, hold):
 @disk_verb(has_free_name, all_healthy, words="there", points=ADDING[:1])
 def disk_attach(w, step, hold):
     """Gives the guest a volume that has data."""
-    volume = w.alloc(w.guest.home, "one", 100, "qcow2")
-    add(w, step, w.fill(w.guest.home, volume), f"--volume {volume}")
+    n, mark = w.guest.home, w.faults_mark()
+    volume = w.alloc(n, "one", 100, "qcow2")
+    disk = w.fill(n, volume)
+    try:
+        add(w, step, disk, f"--volume {volume}")
+    except Refused:
+        if not w.was_disturbed(mark):  # the volume is this step's own work, and would count as a change by the refused command
+            w.sh(n, f"pvesm free {volume}")
+        raise
 
 
 # --- removing

@@ -69,6 +69,7 @@ class Player:
                 break
             self.n_read += 1
             self.w.guest.look()
+            self.w.forget_moved_overlays()
             if step := self.fitted(step):
                 self.played.append(step)
                 self.w.tell(f"## {step}")
@@ -217,6 +218,7 @@ class Player:
         while w.postponed:
             w.eventually(*w.postponed.pop(0))
         w.guest.look()
+        w.forget_moved_overlays()
         checks.a_lost_overlay_holds_the_guest_back(w)
         checks.namesake_is_untouched(w)
         checks.guest_writes(w, w.guest)

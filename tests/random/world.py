@@ -187,6 +187,13 @@ class World(Cluster):
         volume = self.overlays.get(step.disk) or self.guest.volumes[step.disk]
         return f"{self.id_of(storage_of(volume), step.alias)}:{volume.partition(':')[2]}"
 
+    def forget_moved_overlays(self):
+        """`guest-move` copies an overlay and its base into one new volume. The base is then no disk of the guest any more."""
+        for letter, base in list(self.overlays.items()):
+            volume = self.guest.volumes.get(letter, base)
+            if self.path_of(volume) != self.path_of(base) and ".nightly" not in volume:
+                del self.overlays[letter]
+
     def has_local_disk(self):
         return "own" in map(storage_of, self.guest.volumes.values())
 
