@@ -86,7 +86,10 @@ int job_add_agreed_guests(Job *j, Inventory *ret, struct storaged_error *err)
         return inventory_add_json(ret, json_get(record, "guests")) < 0 ? error_oom(err) : 0;
 }
 
-bool agreed_guests_is_created_here(const Core *c, const char *volid)
+bool agreed_guests_is_created_here(const Core *c, const DiskRef *disk)
 {
-        return strlist_has(&guest_module_state(c)->created_alone, volid);
+        VEC_EACH (volid, &guest_module_state(c)->created_alone)
+                if (disk_ref_has_id(disk, *volid))
+                        return true;
+        return false;
 }

@@ -14,7 +14,7 @@ extern const BackgroundTask agreed_guests_background_task;
 /* Appends the remembered guests. Appends nothing if this node has never recorded them. */
 int job_add_agreed_guests(Job *j, Inventory *ret, struct storaged_error *err);
 /*
- * Whether this node has created the volume since it lost the majority, so that the other side refuses it. A restart of
- * storaged forgets these volumes.
+ * Whether this node has created the disk's volume, under any of its ids, since it lost the majority. The other side
+ * refuses such a volume. A restart of storaged forgets these volumes.
  */
-bool agreed_guests_is_created_here(const Core *c, const char *volid);
+bool agreed_guests_is_created_here(const Core *c, const DiskRef *disk);

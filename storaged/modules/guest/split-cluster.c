@@ -2,10 +2,12 @@
 #include "modules/guest/split-cluster.h"
 
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/fenced.h"
+#include "core/storage/storage-aliases.h"
 #include "modules/guest/agreed-guests.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/ha-volumes.h"
@@ -71,6 +73,45 @@ static int list_missing_nodes(Job *j, const char *storage, StrList *ret, struct 
                         strlist_append(ret, m->name);
         }
         return 0;
+}
+
+/* Lists the ids of the volume: one for its storage, and one for each alias of that storage. */
+static int list_ids(Core *c, const char *storage, const char *volid, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+
+        if (storage_aliases_list(c, storage, &storages) < 0)
+                return error_oom(err);
+        VEC_EACH (alias, &storages) {
+                AUTO(freep) char *id = xasprintf("%s%s", *alias, strchr(volid, ':'));
+
+                strlist_append(ret, id);
+        }
+        return 0;
+}
+
+static bool has_any_id(const DiskRef *n, const StrList *ids)
+{
+        VEC_EACH (id, ids)
+                if (disk_ref_has_id(n, *id))
+                        return true;
+        return false;
+}
+
+/*
+ * Gives each reference to a volume all of the volume's ids. A <vmid>.conf names only one of them, and the two sides
+ * must also agree about a volume that their guests name by different ids.
+ */
+static void complete_ids(Inventory *guests, const StrList *ids)
+{
+        INVENTORY_EACH (g, guests)
+                GUEST_EACH_DISK_REF (n, g) {
+                        if (!has_any_id(n, ids))
+                                continue;
+                        VEC_EACH (id, ids)
+                                if (!disk_ref_has_id(n, *id))
+                                        strlist_append(&n->aliases, *id);
+                }
 }
 
 static bool writes_at_start(const Guest *g, const char *volid)
@@ -163,22 +204,25 @@ static bool had_volume(const Inventory *before, const Guest *g, const char *voli
 }
 
 /* Refuses an existing volume that a guest has got since the split. The other side may have done the same. */
-static int check_known_to_both_sides(Job *j, const Inventory *guests, const char *volid, const char *rival,
-                                     struct storaged_error *err)
+static int check_known_to_both_sides(Job *j, const Inventory *guests, const char *volid, const StrList *ids,
+                                     const char *rival, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory before = { 0 };
         const Core *c = job_get_core(j);
 
         if (guests->ha_volumes.n > 0) /* the owner of an HA guest does not change without a majority */
                 return 0;
-        if (agreed_guests_is_created_here(c, volid))
-                return 0;
         TRY(job_add_agreed_guests(j, &before, err));
+        complete_ids(&before, ids);
         INVENTORY_EACH (g, guests) {
                 const Member *m = membership_find(c->members, g->node);
-                const bool is_on_this_side = m && m->is_online;
+                const DiskRef *disk = guest_find_disk_ref(g, volid);
 
-                if (is_on_this_side && guest_find_disk_ref(g, volid) && had_volume(&before, g, volid))
+                if (!m || !m->is_online || !disk)
+                        continue;
+                if (had_volume(&before, g, volid))
+                        return 0;
+                if (disk_ref_has_id(disk, volid) && agreed_guests_is_created_here(c, disk))
                         return 0;
         }
         return error_set(err, -EBUSY,
@@ -207,7 +251,7 @@ static const char *find_rival(const Core *c, const char *storage, const StrList 
 
 int job_check_split_activation(Job *j, const char *storage, const char *volid, bool is_disk, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList missing = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList missing = STRLIST_INIT, ids = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory guests = { 0 };
         const Core *c = job_get_core(j);
         const char *rival;
@@ -217,16 +261,20 @@ int job_check_split_activation(Job *j, const char *storage, const char *volid, b
         TRY(list_missing_nodes(j, storage, &missing, err));
         if (missing.n == 0)
                 return 0;
-        TRY(job_inventory_of_configs(j, volid, &guests, err));
+        TRY(list_ids(job_get_core(j), storage, volid, &ids, err));
+        TRY(job_inventory_of_configs(j, NULL, &guests, err));
         TRY(job_add_published_guests(j, &missing, &guests, err));
+        complete_ids(&guests, &ids);
         TRY(check_their_guests(j, &guests, &missing, volid, err));
         rival = is_disk ? find_rival(c, storage, &missing) : NULL;
         if (!rival)
                 return 0;
         TRY(job_add_recorded_domains(j, &guests, err));
-        TRY(job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = volid }, &guests, err));
+        complete_ids(&guests, &ids);
+        VEC_EACH (id, &ids)
+                TRY(job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = *id }, &guests, err));
         if (belongs_to_this_side(c, &guests, volid))
-                return check_known_to_both_sides(j, &guests, volid, rival, err);
+                return check_known_to_both_sides(j, &guests, volid, &ids, rival, err);
         return error_set(
                 err, -EBUSY,
                 MSG(VOLUME_BELONGS_NO_GUEST_NODE,

@@ -175,6 +175,31 @@ class TwoNodes(Split):
             Path(n1.pve, "nodes/n2/qemu-server/105.conf").rename(Path(n1.pve, "nodes/n1/qemu-server/105.conf"))
             n1.d.pvesm("activate", moved)
 
+    def test_the_sides_agree_about_a_volume_that_has_two_ids(self):
+        n1, n2 = self.nodes
+        self.hold_volume(n1)
+        n1.d.add_dir("second", self.tmp + "/plain", shared=1)
+        wait_until(lambda: "second" in n2.d.pvesm("status").out, "n2 knows the second id")
+        first_id = n1.d.alloc("plain", 103)
+        contested = {n1: first_id, n2: first_id.replace("plain", "second", 1)}
+        for n, vmid in (n1, 103), (n2, 104):
+            write_conf(n1.pve, vmid, f"scsi0: {contested[n]}\n", node=n.name)
+        self.wait_for_agreement_on(*contested.values())
+        n1.wait_unlocked()
+        self.split(n1, n2)
+        for n in self.nodes:
+            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+        for n, other in (n1, n2), (n2, n1):
+            with self.subTest("each side's guest has the volume under another id", node=n.name):
+                self.denied(f"on node '{other.name}', which may be running with a quorum of its own", "activate", contested[n], on=n)
+        for vmid, created_on, used_on in (101, "plain", "second"), (102, "second", "plain"):
+            with self.subTest("a new volume belongs to the node that has created it", created_on=created_on):
+                volume = n1.d.alloc(created_on, vmid).replace(created_on, used_on, 1)
+                for n in self.nodes:
+                    write_conf(n.pve, vmid, f"scsi0: {volume}\n", node=n.name)
+                self.denied("is not known to have belonged to its guest", "activate", volume, on=n2)
+                n1.d.pvesm("activate", volume)
+
     def test_each_side_activates_only_the_disks_of_its_own_guests(self):
         n1, n2 = self.nodes
         Path(n1.pve, "corosync.conf").write_text(Path(n1.conf).read_text())
