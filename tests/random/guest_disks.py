@@ -143,6 +143,8 @@ def repeat_removal(w, letter, words):
 
 
 def remove(w, step, options=""):
+    """Returns the error if the disk is detached but its volume could not be freed, and otherwise an empty text."""
+    error = ""
     letter, mark, words = step.disk, w.faults_mark(), f"vd{step.disk}{options}"
     w.undecided[letter] = w.disks[letter]
     del w.disks[letter]
@@ -155,8 +157,10 @@ def remove(w, step, options=""):
         if "the disk is detached, but its volume stays" not in str(e):
             keep(w, letter)
             raise
+        error = str(e)
     w.overlays.pop(letter, None)
     forget(w, letter)
+    return error
 
 
 def is_no_overlay(w, step):
@@ -181,8 +185,15 @@ def disk_remove(w, step, hold):
 @disk_verb(has_disk, has_other_disk, is_no_overlay, **REMOVAL)
 def disk_free(w, step, hold):
     path = is_alone(w, step) and w.guest.path(step.disk)
-    remove(w, step, " --free")
-    checks.has_effect(not path or path not in w.site.images(), "the image is still there")
+    error = remove(w, step, " --free")
+    if not path:
+        return
+    images = w.site.images()
+    # If a node dies during libvirt's backup, its scratch file stays. That file is built on the volume, which must then stay, too.
+    if any(f"the image {image} is built on volume" in error for image in images if image.startswith(f"{path}.")):
+        checks.has_effect(path in images, "the image is gone, although another one is built on it")
+    else:
+        checks.has_effect(path not in images, "the image is still there")
 
 
 @disk_verb(has_disk, words="disk there", hold=ByTool, points=RESIZING, routes=("PUT /disks/{disk}",))
