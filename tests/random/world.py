@@ -188,11 +188,13 @@ class World(Cluster):
         return f"{self.id_of(storage_of(volume), step.alias)}:{volume.partition(':')[2]}"
 
     def forget_moved_overlays(self):
-        """`guest-move` copies an overlay and its base into one new volume. The base is then no disk of the guest any more."""
+        """`guest-move` copies an overlay and its base into one new volume. The base keeps its snapshots, but is no longer the guest's disk."""
         for letter, base in list(self.overlays.items()):
             volume = self.guest.volumes.get(letter, base)
             if self.path_of(volume) != self.path_of(base) and ".nightly" not in volume:
                 del self.overlays[letter]
+                if disk := self.disks.get(letter):
+                    disk.snapshots.clear()
 
     def has_local_disk(self):
         return "own" in map(storage_of, self.guest.volumes.values())
