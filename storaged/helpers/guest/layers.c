@@ -345,6 +345,22 @@ static uint64_t get_birth_s(const struct statx *st)
                 .tv_sec;
 }
 
+/* Whether the name leads to the image, perhaps through a link or through another mount of the same file system. */
+static bool leads_to(const char *name, const char *image)
+{
+        AUTO(lookup_deinit) Lookup named = { 0 }, own = { 0 };
+
+        if (str_eq(name, image))
+                return true;
+        if (lookup_path(name, &named) < 0)
+                return false;
+        if (str_eq(named.real, image))
+                return true;
+        if (!S_ISREG(named.st.st_mode) || !path_is_local(image) || lookup_path(image, &own) < 0)
+                return false;
+        return named.st.st_dev == own.st.st_dev && named.st.st_ino == own.st.st_ino;
+}
+
 /*
  * Returns 1 if `path` has `image` in its backing chain, else 0. An unreadable file is an error only if it is named like
  * an overlay, because a libvirt pool also contains the files of unrelated guests.
@@ -354,13 +370,9 @@ static int is_overlay_of(const char *path, const char *image)
         AUTO_JSON *rows = json_object_new_array();
         int r = rows ? add_image(path, rows) : -ENOMEM;
 
-        JSON_EACH (row, rows) {
-                AUTO(lookup_deinit) Lookup base = { 0 };
-                const char *name = json_get_string(row, "path");
-
-                if (str_eq(name, image) || (lookup_path(name, &base) >= 0 && str_eq(base.real, image)))
+        JSON_EACH (row, rows)
+                if (leads_to(json_get_string(row, "path"), image))
                         return 1;
-        }
         return r == -ENOMEM || file_has_same_stem(path, image) ? r : 0;
 }
 

@@ -501,6 +501,19 @@ class OneNode(Refusals, DaemonTest):
             for command in commands:
                 self.d.pvesm(*command)
 
+    @needs_root()
+    def test_an_unmerged_overlay_is_found_through_another_mount(self):
+        bound, overlay = self.tmp + "/bound", os.path.splitext(self.path)[0] + ".nightly"
+        os.mkdir(bound)
+        run("mount", "--bind", self.path.partition("/images/")[0], bound)
+        self.addCleanup(run, "umount", "--lazy", bound)
+        self.d.add_dir("second", bound)
+        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", self.path, overlay)
+        volid = self.volid.replace("st:", "second:")
+        self.all_refused(self.d, [("resize", volid, "+4M"), ("snapshot", volid, "after")], ".nightly is built on volume")
+        os.unlink(overlay)
+        self.d.pvesm("resize", volid, "+4M")
+
     def test_the_guests_of_a_stopped_libvirtd_keep_their_volumes(self):
         def store(name, text):
             path = pathlib.Path(self.root, name + ".xml")
