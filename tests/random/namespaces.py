@@ -24,6 +24,7 @@ from tests.random.timeouts import Timeouts
 NODES = (1, 2, 3)
 VOTER = 3  # in a world with that shape, this node has neither storages nor libvirt
 QUORUM_SERVER = "10.77.1.254"  # on the cluster's network, so a node that is cut off loses it, too
+HAS_ALL_VOTES = "corosync-quorumtool -s | grep -q 'Total votes: *3'"  # without the quorum device's vote, a split is a second fault
 SERVICES = {  # in the order of their start: the command, and a test of whether it serves. Corosync gives itself real-time priority.
     "corosync": ("LD_PRELOAD=$THRIFT corosync -f", "grep -q @cpg /proc/net/unix"),
     "clusterfs": ("clusterfs -f $CLUSTERFS_OPTIONS", "[ -L /etc/pve/local ]"),
@@ -161,7 +162,7 @@ class Namespaces:
         for name in self.services:
             on_each([n for n in self.nodes if name in self.services_of(n)], self.start, name)
             if name == "qdevice":
-                self.wait_for_all_votes(1)
+                self.must(1, f"until {HAS_ALL_VOTES}; do sleep 0.1; done")
             if name == "clusterfs":
                 self.must(1, f"until grep -c 'online\": *1' /etc/pve/.members | grep -qx {len(self.nodes)} && mkdir -p /etc/pve/ha; "
                              "do sleep 0.1; done")
@@ -223,10 +224,6 @@ class Namespaces:
         said = holder.stdout.readline()
         assert said == "up\n", f"n{n} does not boot: {said}"
         self.inits[n] = children_of(holder.pid)[0][0]
-
-    def wait_for_all_votes(self, n):
-        """Until the quorum device has given a node its vote, a split counts as a second fault for that node."""
-        self.must(n, "until corosync-quorumtool -s | grep -q 'Total votes: *3'; do sleep 0.1; done")
 
     def boot(self, n):
         with self.power:

@@ -11,6 +11,7 @@ from tests.random import guest_disks, members, routine  # noqa: F401 (they add v
 from tests.random.history import SURVIVALS
 from tests.random.holds import Unheld
 from tests.random.model import Violation
+from tests.random.namespaces import HAS_ALL_VOTES
 from tests.random.operations import VERBS
 from tests.random.owners import Refused
 from tests.random.phases import AtPhase
@@ -182,7 +183,7 @@ class Player:
             for n in w.site.nodes:
                 w.wait_quorum(n)
                 if "qdevice" in w.history.options:
-                    w.site.wait_for_all_votes(n)
+                    w.wait_for(n, HAS_ALL_VOTES, "quorum", f"n{n} has the quorum device's vote")  # a fenced node reboots meanwhile
             w.wait_linked()
         if self.held:
             w.tell(f"# {self.held.step.verb} continues")
