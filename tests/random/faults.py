@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What goes wrong. Until the step `end`, all faults hit one node, or two in a `two-sick` world. They are verbs in the table of operations.py."""
 import contextlib
+import json
 import re
 import threading
 from pathlib import Path
@@ -199,6 +200,21 @@ def typo(w, step, hold):
 
 
 # --- what administrators do about a dead node
+
+def unfence_after_typo(w):
+    """Ends the fences that HA has not made, and returns their nodes.
+
+    With the typo, HA has no resource. So `fencing: auto` fences a node that is lost meanwhile, and only a command ends that fence.
+    These are two independent faults, after which a guest may wait for the administrator.
+    """
+    record = json.loads(w.peek(w.healthy(), "cat /etc/pve/priv/storaged/fencing/state.json") or "{}")
+    fenced = [name for name, fence in record.get("nodes", {}).items() if not fence.get("automatic")]
+    for name in fenced:
+        other = next(n for n in w.site.hosts if f"n{n}" not in fenced)
+        w.tell(f"n{other}$ pvesm unfence {name}")
+        w.wait_for(other, f"pvesm unfence {name}", "starts-again", f"pvesm unfence {name}")
+    return fenced
+
 
 @fault(is_off, is_new, without_ha, words="", weight=6, routes=("POST /fence/{member}", "DELETE /fence/{member}", "POST /fence-step"))
 def fence(w, step, hold):

@@ -177,14 +177,13 @@ class Player:
             checks.guest_fails_over(w, is_idle=not (w.held or clients or w.has_unfinished_work))
             checks.unrelated_guest_starts(w, w.healthy(), "others-start", f"n{w.sick} is sick ({', '.join(w.cures)})"
                                           + (f" and {w.held.verb} is held" if w.held else ""))
+        had_typo_and_more = "typo" in w.cures and len(w.cures) > 1
         self.end_faults()
         w.has_unseen_switch = False
         if w.sick:
-            for n in w.site.nodes:
-                w.wait_quorum(n)
-                if "qdevice" in w.history.options:
-                    w.wait_for(n, HAS_ALL_VOTES, "quorum", f"n{n} has the quorum device's vote")  # a fenced node reboots meanwhile
-            w.wait_linked()
+            self.wait_for_the_cluster()
+        if had_typo_and_more and faults.unfence_after_typo(w):
+            self.wait_for_the_cluster()
         if self.held:
             w.tell(f"# {self.held.step.verb} continues")
             self.held.hold.release()
@@ -195,6 +194,14 @@ class Player:
             self.collect(client)
         self.held = w.held = None
         w.ailments = {}
+
+    def wait_for_the_cluster(self):
+        w = self.w
+        for n in w.site.nodes:
+            w.wait_quorum(n)
+            if "qdevice" in w.history.options:
+                w.wait_for(n, HAS_ALL_VOTES, "quorum", f"n{n} has the quorum device's vote")  # a fenced node reboots meanwhile
+        w.wait_linked()
 
     def end_faults(self):
         w = self.w
