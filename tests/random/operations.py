@@ -503,7 +503,8 @@ def grow(w, step, hold):
         return sum(size for _, _, size in w.site.volumes(storage_of(volume))[volume.partition(":")[2]])
 
     before = size()
-    wait_until(lambda: w.sick or size() > before, "the disk has grown", w.patience, 1)
+    is_held = bool(step.at)  # the disk may then grow before the step is seen to be held, and only a fault ends the step
+    wait_until(lambda: w.sick or (not is_held and size() > before), "the disk has grown", w.patience, 1)
 
 
 @verb(has_disk, stopped, quiet, lambda w, step: w.site.is_lab, words="disk", weight=0, routes=("POST /reclaim",))
