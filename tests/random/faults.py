@@ -242,6 +242,7 @@ def is_stranded(w, step):
 @fault(is_off, stopped, unlocked, is_stranded, words="", owners=("qemu", "pve"), weight=6)
 def take_over(w, step, hold):
     w.guest.move_conf(w.sick, w.healthy())
+    w.guest.is_taken_over = True
     take_disks(w, w.healthy(), w.sick)
 
 

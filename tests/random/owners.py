@@ -53,6 +53,7 @@ class Guest:
         self.port = world.witness.port_of(name)
         self.home, self.volumes = 1, {}  # as its configuration said at the last look; letter -> volume id
         self.should_run = self.is_saved = self.has_ha = self.has_autostart = False
+        self.is_taken_over = False  # `take-over` has activated its disks, and it has not run since
 
     @property
     def nodes(self):
@@ -146,6 +147,7 @@ class PlainGuest(Guest):
                 active.append(volume)
             halfway()
             self.launch(n, volumes)
+            self.is_taken_over = False
         except Refused:
             self.release(n, volumes.values() if n in self.w.ailments else active)
             raise
@@ -175,6 +177,9 @@ class PlainGuest(Guest):
     def migrate(self, target, halfway, options):
         source, volumes = self.home, self.volumes
         if not self.nodes:
+            if self.is_taken_over:
+                self.release(source, volumes.values())
+                self.is_taken_over = False
             self.move_conf(source, target)
             return
         try:
