@@ -945,7 +945,7 @@ static const struct {
         [HA_STEP_EVICT] = { "haevict", evict },
 };
 
-/* Runs the step beside watch_libvirt(). Success is returned as -EISCONN, because only an error ends job_both(). */
+/* Runs the step beside a watcher. Success is returned as -EISCONN, because only an error ends job_both(). */
 static int run_step(Job *j, void *local_resource, struct storaged_error *err)
 {
         LocalResource *r = local_resource;
@@ -967,10 +967,37 @@ static int watch_libvirt(Job *j, void *local_resource, struct storaged_error *er
         return error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
 }
 
-static int run_watched(Job *j, LocalResource *r, struct storaged_error *err)
+static bool has_outdated_name(const LocalResource *r)
 {
-        int n = job_both(j, run_step, watch_libvirt, r, err);
+        AUTO(freep) char *new_name = r->job.is_renaming ? NULL : local_resource_find_new_name(r);
 
+        return new_name != NULL;
+}
+
+/*
+ * Ends the step if the guest has been renamed meanwhile, so that the next job follows the rename. A start of the guest
+ * waits for that in libvirt's hook, and until the hook ends, libvirt does not answer this step's calls about the guest.
+ */
+static int watch_name(Job *j, void *local_resource, struct storaged_error *err)
+{
+        LocalResource *r = local_resource;
+
+        do
+                TRY(job_sleep(j, WATCH_USEC, err));
+        while (!has_outdated_name(r));
+        r->inspection.is_stale = true;
+        return error_set(err, -EISCONN, "%s", "");
+}
+
+/* Runs a step that only inspects a domain. libvirt renames only a stopped one. */
+static int run_inspection(Job *j, LocalResource *r, struct storaged_error *err)
+{
+        const bool is_running = r->process.pid > 0;
+        int n;
+
+        if (is_running && is_libvirt_silent(r))
+                return steps[r->job.step].run(j, r, err);
+        n = job_both(j, run_step, is_running ? watch_libvirt : watch_name, r, err);
         return n == -EISCONN ? 0 : n;
 }
 
@@ -978,9 +1005,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
 {
         LocalResource *r = data;
         const bool only_inspects = r->job.step == HA_STEP_WAIT || r->job.step == HA_STEP_REPORT;
-        const bool is_watched =
-                only_inspects && r->process.pid > 0 && local_resource_is_domain(r) && !is_libvirt_silent(r);
-        int n = TRY(is_watched ? run_watched(j, r, err) : steps[r->job.step].run(j, r, err));
+        const bool inspects_domain = only_inspects && local_resource_is_domain(r);
+        int n = TRY(inspects_domain ? run_inspection(j, r, err) : steps[r->job.step].run(j, r, err));
 
         (void) ret;
         if (steps[r->job.step].has_task && r->answer.order == r->record.order && r->answer.error)

@@ -123,6 +123,7 @@ typedef struct ResourceAnswer {
 /* The job that works on the resource. Only one runs at a time. */
 typedef struct ResourceJob {
         bool is_running;
+        bool is_renaming;  /* it is following a `virsh domrename` */
         enum ha_step step; /* HA_STEP_WAIT means that the job only inspects the guest */
         uint64_t begun_usec;
         uint64_t retry_usec; /* no new job begins before this time */

@@ -34,18 +34,13 @@ static char *read_agreed(const LocalResource *r)
 
 char *local_resource_find_new_name(const LocalResource *r)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *agreed = read_agreed(r);
         char uuid[DOMAIN_UUID_SIZE];
 
         domain_xml_read_uuid(agreed, uuid);
         if (!uuid[0] || has_uuid(r->core, r->guest.name, uuid))
                 return NULL;
-        (void) domain_list_names(r->core, "etc", &names, NULL);
-        VEC_EACH (name, &names)
-                if (has_uuid(r->core, *name, uuid))
-                        return strdup(*name);
-        return NULL;
+        return domain_find_name(r->core, uuid);
 }
 
 /*
@@ -90,9 +85,11 @@ int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_e
          * Change the cluster's definition last. All nodes take the guest's name from it, so a rename that is
          * interrupted before then is repeated.
          */
+        r->job.is_renaming = true;
         n = job_ha_set_domain(j, r->guest.id, name, err);
         if (n >= 0)
                 n = rename_definition(j, r, name, err);
+        r->job.is_renaming = false;
         if (n < 0) {
                 str_assign(&r->sync.error, err->text); /* doctor shows this error */
                 return n;

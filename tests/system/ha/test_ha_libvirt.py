@@ -1255,6 +1255,20 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: self.n2.runs("shop") or self.n3.runs("shop"), "it has failed over")
         self.assertEqual([n.name for n in self.nodes if n.has("web") or n.has("store")], [])
 
+    def test_a_guest_that_is_renamed_during_a_sync_starts_at_once(self):
+        self.ha("add", "vm:web", "--state", "stopped")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
+        lock = Path(self.n1.pve, "priv/lock/ha-publish-n1")
+        self.wait(lambda: run("mkdir", str(lock), check=False).rc == 0, "the test has the lock that each sync takes")
+        self.n1.virsh("desc", "web", "--config", "edited")
+        self.wait(lambda: any(row["name"] == lock.name and row["waiting"] for row in self.n1.d.get("/cluster/locks")), "the sync waits")
+        self.n1.virsh("domrename web shop; start shop")
+        lock.rmdir()
+        self.wait(lambda: self.record("web").get("state") == "started", "HA has followed the start")
+        self.assertIn("domain shop", self.ha("config").out)
+        published, = Path(self.n2.pve, "priv/storaged/ha/guests").glob("*.xml")
+        self.wait(lambda: "edited" in published.read_text(), "the edit is published")
+
     def test_the_first_resource_does_not_reboot_a_node_that_has_returned_from_a_fence(self):
         self.n3.d.pvesm("activate", self.n3.d.alloc("shared", 101, size="1M"))
         self.n3.wait_unlocked()

@@ -87,6 +87,22 @@ char *domain_read_file(const Core *c, const char *top, const char *name)
         return xml;
 }
 
+char *domain_find_name(const Core *c, const char *uuid)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        (void) domain_list_names(c, "etc", &names, NULL);
+        VEC_EACH (name, &names) {
+                AUTO(freep) char *xml = domain_read_file(c, "etc", *name);
+                char found[DOMAIN_UUID_SIZE];
+
+                domain_xml_read_uuid(xml, found);
+                if (found[0] && str_eq(found, uuid))
+                        return xstrdup(*name);
+        }
+        return NULL;
+}
+
 char *domain_find_status(const Core *c, const char *text)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;

@@ -88,6 +88,8 @@ int job_domain_call(Job *j, const char *op, const char *name, json_object *args,
  * NULL.
  */
 char *domain_read_file(const Core *c, const char *top, const char *name);
+/* The name of the defined domain with this UUID, or NULL. The caller frees it. */
+char *domain_find_name(const Core *c, const char *uuid);
 /* The first of libvirt's status files that contains the text, or NULL. The caller frees it. */
 char *domain_find_status(const Core *c, const char *text);
 /* The status file of the active guest with this UUID, or NULL. The caller frees it. */

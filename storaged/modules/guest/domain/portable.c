@@ -378,6 +378,24 @@ static int define_running(Job *j, const char *name, const char *copy, struct sto
 }
 
 /*
+ * Refuses to define a guest that this node has under a new name. libvirt would refuse that as well, but only after a
+ * start of the guest has ended. Such a start waits in the hook until HA has followed the rename, and a call that
+ * defines a guest can't be stopped.
+ */
+static int check_not_renamed(const Core *c, const char *id, const char *name, const char *uuid,
+                             struct storaged_error *err)
+{
+        AUTO(freep) char *found = domain_find_name(c, uuid);
+
+        if (!found || str_eq(found, name))
+                return 0;
+        return error_set(
+                err, -EAGAIN,
+                MSG(HA_NOT_FOLLOWED_NEW_NAME_YET, "HA has not followed the new name of %s yet: see `pvesm doctor`"),
+                id);
+}
+
+/*
  * Defines the domain from the cluster's copy if that has changed. A running guest keeps the disks that libvirt reports.
  */
 static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)
@@ -397,6 +415,8 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
         if (r < 0 && r != -ESRCH)
                 return r;
         domain_xml_read_uuid(copy, uuid);
+        if (r == -ESRCH && agreed)
+                TRY(check_not_renamed(job_get_core(j), id, name, uuid, err));
         is_new = !domain.is_persistent || !str_eq(copy, agreed);
         if (is_new)
                 r = domain.is_active && str_eq(domain.uuid, uuid) ? define_running(j, name, copy, err)
