@@ -383,9 +383,12 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
         if (r < 0 || !may_be_in_use)
                 return r;
         warn_of_writers(j, v);
-        if (v->source_ctime < (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC) - 1)
+        if (v->source_ctime == 0)
                 return 0;
-        /* Wait a second, because the ctime counts whole seconds, and a write in the same second would not change it. */
+        /*
+         * Wait a second, because the ctime counts whole seconds, and a write in the same second would not change it.
+         * Even a ctime that looks old may be the current second, because it comes from the file server's clock.
+         */
         TRY(job_sleep(j, USEC_PER_SEC, err));
         return check_ctime(j, v, err);
 }

@@ -205,6 +205,19 @@ class OneWriter(ClusterfsTest):
             n2.d.pvesm("snapshot", "rollback", self.volid, "s1")
             self.assertEqual(self.records("holds"), [])
 
+    def test_a_writer_is_noticed_if_the_clock_of_the_storage_is_behind(self):
+        self.n1.d.stop()
+        self.n1.start(env=self.wrong_clock(60))
+        wait_until(self.n1.quorate, "n1 has quorum")
+        volid = self.n1.d.alloc("one", 101, "vm-101-disk-0.raw", "64")
+        self.n1.d.pvesm("activate", volid)
+        with concurrent.futures.ThreadPoolExecutor() as pool, open(self.n1.d.path(volid), "r+b", buffering=0) as disk:
+            for n in range(3):  # so short an export mostly ends within the second in which it has begun
+                export = pool.submit(self.n1.d.pvesm, "export", volid, "raw+size", f"{self.tmp}/export{n}", check=False)
+                while not concurrent.futures.wait([export], 0.01).done:
+                    os.pwrite(disk.fileno(), os.urandom(512), 0)
+                self.cli_refused(export.result(), text="was activated or changed")
+
     @contextlib.contextmanager
     def locked(self, name):
         self.n1.wait_unlocked()
