@@ -162,8 +162,8 @@ static int check_volumes(Job *j, Recovery *rec, struct storaged_error *err)
 }
 
 /*
- * Fails if the offline node's published list of disks differs from the published definition. A node publishes the list
- * first, so a difference means that it has died between the two writes.
+ * Fails if the offline node's published list of disks differs from the published definition. A node writes them one
+ * after the other, so a difference means that it has died between the two writes.
  */
 static int check_records_agree(const Recovery *rec, struct storaged_error *err)
 {

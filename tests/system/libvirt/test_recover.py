@@ -227,7 +227,9 @@ class WithoutFence(LibvirtCase):
     def test_a_switch_that_was_only_half_published_is_refused(self):
         before, image = self.copy.read_text(), f"{self.tmp}/elsewhere.raw"
         self.n1.virsh("blockcopy", "web", "vda", image, "--transient-job", "--wait", "--pivot")
-        self.wait(lambda: image in self.copy.read_text(), "the switch is published")
+        self.wait(lambda: image in self.copy.read_text(), "the definition is published")
+        volumes = Path(self.n2.pve, "priv/storaged/definitions/n1.json")
+        self.wait(lambda: image in (text := volumes.read_text()) and Path(self.disk).name not in text, "the list of disks is published")
         self.cut_n1()
         self.copy.write_text(before)  # as if n1 had died before its second write
         self.assertIn(f"its node has also published {image} as disk vda", self.recover("--force").err)
