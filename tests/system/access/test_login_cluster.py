@@ -60,11 +60,18 @@ class Cluster(LoginChecks, ClusterfsTest):
         self.denied("locked", "bob@pve", otp=next_code, on=n3.d)
         self.assertIn("quorum", n3.d.pvesm("passwd", "ann@pve", "--password", "brand new", check=False).err)
 
+    def catch_up(self):
+        """All nodes apply writes in one order. So once a node has written something, it has the earlier writes of the others."""
+        for n in self.nodes:
+            wait_until(n.is_writable, f"{n.name} can write")
+
     def test_sessions_end_on_all_nodes(self):
         n1, n2, n3 = self.start_all()
         n1.d.post("/access/users", userid="ann@pve", password=PASSWORD)
+        self.catch_up()
         stolen = self.admitted(on=n2.d)["ticket"]
         n1.d.put("/access/password", userid="ann@pve", password=PASSWORD)
+        self.catch_up()
         ticket = self.admitted(on=n2.d)["ticket"]
         for n in self.nodes:
             self.denied("since this login", password=stolen, on=n.d)
@@ -72,6 +79,7 @@ class Cluster(LoginChecks, ClusterfsTest):
         n3.d.stop()
         n1.d.delete("/access/users/ann@pve")
         n1.d.post("/access/users", userid="ann@pve", password=PASSWORD)
+        self.catch_up()
         new = self.admitted(on=n2.d)["ticket"]
         n3.start()
         for n in self.nodes:
