@@ -415,8 +415,33 @@ static void warn_of_firmware(Job *j, const Command *c)
                         c->found->id);
 }
 
+/*
+ * Takes the lock that a removal from several disks keeps until its end. That removal has an operation lock only on the
+ * disk that it is working on, so that the guest can start. Another command could therefore lock the next disk, and stop
+ * the removal half-way.
+ */
+static int lock_against_removal(Job *j, const Command *c, ClusterLock **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *name = xasprintf("snapshot-removal-%s", c->change->id);
+        int r;
+
+        cluster_lock_fit_name(name);
+        r = job_lock(j, name, true, USEC_PER_SEC / 10, ret, err);
+        if (r != -ETIMEDOUT)
+                return r;
+        return error_set(err, -EBUSY,
+                         MSG(VOLUME_SNAPSHOTS_CHANGED,
+                             "volume '%s': its snapshots are being changed: wait for that, see `pvesm work list`"),
+                         c->disk_refs.items[0]->volid);
+}
+
 static int run_change(Job *j, Command *c, struct storaged_error *err)
 {
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        TRY(lock_against_removal(j, c, &lock, err));
+        if (c->request.action != SNAPSHOT_REMOVE || c->disk_refs.n == 1)
+                lock = cluster_lock_release(lock);
         if (c->request.guest && c->request.action != SNAPSHOT_REMOVE)
                 warn_of_firmware(j, c);
         if (c->request.action == SNAPSHOT_ROLLBACK)

@@ -12,6 +12,7 @@ import subprocess
 import time
 import unittest
 import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.base.harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
 from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
@@ -146,6 +147,27 @@ class Rollback(DaemonTest):
         self.d.pvesm("activate", self.volids[1])
         self.assertEqual(os.listdir(os.path.dirname(self.paths[1])), [os.path.basename(self.paths[1])])
         self.assertNotIn("can't finish the removal", self.d.log.rpartition("ready on")[2])
+
+    def test_no_second_command_stops_a_removal_between_two_disks(self):
+        self.prepare("--snapshot-as-volume-chain", "1")
+        write_conf(self.d, 100, "scsi0: {1}\nscsi1: {0}\n".format(*self.volids))  # the chain comes first
+        slow, hold = pathlib.Path(self.tmp, "qemu-img"), pathlib.Path(self.tmp, "hold")
+        slow.write_text(f'#!/bin/sh\n[ $1 = commit ] && mkdir {hold}ing && touch {hold}\n'
+                        f'while [ $1 = commit ] && [ -e {hold} ]; do sleep 0.1; done\nexec /usr/bin/qemu-img "$@"\n')
+        slow.chmod(0o755)
+        self.d.stop()
+        self.start_daemon(env={"PATH": f"{self.tmp}:{os.environ['PATH']}"})
+        command = ("guest", "snapshot", "remove", "100", "before")
+        with ThreadPoolExecutor() as pool:
+            first = pool.submit(self.d.pvesm, *command)
+            wait_until(hold.exists, "the first disk is being merged")
+            try:
+                second = self.d.pvesm(*command, check=False, timeout=10)
+            finally:
+                hold.unlink()
+            first.result()
+        self.cli_refused(second, text="its snapshots are being changed")
+        self.assertEqual([self.d.pvesm("snapshot", "list", volid).out.count("before") for volid in self.volids], [0, 0])
 
     def test_an_interrupted_removal_spares_a_newer_snapshot_of_that_name(self):
         self.prepare()
