@@ -135,6 +135,12 @@ static int recover(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         Ticket *t = &v->records->ticket;
 
+        /*
+         * The guest was looked for before the lock was taken. If the ticket has been renewed or replaced since, the
+         * result says nothing about the present one. The next run of the recovery looks again.
+         */
+        if (json_get_uint(v->args, "expires", t->expires) != t->expires)
+                return 0;
         if (json_get_int(v->args, "guest", TICKET_GUEST_STAYED) != TICKET_GUEST_MIGRATING ||
             !ticket_is_expiring(t, &v->records->lease, v->core->node, v->access.now_s))
                 return advance(j, v, err);

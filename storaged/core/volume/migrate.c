@@ -14,6 +14,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/fault.h"
 #include "base/fs.h"
 #include "base/guard.h"
 #include "base/log.h"
@@ -43,6 +44,7 @@ typedef struct Migration {
         uint32_t vmid; /* all disks of this guest; 0: one volume */
         StrList volumes;
         const enum ticket_guest *guest; /* recover: where it is, if its ticket is about to expire; or NULL */
+        uint64_t expires;               /* with `guest`: of the ticket under which it was looked for */
 } Migration;
 
 static void migration_free(void *data)
@@ -74,6 +76,8 @@ static int hand_over(Job *j, const Migration *m, const char *step, const char *v
                 r = json_add_uint(args, "life", m->life_s);
         if (r >= 0 && m->guest)
                 r = json_add_int(args, "guest", *m->guest);
+        if (r >= 0 && m->guest)
+                r = json_add_uint(args, "expires", m->expires);
         if (r < 0)
                 return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         call.storage = storage;
@@ -326,7 +330,12 @@ static int recover_one(Job *j, const Recovery *r, const VolumeRecords *records, 
 
                 if (n < 0 || (guest != TICKET_GUEST_MIGRATING && now_s < records->ticket.expires))
                         return n;
+                n = fault_point("ticket.located");
+                if (n < 0)
+                        return error_set(err, n, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), records->volid,
+                                         strerror(-n));
                 m.guest = &guest;
+                m.expires = records->ticket.expires;
         } else if (ticket_next(&records->ticket, &records->lease, r->core->node, NULL, 0) == TICKET_WAIT) {
                 return 0;
         }

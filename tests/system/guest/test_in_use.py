@@ -14,7 +14,7 @@ import unittest
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lib.base.harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
+from tests.lib.base.harness import DaemonTest, die_with_parent, is_stopped, main, needs_program, needs_root, run, wait_until
 from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 from tests.lib.guests.qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
 from tests.lib.storage.hangfs import CaselessFs, ForgetfulFs, dead_mount
@@ -775,6 +775,31 @@ class Cluster(Refusals, ClusterTest):
         self.assertEqual(holders(), ["n1", "n2"])
         incoming.kill()
         self.n1.pvesm("migrate", "prepare", self.volid, "--target", "n2", "--timeout", "10")
+        wait_until(lambda: holders() == ["n1"], "the ticket expires", 30)
+
+    def test_what_a_node_saw_under_an_earlier_ticket_renews_nothing(self):
+        def holders():
+            return sorted(row["node"] for row in self.n1.pvesm("holders", self.volid, "--output-format", "json").json)
+
+        # n1 never acts on what it has seen, and n2 stops between looking for the guest and acting.
+        for node, action in zip(self.members, ("error:5", "stop@1")):
+            node.d.stop()
+            node.start(env={"STORAGED_FAULTS": f"ticket.located={action}"})
+        n1, n2 = self.n1, self.n2 = [node.d for node in self.members[:2]]
+        for d, other in (n1, "n2"), (n2, "n1"):
+            wait_until(lambda d=d, other=other: d.request("GET", f"/nodes/{other}/storage/pool/content").status == 200,
+                       f"{other} answers again")
+        n1.pvesm("activate", self.volid)
+        n1.pvesm("migrate", "prepare", self.volid, "--target", "n2")
+        n2.pvesm("activate", self.volid)
+        incoming = QemuGuest(self, n2, 100, [self.path], more=["-incoming", "defer"])
+        n1.pvesm("migrate", "prepare", self.volid, "--target", "n2", "--timeout", "10")
+        wait_until(lambda: is_stopped(n2.pid), "n2 has seen the waiting QEMU", 30)
+        try:
+            incoming.kill()
+            n1.pvesm("migrate", "prepare", self.volid, "--target", "n2", "--timeout", "10")
+        finally:
+            os.kill(n2.pid, signal.SIGCONT)
         wait_until(lambda: holders() == ["n1"], "the ticket expires", 30)
 
 
