@@ -151,6 +151,7 @@ class Rollback(DaemonTest):
     def test_no_second_command_stops_a_removal_between_two_disks(self):
         self.prepare("--snapshot-as-volume-chain", "1")
         write_conf(self.d, 100, "scsi0: {1}\nscsi1: {0}\n".format(*self.volids))  # the chain comes first
+        self.d.pvesm("guest", "snapshot", "add", "100", "kept")
         slow, hold = pathlib.Path(self.tmp, "qemu-img"), pathlib.Path(self.tmp, "hold")
         slow.write_text(f'#!/bin/sh\n[ $1 = commit ] && mkdir {hold}ing && touch {hold}\n'
                         f'while [ $1 = commit ] && [ -e {hold} ]; do sleep 0.1; done\nexec /usr/bin/qemu-img "$@"\n')
@@ -162,11 +163,13 @@ class Rollback(DaemonTest):
             first = pool.submit(self.d.pvesm, *command)
             wait_until(hold.exists, "the first disk is being merged")
             try:
-                second = self.d.pvesm(*command, check=False, timeout=10)
+                others = [self.d.pvesm("guest", "snapshot", verb, "100", name, check=False, timeout=10)
+                          for verb, name in (("remove", "before"), ("add", "later"), ("rollback", "kept"))]
             finally:
                 hold.unlink()
             first.result()
-        self.cli_refused(second, text="its snapshots are being changed")
+        for other in others:
+            self.cli_refused(other, text="its snapshots are being changed")
         self.assertEqual([self.d.pvesm("snapshot", "list", volid).out.count("before") for volid in self.volids], [0, 0])
 
     def test_an_interrupted_removal_spares_a_newer_snapshot_of_that_name(self):

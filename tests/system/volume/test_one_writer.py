@@ -213,10 +213,12 @@ class OneWriter(ClusterfsTest):
         self.n1.d.pvesm("activate", volid)
         with concurrent.futures.ThreadPoolExecutor() as pool, open(self.n1.d.path(volid), "r+b", buffering=0) as disk:
             for n in range(3):  # so short an export mostly ends within the second in which it has begun
-                export = pool.submit(self.n1.d.pvesm, "export", volid, "raw+size", f"{self.tmp}/export{n}", check=False)
-                while not concurrent.futures.wait([export], 0.01).done:
-                    os.pwrite(disk.fileno(), os.urandom(512), 0)
-                self.cli_refused(export.result(), text="was activated or changed")
+                for command in ("export", volid, "raw+size", f"{self.tmp}/export{n}"), ("copy", volid, f"one:102/vm-102-disk-{n}.raw"):
+                    reader = pool.submit(self.n1.d.pvesm, *command, check=False)
+                    while not concurrent.futures.wait([reader], 0.01).done:
+                        os.pwrite(disk.fileno(), os.urandom(512), 0)
+                    self.cli_refused(reader.result(), text="was activated or changed")
+        self.assertNotIn("vm-102", self.n1.d.pvesm("list", "one").out)
 
     @contextlib.contextmanager
     def locked(self, name):
