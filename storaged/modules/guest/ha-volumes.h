@@ -12,5 +12,7 @@ int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct sto
 int ha_volumes_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err);
 /* Appends the UUIDs of the libvirt guests that HA manages, and sorts the list. */
 int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err);
+/* Like job_list_ha_domains(), but without the guests that HA has released for now, as while it is disarmed. */
+int job_list_watched_domains(Job *j, StrList *uuids, struct storaged_error *err);
 /* Returns 1 if storaged's or Proxmox VE's HA is configured to manage the guest, else 0. */
 int job_guest_is_under_ha(Job *j, const Guest *g, struct storaged_error *err);

@@ -12,6 +12,7 @@
 #include "modules/ha/actions.h"
 #include "modules/ha/presence.h"
 #include "modules/ha/failover-task.h"
+#include "modules/ha/unwatched.h"
 #include "modules/ha/view.h"
 
 static bool has_changes(const HaStore *s, const HaDecision *d)
@@ -44,6 +45,7 @@ static int commit(Job *j, const HaView *read, const HaDecision *d, struct storag
         VEC_EACH (a, &d->actions)
                 if (a->kind == HA_ACTION_FENCE)
                         ha_action_begin(job_get_core(j), read, a);
+        TRY(job_ha_update_unwatched(j, &now, d, err));
         TRY(job_ha_view_write_resources(j, &now, d, err));
         TRY(job_ha_store_reconcile_orphans(j, &now.store, err));
         return 1;

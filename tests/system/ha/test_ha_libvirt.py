@@ -1135,6 +1135,76 @@ class Libvirt(LibvirtCase):
             self.wait_runs("web", new)
             self.assertIn(disk, Path(new.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text())
 
+    def wait_released(self):
+        self.wait(lambda: self.record("web").get("released"), "web is left alone")
+        self.wait(lambda: "vm:web" not in Path(self.n1.root, "run/storaged-guard/state.json").read_text(), "n1 knows that")
+
+    def release_by(self, *command):
+        self.add()
+        self.ha(*command)
+        self.wait_released()
+
+    def copy_by_hand(self):
+        copy = self.images / "new.raw"
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--transient-job", "--wait", "--pivot")
+        return str(copy)
+
+    def lose_n1_after_publishing(self, disk):
+        """Returns the file in which n1 has published the guest, outside HA."""
+        self.guests["web"] = disk
+        self.n1.virsh("desc", "web", "--config", "edited")
+        record = Path(self.n2.pve, "priv/storaged/domains", self.n1.virsh("domuuid", "web").out.strip() + ".json")
+        self.wait(lambda: "edited" in record.read_text(), "n1 has published the definition")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: self.n2.online() == ["n2", "n3"] and self.n2.is_writable(), "n1 is lost")
+        return record
+
+    def confirm_n1_off(self):
+        self.wait(lambda: self.ha("confirm-off", "n1", check=False).rc == 0, "n1 is off")
+
+    def assert_fails_over_to(self, disk):
+        self.confirm_n1_off()
+        self.wait(lambda: self.running("web"), "web runs again")
+        heir = self.n2 if self.n2.has("web") else self.n3
+        self.assertIn(disk, heir.virsh("domblklist", "web").out)
+        self.assertIn("edited", heir.virsh("desc", "web").out)
+        self.wait_runs("web", heir)
+
+    def test_a_failover_follows_an_unwatched_blockcopy_of_an_ignored_guest(self):
+        self.release_by("set", "vm:web", "--state", "ignored")
+        copy = self.copy_by_hand()
+        self.lose_n1_after_publishing(copy)
+        self.ha("set", "vm:web", "--state", "started")
+        self.assert_fails_over_to(copy)
+
+    def test_a_failover_follows_an_unwatched_blockcopy_while_ha_was_disarmed(self):
+        self.release_by("crm-command", "disarm-ha", "ignore")
+        copy = self.copy_by_hand()
+        self.lose_n1_after_publishing(copy)
+        self.ha("crm-command", "arm-ha")
+        self.assert_fails_over_to(copy)
+
+    def test_a_failover_follows_an_unwatched_move_during_a_typo(self):
+        self.add_storage("other")
+        self.add()
+        self.write_ha("resources.cfg", "vm web\n")
+        self.wait_released()
+        self.n1.d.pvesm("guest", "move", "web", "other", "--delete", "1")
+        moved = self.n1.d.path(self.volid.replace("shared:", "other:"))
+        self.lose_n1_after_publishing(moved)
+        self.write_ha("resources.cfg", "vm: web\n")
+        self.assert_fails_over_to(moved)
+
+    def test_a_failover_waits_after_an_unwatched_blockcopy_that_no_record_shows(self):
+        self.release_by("set", "vm:web", "--state", "ignored")
+        copy = self.copy_by_hand()
+        self.lose_n1_after_publishing(copy).unlink()  # as if the cluster had had no room for it
+        self.assertNotIn(copy, Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text())
+        self.ha("set", "vm:web", "--state", "started")
+        self.confirm_n1_off()
+        self.wait_held_back(f"{copy} may have its last writes")
+
     def test_a_guest_that_was_migrated_by_hand_is_guarded_again(self):
         self.add()
         del self.guests["web"]  # the target's QEMU runs beside the source's

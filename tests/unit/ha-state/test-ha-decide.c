@@ -71,6 +71,19 @@ static void a_cluster_at_rest_is_not_written_to(void **state)
         assert_true(f->d.actions.n == 0 && f->d.wake_usec == 0);
 }
 
+static void a_node_has_published_nothing_about_a_guest_that_it_has_not_confirmed(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = with_lost_node();
+        HaRecord *r = &f->records[LAST];
+
+        (void) state;
+        r->is_guarded = false;
+        f->facts[LAST].found_on = HA_NONE;
+        f->node_facts[LAST].published_s = f->node_facts[LAST].member_s = 90;
+        decide(f, T0 + 13 * S);
+        assert_true(r->state == HA_STATE_FENCE && r->published_s == 0 && r->lost_s == 90);
+}
+
 static void the_first_loss_is_remembered_until_the_guest_runs_again(void **state)
 {
         AUTO(fixture_freep) Fixture *f = with_lost_node();
@@ -618,6 +631,7 @@ int main(void)
                 cmocka_unit_test(migrations_take_turns),
                 cmocka_unit_test(a_start_that_waits_returns_to_the_node_that_has_its_definition),
                 cmocka_unit_test(a_guest_with_dead_files_restarts_in_place_if_no_other_node_can_take_it),
+                cmocka_unit_test(a_node_has_published_nothing_about_a_guest_that_it_has_not_confirmed),
                 cmocka_unit_test(the_first_loss_is_remembered_until_the_guest_runs_again),
                 cmocka_unit_test(maintenance_waits_for_a_backup_and_can_be_repeated),
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),

@@ -526,7 +526,7 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
         const char *uuid = json_get_string(domain, "uuid");
 
         if (r >= 0 && !round->has_read_ha)
-                round->has_read_ha = (r = job_list_ha_domains(j, &round->under_ha, err)) >= 0;
+                round->has_read_ha = (r = job_list_watched_domains(j, &round->under_ha, err)) >= 0;
         if (r < 0 || sorted_has(&round->under_ha, uuid))
                 return r == -ESRCH ? 0 : r;
         r = job_record_read(j, &domain_record_kind, uuid, &old, err);

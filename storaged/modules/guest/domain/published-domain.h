@@ -6,7 +6,7 @@
  */
 #include "core/job/background-task.h"
 
-/* Publishes this node's guests, except those of HA. */
+/* Publishes this node's guests, except those that HA is watching. */
 extern const BackgroundTask publish_domains_background_task;
 void publish_domains_end(Core *c);
 /* Publishes one HA guest, on the node that owns it. */

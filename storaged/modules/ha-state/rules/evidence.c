@@ -327,7 +327,8 @@ static void take_proofs(const Case *k)
 
 /*
  * Records when the owner was lost, and when it last published the guest's disks. An earlier loss stays if the guest has
- * not run since. What a node reports after a reboot is ignored.
+ * not run since. What a node reports after a reboot is ignored. Nor does its report cover a guest that it had not
+ * confirmed, because HA was not watching that guest's disks.
  */
 static void note_loss(const Case *k)
 {
@@ -338,7 +339,7 @@ static void note_loss(const Case *k)
 
         if (r->lost_s > 0)
                 return;
-        r->published_s = n->proof == HA_PROOF_REBOOT ? 0 : f->published_s;
+        r->published_s = n->proof == HA_PROOF_REBOOT || !r->is_guarded ? 0 : f->published_s;
         r->lost_s = f->member_s > 0 && !may_have_run_on ? f->member_s : k->round->c->wall_usec / USEC_PER_SEC;
 }
 

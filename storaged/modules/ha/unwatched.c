@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/ha/unwatched.h"
+
+#include "base/alloc.h"
+#include "base/log.h"
+#include "base/try.h"
+#include "core/job/record.h"
+#include "modules/guest/domain/portable.h"
+#include "modules/guest/record-kinds.h"
+#include "modules/ha-state/identity.h"
+#include "wire/domain-xml.h"
+
+/*
+ * Notes the time of the present copy in the guest's profile, before that copy is replaced. The search for newer images
+ * would otherwise begin at the time of the replacement, which is after the guest's last write.
+ */
+static int keep_time(Job *j, const char *id, const StrList *fenceable, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+
+        TRY(job_ha_profile_read(j, id, &profile, err));
+        TRY(job_definition_get_time(j, id, &profile, &profile.last.confirmed_s, err));
+        /* A guest without a profile counts as using every storage that can fence its node. That must stay so. */
+        for (size_t i = 0; !profile.is_known && i < fenceable->n; i++)
+                strlist_append(&profile.storages, fenceable->items[i]);
+        return job_ha_profile_write(j, id, &profile, err);
+}
+
+static int update_definition(Job *j, const HaStore *s, const HaSection *resource, int node, struct storaged_error *err)
+{
+        AUTO(freep) char *copy = NULL;
+        AUTO_JSON *record = NULL;
+        char uuid[DOMAIN_UUID_SIZE];
+        const char *xml;
+
+        TRY(job_ha_definition_read(j, resource->id, &copy, err));
+        domain_xml_read_uuid(copy, uuid);
+        if (!uuid[0])
+                return 0;
+        TRY(job_record_read(j, &domain_record_kind, uuid, &record, err));
+        xml = json_get_string(record, "xml");
+        if (!xml || str_eq(xml, copy))
+                return 0;
+        /* Another node's record may describe a leftover definition. */
+        if (!str_eq(json_get_string(record, "node"), s->policy.nodes[node]) ||
+            !str_eq(json_get_string(record, "name"), ha_resource_get_name(resource)))
+                return 0;
+        TRY(keep_time(j, resource->id, &s->can_fence[node], err));
+        return job_ha_definition_write(j, resource->id, xml, err);
+}
+
+int job_ha_update_unwatched(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)
+{
+        VEC_EACH (a, &d->actions) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const HaSection *resource;
+
+                if (a->kind != HA_ACTION_PROVEN || v->store.records[a->resource].is_guarded)
+                        continue;
+                resource = v->store.policy.resources[a->resource].section;
+                /*
+                 * A failure must not hold up the other guests' failover. This guest's next node still searches for
+                 * newer images before it starts the guest.
+                 */
+                if (resource->type == HA_TYPE_VM && update_definition(j, &v->store, resource, a->node, &why) < 0)
+                        log_warning("HA: %s fails over with the definition that HA last saw: %s", resource->id,
+                                    why.text);
+        }
+        return job_check_stop(j, err);
+}
