@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/ha/unwatched.h"
 
+#include <sys/param.h>
+
 #include "base/alloc.h"
+#include "base/fs.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "core/job/record.h"
@@ -10,16 +13,41 @@
 #include "modules/ha-state/identity.h"
 #include "wire/domain-xml.h"
 
-/*
- * Notes the time of the present copy in the guest's profile, before that copy is replaced. The search for newer images
- * would otherwise begin at the time of the replacement, which is after the guest's last write.
- */
-static int keep_time(Job *j, const char *id, const StrList *fenceable, struct storaged_error *err)
+typedef struct RecordFile {
+        const char *uuid;
+        FsSeen seen;
+} RecordFile;
+
+static int stat_record(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        RecordFile *file = data;
+        int r = record_path(&c->paths, &domain_record_kind, file->uuid, &path);
+
+        if (r >= 0)
+                r = fs_look(path, &file->seen);
+        if (r < 0)
+                return error_set(err, r, MSG(CANNOT_READ_DEFINITION, "can't read the definition of %s: %s"), file->uuid,
+                                 fs_strerror(r));
+        return 0;
+}
+
+/* Adjusts the guest's profile, before HA's copy of the definition is replaced by the record of the guest `uuid`. */
+static int prepare_profile(Job *j, const char *id, const char *uuid, const StrList *fenceable,
+                           struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        RecordFile file = { uuid };
 
         TRY(job_ha_profile_read(j, id, &profile, err));
+        /*
+         * Keep the time of the present copy. The search for newer images would otherwise begin at the time of the
+         * replacement, which is after the guest's last write.
+         */
         TRY(job_definition_get_time(j, id, &profile, &profile.last.confirmed_s, err));
+        /* A list of disks that storaged-guard sent before the record was written names the old images. */
+        TRY(job_in_io_thread(j, stat_record, &file, err));
+        profile.last.status_ns = MAX(profile.last.status_ns, file.seen.mtime_ns);
         /* A guest without a profile counts as using every storage that can fence its node. That must stay so. */
         for (size_t i = 0; !profile.is_known && i < fenceable->n; i++)
                 strlist_append(&profile.storages, fenceable->items[i]);
@@ -45,7 +73,7 @@ static int update_definition(Job *j, const HaStore *s, const HaSection *resource
         if (!str_eq(json_get_string(record, "node"), s->policy.nodes[node]) ||
             !str_eq(json_get_string(record, "name"), ha_resource_get_name(resource)))
                 return 0;
-        TRY(keep_time(j, resource->id, &s->can_fence[node], err));
+        TRY(prepare_profile(j, resource->id, uuid, &s->can_fence[node], err));
         return job_ha_definition_write(j, resource->id, xml, err);
 }
 

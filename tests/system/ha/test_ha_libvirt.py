@@ -1190,6 +1190,8 @@ class Libvirt(LibvirtCase):
         self.add()
         self.write_ha("resources.cfg", "vm web\n")
         self.wait_released()
+        profile = Path(self.n2.pve, "priv/storaged/ha/profiles/vm%3Aweb.json")
+        profile.write_text(json.dumps({**json.loads(profile.read_text()), "status-time": 1}))  # the guard's last note is newer
         self.n1.d.pvesm("guest", "move", "web", "other", "--delete", "1")
         moved = self.n1.d.path(self.volid.replace("shared:", "other:"))
         self.lose_n1_after_publishing(moved)
