@@ -1027,6 +1027,17 @@ class Libvirt(LibvirtCase):
         self.assertEqual((definition.exists(), self.record("web")), (False, {}))
         self.assertIn(self.disk, Path(self.witness().root, "var/lib/storaged/ha-definitions/vm:web.removed.xml").read_text())
 
+    def take_lock(self, name):
+        lock = Path(self.n1.pve, "priv/lock", name)
+        self.wait(lambda: run("mkdir", str(lock), check=False).rc == 0, f"the test has the lock {name}")
+        return lock
+
+    def test_a_lock_that_a_killed_daemon_has_left_holds_up_no_definition(self):
+        self.add()
+        self.take_lock("ha-publish-n1")
+        self.n1.virsh("desc", "web", "--config", "edited")
+        self.wait_published("edited")
+
     def test_an_idle_lease_of_another_node_does_not_hide_the_guest(self):
         self.n2.d.pvesm("activate", self.volid)
         self.guests["web"] = self.disk
@@ -1330,11 +1341,11 @@ class Libvirt(LibvirtCase):
     def test_a_guest_that_is_renamed_during_a_sync_starts_at_once(self):
         self.ha("add", "vm:web", "--state", "stopped")
         self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
-        lock = Path(self.n1.pve, "priv/lock/ha-publish-n1")
-        self.wait(lambda: run("mkdir", str(lock), check=False).rc == 0, "the test has the lock that each sync takes")
+        first, lock = self.take_lock("ha-publish-n1"), self.take_lock("ha-publish-spare-n1")  # each sync takes one of them
         self.n1.virsh("desc", "web", "--config", "edited")
         self.wait(lambda: any(row["name"] == lock.name and row["waiting"] for row in self.n1.d.get("/cluster/locks")), "the sync waits")
         self.n1.virsh("domrename web shop; start shop")
+        first.rmdir()
         lock.rmdir()
         self.wait(lambda: self.record("web").get("state") == "started", "HA has followed the start")
         self.assertIn("domain shop", self.ha("config").out)

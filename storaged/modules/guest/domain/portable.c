@@ -679,13 +679,19 @@ static int is_leftover(Job *j, const char *id, const char *name, struct storaged
 /*
  * Waits until this node's copy of the cluster directory is current. A node that returns to the cluster first reads its
  * old copy, in which it still owns the guests that have failed over. It gets a cluster lock only after that.
+ *
+ * Any lock will do. There are two, because a daemon that is killed while it takes one leaves it behind until it
+ * expires, and that would hold up every HA guest of this node.
  */
 static int await_current_directory(Job *j, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) char *name = xasprintf("ha-publish-%s", job_get_core(j)->node);
+        AUTO(freep) char *spare = xasprintf("ha-publish-spare-%s", job_get_core(j)->node);
 
-        return job_lock(j, name, false, LOCK_WAIT_USEC, &lock, err);
+        if (job_lock(j, name, false, USEC_PER_SEC, &lock, &(struct storaged_error) STORAGED_ERROR_INIT) >= 0)
+                return 0;
+        return job_lock(j, spare, false, LOCK_WAIT_USEC, &lock, err);
 }
 
 /* Returns 1 if the definition was synchronized, and 0 if the resource belongs to another node or is gone. */
