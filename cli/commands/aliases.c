@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Defines the aliases of commands. Every abbreviation that an old name accepted must keep working;
+ * Defines the aliases of commands. Every abbreviation that the previous release accepted must keep working;
  * tests/data/old-commands.txt lists them all. The rule for new names is in docs/internals/develop.md.
  */
 #include "cli/verbs.h"
@@ -35,38 +35,8 @@ static const Alias storage_aliases[] = {
         { "nfsscan", "scan nfs", VERB_EXACT },
         { "zfsscan", "scan zfs", VERB_EXACT },
 
-        /* Command names that earlier versions of storaged used. */
-        { "snapshot", "snapshot add" },
-        { "snapshots", "snapshot list" },
-        { "rollback", "snapshot rollback" },
-        { "delsnapshot", "snapshot remove" },
-        { "share", "shared-volume add" },
-        { "unshare", "shared-volume remove" },
-        { "shared-disks", "shared-volume list" },
-        { "moves", "move list", VERB_EXACT },
-        { "uploads", "transfer list", VERB_EXACT },
-        { "discard-upload", "transfer remove", VERB_EXACT },
-        { "fence-status", "fencing list", VERB_EXACT },
-        { "lun create-vg", "vg add" },
-        { "lun extend-vg", "vg extend" },
-        { "lun reduce-vg", "vg reduce" },
-        { "lun destroy-vg", "vg remove" },
-        { "lun ports", "lun port list" },
-        { "ceph pool create", "ceph pool add" },
-        { "ceph pool destroy", "ceph pool remove" },
-        { "task status", "task show" },
-        { "cluster locks", "cluster lock list" },
-        { "monitor status", "monitor show", VERB_EXACT },
-        { "guest policy", "guest policy set" },
-        { "cluster leave", "cluster node remove", VERB_EXACT },
-        { "cluster nodes", "cluster node list", VERB_EXACT },
-        { "cluster votes", "cluster node set", VERB_EXACT },
-        { "cluster qdevice setup", "cluster qdevice add", VERB_EXACT },
-
-        /* Abbreviations of old names, which would otherwise match newer commands. */
+        /* Released abbreviations, which would otherwise match newer commands. */
         { "u", "upload", VERB_EXACT },
-        { "cluster lock", "cluster lock list", VERB_EXACT },
-        { "lun port", "lun port list", VERB_EXACT },
         { "guest disk", "guest disk-xml", VERB_EXACT },
         { "guest s add", "guest snapshot add", VERB_EXACT },
         { "guest s list", "guest snapshot list", VERB_EXACT },

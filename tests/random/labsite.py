@@ -71,7 +71,7 @@ class LabSite:
         for n in NODES:
             self.prepare(n)
         for name, lun in LUNS.items():
-            self.must(1, f"pvesm lun create-vg {san.wwid(lun)} --vgname {name} --locking {LOCKING} && lvcreate -an -Zn -L 128M -n {SPARE} {name}")
+            self.must(1, f"pvesm vg add {san.wwid(lun)} --vgname {name} --locking {LOCKING} && lvcreate -an -Zn -L 128M -n {SPARE} {name}")
 
     def enable_ha(self):
         os.mkdir(f"{self.lab.share}/units")  # a node that boots then loads its watchdog

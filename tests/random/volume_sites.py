@@ -35,7 +35,7 @@ KINDS = {
     # Nothing extends a disk for qemu-io, so the step has room for all of it.
     "thin": Kind("lvm one --vgname one --shared 1 --thin 1 --thin-step 32", stream="raw+size", size=8 * MiB,
                  lab=f"--luns 1 --size 2048 --lock {LOCKING} --cluster",
-                 prepare=f"pvesm lun create-vg {san.wwid(1)} --vgname one --locking {LOCKING}"),
+                 prepare=f"pvesm vg add {san.wwid(1)} --vgname one --locking {LOCKING}"),
     "lvmthin": Kind("lvmthin one --vgname one --thinpool data --nodes n1", "raw", "raw+size", 8 * MiB, "--luns 1 --size 2048 --lock none --cluster",
                     f"vgcreate one {san.device(1)} && lvcreate --type thin-pool -L 1G -n data one", is_shared=False),
 }

@@ -48,7 +48,7 @@ class San(ThinCase):
         if "lib/storaged/leases" in WANTED:
             self.run_on(1, "pvesm alloc local 101 vm-101-disk-0.raw 1M; pvesm activate local:101/vm-101-disk-0.raw")
         if "host-ids" in WANTED:
-            self.on_lun(1, (1,), f"pvesm lun create-vg {san.wwid(1)} --vgname locked --locking sanlock")
+            self.on_lun(1, (1,), f"pvesm vg add {san.wwid(1)} --vgname locked --locking sanlock")
         if any(word in WANTED for word in ("setups", "vg-writers", "loans", "snapshots")):
             self.run_on(1, f"{POST}/cluster/lun-setups wwid={san.wwid(2)} vgname=ibm locking=none; "
                            "timeout 200 sh -c 'until pvesm status --storage ibm | grep -qw active; do sleep 5; done'")

@@ -12,11 +12,6 @@
 
 #define MAX_WORDS 8
 
-/* Up to 0.5.0, a command's row had all its parameters. */
-#ifndef PARAM_EACH
-#define verb_get_params(verb) ((verb)->params)
-#endif
-
 static bool resolves_to(const Verb *verb, const char *const *words, size_t n_words)
 {
         const Verb *found = NULL;

@@ -65,7 +65,7 @@ class ClusterUnderValgrind(ClusterfsTest):
                    "a stream goes through n3", SLOW, 0.5)
         n3.d.pvesm("free", "pool:200/vm-200-disk-0.raw", "--node", "n2", timeout=SLOW)
         for n in self.nodes:
-            for words in (("cluster", "status"), ("cluster", "locks"), ("doctor", "--all"), ("status", "--node", "nn"), ("task", "list")):
+            for words in (("cluster", "status"), ("cluster", "lock", "list"), ("doctor", "--all"), ("status", "--node", "nn"), ("task", "list")):
                 n.d.pvesm(*words, check=False, timeout=SLOW)
         return volids
 

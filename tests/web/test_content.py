@@ -55,7 +55,7 @@ class Stage(Scene, DaemonTest):
         return filecmp.cmp(path, f"{DISKS}/fast/template/iso/{name}", shallow=False)
 
     def do_pause_guest(self):
-        self.d.pvesm("guest", "policy", "--auto", "0")
+        self.d.pvesm("guest", "policy", "set", "--auto", "0")
         fill_up = small_storage(self, self.d, "small")
         path = self.d.path(self.d.alloc("small", 130))
         filler = fill_up()

@@ -81,7 +81,7 @@ class OneNode(Scene, DaemonTest):
             if name:
                 write(self.d, f"nodes/n1/qemu-server/{vmid}.conf", f"name: {name}\nscsi0: {volid}\n")
         for name in ("installed", "before-upgrade"):
-            self.d.pvesm("snapshot", "fast:101/vm-101-disk-0.qcow2", name)
+            self.d.pvesm("snapshot", "add", "fast:101/vm-101-disk-0.qcow2", name)
         self.grow_for_days(6)
         self.d.add_dir("tiny", self.disk("tiny", "1M"), content="iso")
         self.play("volumes")
@@ -95,7 +95,7 @@ class OneNode(Scene, DaemonTest):
             volid = self.d.alloc("fast", vmid, size="16M", format="qcow2")
             self.do_write_pattern(volid, int(vmid != 100), 8 * MiB)
             write_conf(self.d, vmid, f"virtio0: {volid}\n")
-            self.d.pvesm("snapshot", volid, "installed")
+            self.d.pvesm("snapshot", "add", volid, "installed")
         self.play("move")
 
     def test_long_lists(self):

@@ -43,7 +43,7 @@ class Week(Scene, Bmc, LibvirtCase):
     def do_check_drained(self):
         moved = "shared:300/vm-300-disk-0.qcow2"
         self.assertTrue(qemu_reads(self.d.path(moved), 7, 0, 8 * MiB, "qcow2"))
-        self.assertIn("monday", self.d.pvesm("snapshots", moved).out)
+        self.assertIn("monday", self.d.pvesm("snapshot", "list", moved).out)
         self.assertEqual(os.path.getsize(self.d.path("media:iso/tools.iso")), 3 * MiB)
         self.assertEqual([path for path in Path(self.tmp, "old").rglob("*") if path.suffix in (".iso", ".qcow2")], [])
 

@@ -76,7 +76,7 @@ test('upload, take a snapshot and roll back', async ({ page }) => {
   await choose(button(page, /Actions for vm-100-disk-0/), 'Take snapshot');
   await type(field(dialog, 'Name'), 'before\n');
   await gone(dialog);
-  expect(await on(1, `qemu-io -c 'write -P 2 0 4k' ${DISK_FILE} && pvesm snapshots ${DISK}`)).toContain(
+  expect(await on(1, `qemu-io -c 'write -P 2 0 4k' ${DISK_FILE} && pvesm snapshot list ${DISK}`)).toContain(
     'before',
   );
   await press(link(page, /^vm-100-disk-0/), 'Space');

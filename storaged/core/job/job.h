@@ -100,7 +100,7 @@ void job_progress(const Job *j, uint64_t done, uint64_t total);
 void job_plan(const Job *j, const char *const *steps);
 /* Marks one of the steps that were passed to job_plan() as begun. */
 void job_reach(const Job *j, const char *step);
-/* Sets the text by which `pvesm task status` and gdb show what the job is doing. Every wait sets this text. */
+/* Sets the text by which `pvesm task show` and gdb show what the job is doing. Every wait sets this text. */
 void job_set_step(Job *j, const char *step);
 /* Returns -ECANCELED if the job has to end, because its task was stopped or storaged shuts down. */
 int job_check_stop(const Job *j, struct storaged_error *err);

@@ -57,7 +57,7 @@ int inflate_check_access(const VolumeRecords *v, const char *node, struct storag
         if (v->is_shared_disk)
                 return error_set(err, -EBUSY,
                                  MSG(INFLATE_SHARED_DISK, "volume '%s' is marked as shared, so other nodes may have it "
-                                                          "open: end that with `pvesm unshare`"),
+                                                          "open: end that with `pvesm shared-volume remove`"),
                                  v->volid);
         return volume_access_next(v, &(VolumeAccess) { TO_CHANGE, node, .keeps_snapshots = true }, err);
 }

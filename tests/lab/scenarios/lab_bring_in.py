@@ -58,7 +58,7 @@ class BringIn(HaWords, LabCase):
         self.must(1, "pvecm create lab --link0 10.77.1.1", timeout=300)
         self.must(1, cluster.SLOW_TOKEN, timeout=300)
         self.join(2)
-        self.on_lun(1, (1, 2), f"pvesm lun create-vg {san.wwid(1)} --vgname ibm")
+        self.on_lun(1, (1, 2), f"pvesm vg add {san.wwid(1)} --vgname ibm")
         self.must(1, "pvesm add lvm ibm --vgname ibm --shared 1", timeout=120)
         self.begin(watchdog_s=30)  # for that token
         for folder in "OVMF", "qemu/firmware":

@@ -71,7 +71,7 @@ class Drain(LabCase):
 
         named = {vmid: self.sh(1, f"cat /etc/pve/nodes/n{n}/qemu-server/{vmid}.conf").split()[1].split(",")[0] for vmid, n in STOPPED.items()}
         self.assertEqual(sorted([*named.values(), *(guest.volume() for guest in guests)]), self.volumes("new", "kube"))
-        self.assertEqual(self.sh(1, "pvesm moves --output-format json"), "[]")
+        self.assertEqual(self.sh(1, "pvesm move list --output-format json"), "[]")
         for vmid, volume in named.items():
             self.sh(1, f"pvesm export {volume} raw+size - > /share/{vmid}.stream")
             self.assertTrue(pathlib.Path(self.lab.share, f"{vmid}.stream").read_bytes() == stream(vmid), f"{volume} has changed")

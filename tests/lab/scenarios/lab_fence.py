@@ -177,7 +177,7 @@ class DlmIsTold(FenceWords, LabCase):
         self.must(1, "pvesm set ibm --nodes n1,n2", timeout=120)
         self.must(3, "vgchange --lock-stop; lvmlockctl --stop-lockspaces", timeout=120)
         wait_until(lambda: not self.must(3, "dlm_tool ls").strip(), "n3 has left its lockspaces", 120, 1)
-        self.must(1, "pvesm cluster leave n3", timeout=300)
+        self.must(1, "pvesm cluster node remove n3", timeout=300)
         self.must(1, "timeout 100 dlm_tool join later && dlm_tool leave later", timeout=240)
         self.assertFalse(self.is_awaited())
 

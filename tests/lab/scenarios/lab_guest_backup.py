@@ -168,7 +168,7 @@ class GuestBackup(LabCase):
         libvirt.up(self.lab)
         ceph.make_pools(self.lab, ["kube"])
         self.sh(f"""mke2fs -q -t ext4 -O ^has_journal -N 64 /run/scratch 2G; mount -o loop /run/scratch /var/lib/libvirt/images
-                    pvesm lun create-vg {san.wwid(1)} --vgname ibm --locking none
+                    pvesm vg add {san.wwid(1)} --vgname ibm --locking none
                     pvesm add lvm ibm --vgname ibm --shared 0 --thin 1 --thin-step 16
                     pvesm add nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=4.2 --content images
                     pvesm add nfs nas --server {nfs.ADDRESSES[TARGET]} --export /vm{TARGET} --options vers=4.2 --content backup

@@ -79,7 +79,7 @@ class Dlm(HaWords, LabCase):
 
     def test_2_power_cut(self):
         # As an LVM command does that waits in DLM: it has the group's local lock until the node is fenced.
-        self.must(2, "setsid flock /run/lock/lvm/V_ibm sh -c 'until pvesm fence-status | grep -q \"^n3 *fenced\"; do sleep 2; done' "
+        self.must(2, "setsid flock /run/lock/lvm/V_ibm sh -c 'until pvesm fencing list | grep -q \"^n3 *fenced\"; do sleep 2; done' "
                      "> /dev/null 2>&1 < /dev/null &")
         self.fail_over(3, lambda: node.power_cut(self.lab, 3))
         self.bring_back(3)

@@ -84,9 +84,9 @@ class OneNode(InstallCase):
         self.sh("""v=fast:101/vm-101-disk-0.qcow2
                    pvesm alloc fast 101 '' 4M --format qcow2
                    qemu-io -c 'write -P 7 0 1M' $(pvesm path $v)
-                   pvesm snapshot $v before
+                   pvesm snapshot add $v before
                    qemu-io -c 'write -P 8 0 1M' $(pvesm path $v)
-                   pvesm rollback $v before
+                   pvesm snapshot rollback $v before
                    pvesm export $v raw+size /tmp/stream
                    pvesm import fast:102/vm-102-disk-0.raw raw+size /tmp/stream
                    qemu-io -f raw -c 'read -P 7 0 1M' /srv/fast/images/102/vm-102-disk-0.raw
@@ -198,7 +198,7 @@ class OneNodeCluster(InstallCase):
             upid = wait_until(lambda: self.data("task list --source active"), "the import runs", 300, 0.5)[0]["upid"]
             said = self.sh(f"apt-get install -y --reinstall --no-install-recommends ./{package}_*.deb")
             self.assertRegex(said, f"(?s)the restart interrupts those.*vm-{vmid}-disk-0")
-            self.assertIn("interrupted", self.data(f"task status {shlex.quote(upid)}")["exitstatus"])
+            self.assertIn("interrupted", self.data(f"task show {shlex.quote(upid)}")["exitstatus"])
 
     def purge_and_installation(self):
         self.assertIn("stay in /var/lib/storaged/clusterfs", self.sh(blocks("Upgrade and removal", "docs/reference/install.md")[0]))

@@ -370,7 +370,7 @@ class Cluster(IscsiCase):
         self.sh(f"pvesm deactivate {VOLUME}", 2)
 
     def volume_group(self):
-        self.sh(f"pvesm lun create-vg {san.wwid(2)} --vgname ibm")
+        self.sh(f"pvesm vg add {san.wwid(2)} --vgname ibm")
         self.refused(f"pvesm add lvm ibm --vgname ibm --base {VOLUME}", "not on LUN")
         self.sh("pvesm add lvm ibm --vgname ibm")
         for change in "remove san", "set san --disable 1", "set san --nodes n1,n2":

@@ -29,7 +29,7 @@ class Links(LvmWords, LabCase):
         self.tell("during", f"link {words}: volumes can be allocated, and those of the guests are still locked")
 
     def test_links_change_under_guests_and_dlm(self):
-        self.on_lun(1, ALL, f"pvesm lun create-vg {san.wwid(1)} --vgname ibm")
+        self.on_lun(1, ALL, f"pvesm vg add {san.wwid(1)} --vgname ibm")
         self.must(1, "pvesm add lvm ibm --vgname ibm --shared 1", timeout=PATIENCE)
         wait_until(lambda: all(self.state(n)[0] == "active" for n in ALL), "all nodes have the storage", PATIENCE, 1)
         guests = [Guest(self, n, 200 + n, "ibm") for n in (2, 3)]

@@ -86,7 +86,7 @@ class Luns(LabCase):
             self.assertEqual(len({p["portal"] for p in lun["paths"]}), 4)
             self.assertEqual({(p["dm_state"], p["checker"], p["state"]) for p in lun["paths"]}, {("active", "ready", "running")})
             self.assertEqual(lun["device"], san.device(number))
-        ports = json.loads(self.must(1, "pvesm lun ports --output-format json"))
+        ports = json.loads(self.must(1, "pvesm lun port list --output-format json"))
         self.assertEqual({(p["kind"], p["state"]) for p in ports}, {("iscsi-session", "LOGGED_IN")})
         self.must(1, f"vgcreate -q vgfound {san.device(number)}")
         self.addCleanup(self.on, 1, f"vgremove -qy vgfound; pvremove -qy {san.device(number)}")

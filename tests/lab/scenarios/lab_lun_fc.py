@@ -119,14 +119,14 @@ class FibreChannelLuns(FcCase):
         self.assertIn("320M, was 256M", self.must(f"pvesm lun resize {sas.WWID}"))
         self.must(f"echo running > /sys/block/{dev}/device/state")
         self.wait_active(sas.WWID, 2, 2)
-        self.must(f"pvesm lun create-vg {sas.WWID} --vgname sasvg --locking none")
+        self.must(f"pvesm vg add {sas.WWID} --vgname sasvg --locking none")
         self.must("pvesm add lvm sas --vgname sasvg --content images")
         self.must("pvesm alloc sas 100 vm-100-disk-0 32M")
         self.assertIn("sas:vm-100-disk-0", self.must("pvesm list sas"))
         sas.pull(self.lab, NODE, 1)
         lun = self.wait_active(sas.WWID, 1, 1)
         self.assertEqual(lun["vg"], "sasvg")
-        self.must("pvesm free sas:vm-100-disk-0 && pvesm remove sas && pvesm lun destroy-vg sasvg")
+        self.must("pvesm free sas:vm-100-disk-0 && pvesm remove sas && pvesm vg remove sasvg")
         self.tell("done", "grown to 320 MB, a volume on it, an adapter pulled below it")
 
     def start_nvme(self, megabytes):
@@ -163,7 +163,7 @@ class FibreChannelLuns(FcCase):
         self.tell("done", "grown to 192 MB over an optimized and a non-optimized path")
 
     def test_ports_and_paths_are_reported(self):
-        ports = json.loads(self.must("pvesm lun ports --output-format json"))
+        ports = json.loads(self.must("pvesm lun port list --output-format json"))
         hosts = {p["wwpn"]: p["state"] for p in ports if p["kind"] == "fc-host"}
         self.assertEqual(hosts, {plain(p): "Online" for p in fc.PORTS if p.startswith(NODE)})
         targets = {p["wwpn"] for p in ports if p["kind"] == "fc-remote-port" and "FCP Target" in p["roles"]}

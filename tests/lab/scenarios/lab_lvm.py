@@ -58,7 +58,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.assertEqual((status["exitstatus"], {step["state"] for step in status["steps"]}), ("OK", {"done"}))
         trial = self.api(2, "POST", "/storage", type="lvm", vgname="new", shared=1, **{"dry-run": 1})
         self.assertEqual([(row["ok"], row.get("identity")) for row in trial["nodes"]], [(1, "same")] * 3, trial)
-        self.must(2, "pvesm list new && pvesm remove new && pvesm lun destroy-vg new", timeout=300)
+        self.must(2, "pvesm list new && pvesm remove new && pvesm vg remove new", timeout=300)
 
     def test_0_b_a_setup_that_fails_is_undone_or_resumed_on_another_node(self):
         cluster.restart_storaged(self.lab, 3, faults="lun.setup.locks=error:5")  # only setups pass that place
@@ -72,7 +72,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.assertIn("has 1 volumes", self.api(3, "DELETE", SETUPS + "/new")["exitstatus"])
         self.assertEqual(self.api(1, "POST", SETUPS + "/new")["exitstatus"], "OK")
         self.assertEqual(self.api(1, "GET", SETUPS), [])
-        self.must(2, "pvesm free new:vm-100-disk-0 && pvesm remove new && pvesm lun destroy-vg new", timeout=300)
+        self.must(2, "pvesm free new:vm-100-disk-0 && pvesm remove new && pvesm vg remove new", timeout=300)
 
     def check_summary_of_a_pulled_cable(self, pulled):
         """Node 2 has lost a fabric, at that time of its own clock."""
@@ -87,7 +87,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.tell("before", f"node 2 has lost {[path['portal'] for path in lost]}, {lost[0]['since'] - pulled} s after the cable was pulled")
 
     def test_1_a_volume_group_is_made_after_all_nodes_were_asked(self):
-        create = f"pvesm lun create-vg {WWID} --vgname ibm --locking dlm"
+        create = f"pvesm vg add {WWID} --vgname ibm --locking dlm"
         pulled = int(self.must(2, "date +%s"))
         self.fault("path-down", 2, 2)
         self.addCleanup(self.fault, "path-up", 2, 2)
@@ -107,11 +107,11 @@ class Lvm(LvmWords, Moves, LabCase):
         yard = self.yard()
         type(self).seconds = self.on_lun(1, NODES, f"{create} --force 1 --wipe-signature swap")
         type(self).allowance = yard.allows(20)
-        self.tell("during", f"create-vg on three nodes took {self.seconds:.1f} s")
+        self.tell("during", f"vg add on three nodes took {self.seconds:.1f} s")
         for n in NODES:
             self.assertEqual(self.must(n, "vgs --noheadings -o vg_lock_type,vg_autoactivation ibm"), "dlm")
             self.must(n, "test -d /sys/kernel/dlm/lvm_ibm")
-        self.refused(2, f"pvesm lun create-vg {OTHER} --vgname ibm --locking dlm", "exists already")
+        self.refused(2, f"pvesm vg add {OTHER} --vgname ibm --locking dlm", "exists already")
         self.refused(2, create.replace("ibm", "other"), "ibm")
 
     def test_1_b_commands_of_lvm_take_as_long(self):
@@ -119,7 +119,7 @@ class Lvm(LvmWords, Moves, LabCase):
         for n in (2, 3):
             self.must(n, "vgchange --lock-stop bare", timeout=60)
         self.must(1, f"vgremove -q bare; pvremove -q {san.device(2)}", timeout=60)
-        self.tell("during", f"create-vg took {self.seconds:.1f} s, vgcreate and lock-start on three nodes {bare:.1f} s: {self.seconds - bare:+.1f} s")
+        self.tell("during", f"vg add took {self.seconds:.1f} s, vgcreate and lock-start on three nodes {bare:.1f} s: {self.seconds - bare:+.1f} s")
         self.assertLess(self.seconds, bare + self.allowance)  # 2 s are promised
 
     def convert_during_a_start(self, volume):
@@ -137,7 +137,7 @@ class Lvm(LvmWords, Moves, LabCase):
 
     def test_1_c_a_group_without_locks_becomes_shared(self):
         """As Proxmox VE makes them: leases alone stand between two nodes; then LVM's locks do."""
-        self.must(1, f"pvesm lun create-vg {OTHER} --vgname two --locking none && pvesm add lvm two --vgname two --shared 1", timeout=240)
+        self.must(1, f"pvesm vg add {OTHER} --vgname two --locking none && pvesm add lvm two --vgname two --shared 1", timeout=240)
         self.assertNotIn("VG_NOT_SHARED", self.must(2, "pvesm health two || true", timeout=60))
         volume = re.search(r"'(\S+)'", self.must(1, "pvesm alloc two 100 '' 4M", timeout=120)).group(1)
         self.must(1, f"pvesm activate {volume}", timeout=60)
@@ -149,7 +149,7 @@ class Lvm(LvmWords, Moves, LabCase):
             self.must(n, "test -d /sys/kernel/dlm/lvm_two")
         self.assertEqual(self.on(2, f"lvchange -aey -K two/{volume.split(':')[1]}", timeout=60)[0], 5, "LVM itself, now")
         self.assertIn("VG_LOCK_MANAGER", self.must(2, "pvesm health two || true", timeout=60))
-        self.must(1, f"pvesm deactivate {volume} && pvesm free {volume} && pvesm remove two && pvesm lun destroy-vg two", timeout=240)
+        self.must(1, f"pvesm deactivate {volume} && pvesm free {volume} && pvesm remove two && pvesm vg remove two", timeout=240)
         self.tell("during", "a group without locks: leases kept node 2 out; after vg convert LVM itself refuses")
 
     def test_2_the_storage_is_added_and_volumes_come_from_three_nodes(self):
@@ -366,12 +366,12 @@ class Lvm(LvmWords, Moves, LabCase):
         self.must(2, "vgchange --lock-stop ibm", timeout=60)
         self.must(1, "pvesm vg start ibm", timeout=180)
         self.must(2, "test -d /sys/kernel/dlm/lvm_ibm")
-        self.refused(1, "pvesm lun destroy-vg ibm", "storage 'ibm'")
-        self.on_lun(1, NODES, f"pvesm lun extend-vg {OTHER} --vgname ibm")
+        self.refused(1, "pvesm vg remove ibm", "storage 'ibm'")
+        self.on_lun(1, NODES, f"pvesm vg extend {OTHER} --vgname ibm")
         self.assertEqual(self.must(2, "vgs --noheadings -o pv_count ibm"), "2")
-        self.must(1, f"pvesm lun reduce-vg {OTHER} --vgname ibm", timeout=120)
+        self.must(1, f"pvesm vg reduce {OTHER} --vgname ibm", timeout=120)
         self.must(1, "pvesm remove ibm && pvesm remove san")
-        self.must(1, "pvesm lun destroy-vg ibm", timeout=180)
+        self.must(1, "pvesm vg remove ibm", timeout=180)
         self.assertEqual([self.on(n, "vgs ibm")[0] for n in NODES], [5, 5, 5])
         self.assertEqual(self.must(2, f"blkid -p {san.device(1)} || true"), "")
 

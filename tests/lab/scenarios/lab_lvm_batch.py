@@ -99,7 +99,7 @@ class Batch(ThinCase):
     def test_1_waiting_volumes_and_their_snapshots_share_one_command(self):
         volume = self.alloc(1, 110, "64M")
         self.run_on(1, f"pvesm activate {volume}; qemu-io -c 'write -P 7 0 64k' /dev/ibm/{volume[4:]}; pvesm deactivate {volume};"
-                       f"pvesm snapshot {volume} one; pvesm snapshot {volume} two")
+                       f"pvesm snapshot add {volume} one; pvesm snapshot add {volume} two")
         layers = [volume[4:], "snap_vm-110-disk-0_one.qcow2", "snap_vm-110-disk-0_two.qcow2"]
         self.assertEqual(self.count_commands(lambda: self.run_on(1, f"pvesm activate {volume}")), 1)
         self.assert_only_active(layers)

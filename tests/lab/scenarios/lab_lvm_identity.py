@@ -180,7 +180,7 @@ class Identity(LvmWords, LabCase):
         row = self.lun(PARTITIONED)
         self.assertEqual((row["storages"], [(p["number"], p["vg"]) for p in row["partitions"]]), (["old"], [(1, "old")]))
         self.refused(2, f"pvesm lun remove {wwid} --force", "storage 'old' uses")
-        self.refused(2, f"pvesm lun create-vg {wwid} --vgname new --locking none --force --wipe-signature dos", 'volume group "old"')
+        self.refused(2, f"pvesm vg add {wwid} --vgname new --locking none --force --wipe-signature dos", 'volume group "old"')
         self.fault("lun-resize", PARTITIONED, 128)
         self.all_paths_of(PARTITIONED)
         self.assertIn("partition 1 (volume group old) did not grow", self.must(1, f"pvesm lun resize {wwid}", timeout=300))
@@ -203,7 +203,7 @@ class Identity(LvmWords, LabCase):
             return [name for name in self.must(1, f"lvs --devices {san.device(OURS)} --noheadings -o lv_name ibm").split() if "vm-103" in name]
         self.must(1, "pvesm set ibm --snapshot-as-volume-chain 1 --saferemove 1", timeout=120)
         volume = self.alloc(1, 103, "1M")
-        self.must(1, f"pvesm snapshot {volume} one && pvesm snapshot {volume} two", timeout=240)
+        self.must(1, f"pvesm snapshot add {volume} one && pvesm snapshot add {volume} two", timeout=240)
         cluster.restart_storaged(self.lab, 1, faults="lvm.free.removed=kill")
         self.assertNotEqual(self.on(1, f"pvesm free {volume}", timeout=120)[0], 0)
         self.assertEqual(len([name for name in left() if not name.startswith("del-")]), 2)

@@ -161,7 +161,7 @@ class Leases(FenceWords, LabCase):
         before = version()
         self.must(3, f"mkdir {lock}")
         self.must(1, f"setsid sh -c 'pvesm activate {volume} && touch /run/active' > /dev/null 2>&1 < /dev/null &")
-        wait_until(lambda: '"waiting":1' in self.must(1, "pvesm cluster locks --output-format json"), "the activation waits", 60, 0.5)
+        wait_until(lambda: '"waiting":1' in self.must(1, "pvesm cluster lock list --output-format json"), "the activation waits", 60, 0.5)
         self.assertEqual(version(), before)
         self.must(3, f"rmdir {lock}")
         wait_until(lambda: self.on(1, "test -e /run/active")[0] == 0, "the volume is active", 120, 0.5)

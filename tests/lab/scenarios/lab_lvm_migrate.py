@@ -39,7 +39,7 @@ class Deaths(LvmWords, Moves, LabCase):
 
     def setUp(self):
         if self.on(1, "pvesm status --storage ibm")[0] != 0:
-            self.on_lun(1, (1, 2, 3), f"pvesm lun create-vg {WWID} --vgname ibm --locking {self.LOCKING}")
+            self.on_lun(1, (1, 2, 3), f"pvesm vg add {WWID} --vgname ibm --locking {self.LOCKING}")
             self.must(1, "pvesm add lvm ibm --vgname ibm --shared 1", timeout=60)
         # After a path that was pulled or a node that died the storage may need a moment.
         wait_until(lambda: self.on(1, "pvesm status --storage ibm | grep -q ' active '", timeout=60)[0] == 0, "the storage is well", 120, 0.5)

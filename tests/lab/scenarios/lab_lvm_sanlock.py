@@ -43,7 +43,7 @@ class Sanlock(LvmWords, LabCase):
     def test_1_each_node_gets_a_stable_host_id(self):
         begun = time.monotonic()
         # No lock of LVM's guards the making of the first group. Two at once, of one name: one of them is made.
-        create = [f"pvesm lun create-vg {lun} --vgname ibm --locking sanlock" for lun in (WWID, OTHER)]
+        create = [f"pvesm vg add {lun} --vgname ibm --locking sanlock" for lun in (WWID, OTHER)]
 
         def both():
             self.all_paths(BOTH)
@@ -153,20 +153,20 @@ class Sanlock(LvmWords, LabCase):
         self.free(1, volume)
 
     def test_6_the_volume_group_is_destroyed_and_the_global_lock_stays(self):
-        self.on_lun(1, BOTH, f"pvesm lun create-vg {self.other} --vgname zwei --locking sanlock")
-        self.refused(1, "pvesm lun destroy-vg ibm", "storage 'ibm'")
+        self.on_lun(1, BOTH, f"pvesm vg add {self.other} --vgname zwei --locking sanlock")
+        self.refused(1, "pvesm vg remove ibm", "storage 'ibm'")
         self.must(1, "pvesm remove ibm")
         begun = time.monotonic()
-        self.must(1, "pvesm lun destroy-vg ibm", timeout=240)
-        self.tell("during", f"destroy-vg took {time.monotonic() - begun:.1f} s")
+        self.must(1, "pvesm vg remove ibm", timeout=240)
+        self.tell("during", f"vg remove took {time.monotonic() - begun:.1f} s")
         self.assertEqual([self.on(n, "vgs ibm")[0] for n in BOTH], [5, 5])
         self.assertEqual(self.must(2, f"blkid -p /dev/mapper/{self.lun} || true"), "")
         # Without the global lock no group could be extended.
-        self.on_lun(2, BOTH, f"pvesm lun extend-vg {self.lun} --vgname zwei")
+        self.on_lun(2, BOTH, f"pvesm vg extend {self.lun} --vgname zwei")
         self.assertEqual(self.must(1, "vgs --noheadings -o pv_count zwei"), "2")
-        self.refused(1, f"pvesm lun reduce-vg {self.other} --vgname zwei", "zwei")  # sanlock's leases are on it
-        self.must(1, f"pvesm lun reduce-vg {self.lun} --vgname zwei", timeout=120)
-        self.must(2, "pvesm lun destroy-vg zwei", timeout=240)
+        self.refused(1, f"pvesm vg reduce {self.other} --vgname zwei", "zwei")  # sanlock's leases are on it
+        self.must(1, f"pvesm vg reduce {self.lun} --vgname zwei", timeout=120)
+        self.must(2, "pvesm vg remove zwei", timeout=240)
         self.assertEqual([self.on(n, "vgs zwei")[0] for n in BOTH], [5, 5])
         self.assertEqual(self.must(2, f"for i in {san.device(1)} {san.device(2)}; do blkid -p $i; done || true"), "")
         self.assertNotIn("lvm_", self.must(2, "sanlock client status"))
@@ -179,7 +179,7 @@ class Sanlock(LvmWords, LabCase):
                 self.assertEqual(f"lvm_{vg}:" in self.must(n, "sanlock client status"), locking == "sanlock")
 
         for lun, vg in (WWID, "first"), (OTHER, "second"):
-            self.on_lun(1, BOTH, f"pvesm lun create-vg {lun} --vgname {vg} --locking sanlock")
+            self.on_lun(1, BOTH, f"pvesm vg add {lun} --vgname {vg} --locking sanlock")
         volume, device = "first:vm-900-disk-0", "/dev/first/vm-900-disk-0"
         self.must(2, f"pvesm add lvm first --vgname first && pvesm alloc first 900 '' 4M && pvesm activate {volume}", timeout=120)
         self.refused(1, "pvesm vg convert first --locking none", "is active on node n2")

@@ -100,7 +100,7 @@ class Manage(LvmWords, LabCase):
         for n in NODES:
             self.must(n, "touch /usr/sbin/qm; sed -i /use_lvmlockd/d /etc/lvm/lvm*.conf")
             install_plugin(self, n)
-        self.on_lun(1, NODES, f"pvesm lun create-vg {first} --vgname ibm --locking dlm")
+        self.on_lun(1, NODES, f"pvesm vg add {first} --vgname ibm --locking dlm")
         self.must(2, "lvcreate -qq -y -L 4M -n vm-100-disk-0 ibm", timeout=120)
         self.assertEqual(self.active(2), ["vm-100-disk-0"])
         self.must(1, "pvesm add lvm ibm --vgname ibm", timeout=120)
@@ -115,7 +115,7 @@ class Manage(LvmWords, LabCase):
         self.assertEqual(self.active(2), ["vm-100-disk-0", "vm-100-disk-2"])
         self.must(1, "pvesm activate ibm:vm-100-disk-1", timeout=120)
 
-        self.on_lun(1, NODES, f"pvesm lun create-vg {second} --vgname old --locking none")
+        self.on_lun(1, NODES, f"pvesm vg add {second} --vgname old --locking none")
         self.must(1, "pvesm add lvm old --vgname old && pvesm unmanage old && pvesm vg convert old --locking dlm", timeout=240)
         self.assertRegex(self.must(2, "cat /etc/pve/storage.cfg"), r"lvm: old\n(\t.*\n)*\tshared 1")
         self.assertEqual(self.must(2, "ls /etc/pve/priv/storaged/managed").split(), ["ibm", "old"])

@@ -127,7 +127,7 @@ class Tasks(LvmWords):
         return node.quote(wait_until(look, f"a task {kind} makes progress", PATIENCE, 0.3)[0]["upid"])
 
     def outcome(self, task):
-        return wait_until(lambda: self.pvesm(f"task status {task}").get("exitstatus"), "the task ends", PATIENCE, 0.5)
+        return wait_until(lambda: self.pvesm(f"task show {task}").get("exitstatus"), "the task ends", PATIENCE, 0.5)
 
     def wait_active(self, storage):
         wait_until(lambda: self.on(1, f"pvesm list {storage}", timeout=PATIENCE)[0] == 0, f"{storage} answers", PATIENCE, 0.5)
@@ -160,7 +160,7 @@ class Moves(Tasks, LabCase):
         super().lose_san(n)
 
     def assert_nothing_is_left(self):
-        wait_until(lambda: not self.pvesm("moves"), "all moves are settled", PATIENCE, 1)
+        wait_until(lambda: not self.pvesm("move list"), "all moves are settled", PATIENCE, 1)
         self.assertEqual(self.must(1, "set -e; pvesm list librbd --output-format json; pvesm list krbd --output-format json; ls /sys/bus/rbd/devices;"
                                       "lvs --noheadings -o lv_name lv qlv thin; find /mnt/files /mnt/pve/nfs /etc/pve/priv -type f -name '*vm-*'",
                                    timeout=PATIENCE).split(), ["[]", "[]", "pool"])
@@ -245,16 +245,16 @@ class Moves(Tasks, LabCase):
     def test_snapshots_go_along(self):
         route = ["thin", "qlv", "krbd", "thin"]
         disk = Disk(self, route[0], 4)
-        disk.run(f"pvesm snapshot {disk.volume} empty")
+        disk.run(f"pvesm snapshot add {disk.volume} empty")
         disk.start_guest()
         disk.stop_and_check()
         last = disk.check()
-        disk.run(f"pvesm snapshot {disk.volume} counted")
+        disk.run(f"pvesm snapshot add {disk.volume} counted")
         for storage in route[1:]:
             disk.move(storage, "copy")
         self.assertEqual(disk.check(), last)
         for name, expected in (("counted", last), ("empty", 0)):
-            disk.run(f"pvesm rollback {disk.volume} {name}; pvesm delsnapshot {disk.volume} {name}")
+            disk.run(f"pvesm snapshot rollback {disk.volume} {name}; pvesm snapshot remove {disk.volume} {name}")
             self.assertEqual(disk.check(), expected)
         disk.remove()
         self.assert_nothing_is_left()
@@ -317,7 +317,7 @@ class Moves(Tasks, LabCase):
         self.assertNotEqual(outcome, "OK")
         self.find_san(1)
         self.wait_active("lv")
-        wait_until(lambda: not self.pvesm("moves"), "the move is rolled back", PATIENCE, 1)
+        wait_until(lambda: not self.pvesm("move list"), "the move is rolled back", PATIENCE, 1)
         if is_running:
             disk.wait_state("running")
         self.finish(disk, "lv", is_running)

@@ -198,12 +198,12 @@ class Cluster(ArrayStory, LabCase):
         self.check_migration(VOLUME, DEVICE)
 
     def without_reservations(self):
-        self.sh(f"pvesm lun create-vg uuid.{UUID}3 --vgname plain --locking none; pvesm add lvm plain --vgname plain --shared 1")
+        self.sh(f"pvesm vg add uuid.{UUID}3 --vgname plain --locking none; pvesm add lvm plain --vgname plain --shared 1")
         self.refused("pvesm fence n3", "plain: NOT FENCED.*does not support")
         self.sh("pvesm unfence n3 --force; pvesm remove plain")
 
     def volume_group(self):
-        self.sh(f"pvesm set san --content none; pvesm lun create-vg uuid.{UUID}2 --vgname fast")
+        self.sh(f"pvesm set san --content none; pvesm vg add uuid.{UUID}2 --vgname fast")
         self.sh(f"pvesm add lvm fast --vgname fast --base san:uuid.{UUID}2")
 
     def guest_moves(self):

@@ -80,7 +80,7 @@ class LvmPlayer(LabPlayer, LvmWords):
     CAN = {"snapshots", "chains", "death"}
 
     def add_storages(self):
-        self.on_lun(1, (1, 2, 3), f"pvesm lun create-vg {os.path.basename(san.device(1))} --vgname ibm --locking {self.LOCKING}")
+        self.on_lun(1, (1, 2, 3), f"pvesm vg add {os.path.basename(san.device(1))} --vgname ibm --locking {self.LOCKING}")
         self.sh("n1", "pvesm add lvm ibm --vgname ibm --content images,rootdir --snapshot-as-volume-chain 1")
 
     def format_for(self, recorded):

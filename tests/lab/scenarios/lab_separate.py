@@ -29,7 +29,7 @@ class Story(SeparateWords, LvmWords):
     def begin(self, staying=("ibm",)):
         self.serve_hook()
         cluster.on_all(ALL, self.set_up_node)
-        self.on_lun(1, ALL, f"pvesm lun create-vg {san.wwid(1)} --vgname ibm")
+        self.on_lun(1, ALL, f"pvesm vg add {san.wwid(1)} --vgname ibm")
         self.must(1, f"pvesm add lvm ibm --vgname ibm --shared 1 && pvesm add rbd kube {self.make_pool('kube')} &&"
                      f"pvesm add nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=4.2", timeout=PATIENCE)
         cluster.on_all(ALL, self.wait_shared)
@@ -87,7 +87,7 @@ class Story(SeparateWords, LvmWords):
         self.refuses("release n3", "--confirm")
         self.separate("release n3 --confirm n3")
         self.assertEqual(reserved(), [False] * 3)
-        [left] = [row for row in self.pvesm(1, "fence-status")["nodes"] if row["node"] == "n3"]
+        [left] = [row for row in self.pvesm(1, "fencing list")["nodes"] if row["node"] == "n3"]
         self.assertEqual({row["storage"]: row["fenced"] for row in left["storages"]}, {"filer": 1, "kube": 1})
 
     def cut_power_at(self, point, words):

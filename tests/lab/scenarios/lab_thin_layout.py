@@ -27,7 +27,7 @@ class Layout(ThinCase):
     def add_second_storage(self):
         if self.on(1, "pvesm status --storage two")[0] == 0:
             return
-        self.on_lun(2, (1, 2), f"pvesm lun create-vg {os.path.basename(san.device(2))} --vgname two --locking none")
+        self.on_lun(2, (1, 2), f"pvesm vg add {os.path.basename(san.device(2))} --vgname two --locking none")
         self.run_on(1, f"pvesm add lvm two --vgname two --shared 1 --thin 1 --thin-step {self.STEP}")
 
     def free_at_the_end(self, vmid):

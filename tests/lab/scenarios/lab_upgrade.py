@@ -68,7 +68,7 @@ class Upgrade(LabCase):
     def setUp(self):
         cluster.on_all(NODES, self.set_up_node)
         self.wait_whole()
-        self.sh(1, f"pvesm lun create-vg {USED} --vgname san --locking dlm")
+        self.sh(1, f"pvesm vg add {USED} --vgname san --locking dlm")
         self.set_up_storage()
         self.start_writers()
 

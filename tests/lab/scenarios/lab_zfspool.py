@@ -61,14 +61,14 @@ class Pool(ZfsStory, LabCase):
         self.sh("pvesm alloc tank 100 '' 4M")
         for word in "one", "two":
             self.write(DISK, word)
-            self.sh(f"pvesm snapshot {DISK} {word}")
+            self.sh(f"pvesm snapshot add {DISK} {word}")
         self.sh(f"zfs send -Rp tank/data/vm-100-disk-0@one > /run/full; pvesm export {DISK} zfs /run/more --base one --snapshot two")
         self.refused(f"head -c 3000 /run/full | pvesm import {copy} zfs -", "zfs receive")
         self.refused("pvesm import other:subvol-100-disk-0 zfs /run/full", "format subvol")
         self.sh(f"pvesm import {copy} zfs /run/full --with-snapshots 1")
         self.write(copy, "changed")
         self.refused(f"pvesm import {copy} zfs /run/more --base one", "changed since|modified")
-        self.sh(f"pvesm rollback {copy} one; pvesm import {copy} zfs /run/more --base one")
+        self.sh(f"pvesm snapshot rollback {copy} one; pvesm import {copy} zfs /run/more --base one")
         self.assertEqual(self.read(copy), "two")
         self.write(DISK, "three")
         self.sh(f"pvesm free {copy}; pvesm move {DISK} other --delete 1 --bwlimit 10000")
@@ -78,7 +78,7 @@ class Pool(ZfsStory, LabCase):
 
     def container(self):
         self.sh(f"""pvesm alloc tank 200 '' 8M --format subvol; echo one > $(pvesm path {ROOT})/file; chown 100000 {ROOT_DIR}/file
-                    pvesm snapshot {ROOT} one; echo two > {ROOT_DIR}/file; pvesm resize {ROOT} 16M; pvesm rollback {ROOT} one""")
+                    pvesm snapshot add {ROOT} one; echo two > {ROOT_DIR}/file; pvesm resize {ROOT} 16M; pvesm snapshot rollback {ROOT} one""")
         self.assertEqual((self.sh(f"cat {ROOT_DIR}/file"), self.data("list tank")[0]["size"]), ("one", 8 << 20))
         self.refused(self.while_open(ROOT, f"pvesm free {ROOT}"), "open or mounted")
         self.refused(f"unshare --mount pvesm free {ROOT}", "open or mounted")

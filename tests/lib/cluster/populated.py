@@ -239,7 +239,7 @@ class Populated(ClusterfsTest):
             return result
         volume = do("allocate", lambda: n1.d.alloc("sh", 900, format="qcow2"))
         do("resize", lambda: n1.d.pvesm("resize", volume, "2G"))
-        do("snapshot", lambda: n1.d.pvesm("snapshot", volume, "daily"))
+        do("snapshot", lambda: n1.d.pvesm("snapshot", "add", volume, "daily"))
         do("move", lambda: n1.d.pvesm("move", volume, "other"))
         do("pvesm free", lambda: n1.d.pvesm("free", "other" + volume[2:]))
         do("free", lambda: n1.free(volume))

@@ -79,7 +79,7 @@ class Moving:
         states = {}
         for i, name in enumerate(("older", "newer")):
             states[name] = self.read(volume)
-            self.d.pvesm("snapshot", volume, name)
+            self.d.pvesm("snapshot", "add", volume, name)
             self.write(volume, LOG + i * MiB + 1024, 300 * 1024, name)
             self.qemu("qemu-io", "-f", format_of(volume), "-c", f"write -z {6 + 2 * i}M 2M", self.d.path(volume))
         return {**states, None: self.read(volume)}

@@ -163,17 +163,17 @@ def thin_volumes():
     wait("the status shows what was written", lambda: used() == 8 * MIB)
     assert [r["used"] for r in get("/nodes/n1/storage/thin/content")] == [8 * MIB]
     for name, byte in (("one", 0x22), ("two_x", 0x33), ("three", 0x44)):
-        pvesm("snapshot", v, name)
+        pvesm("snapshot", "add", v, name)
         put("/dev/contract/vm-100-disk-0", byte)
     for name, byte in (("two_x", 0x22), ("three", 0x33), ("one", 0x11)):  # in any order
-        pvesm("rollback", v, name)
+        pvesm("snapshot", "rollback", v, name)
         with open("/dev/contract/vm-100-disk-0", "rb") as f:
             assert f.read(1)[0] == byte, name
     pvesm("deactivate", v)
     assert "snapshot" in pvesm("template", v, ok=False) and "snapshot" in pvesm("rename", v, "--vmid", "101", ok=False)
     clone = made("clone", v, "200", "--snapname", "two_x")
     for name in ("one", "two_x", "three"):
-        pvesm("delsnapshot", v, name)
+        pvesm("snapshot", "remove", v, name)
     assert first(clone) == 0x22  # it needs nothing of what it was made of
     base = made("template", v)
     assert ("base-100-disk-0", "read-only") in lvs("lv_name", "lv_permissions")
@@ -218,7 +218,7 @@ def thin_full():
     guest("start", "full", disk)
     before = int(guest("counts", "full", disk))
     guest("qmp", "full", "stop")
-    pvesm("snapshot", v, "before")  # what the guest writes next needs a block of its own
+    pvesm("snapshot", "add", v, "before")  # what the guest writes next needs a block of its own
     run("dd", "if=/dev/zero", "of=/dev/contract/vm-131-disk-0", "bs=1M", "oflag=direct", ok=False)
     found = codes()
     assert found["POOL_FULL"]["severity"] == found["POOL_DATA_FULL"]["severity"] == "error", found
@@ -236,7 +236,7 @@ def thin_full():
     with open("/run/full.serial", encoding="ascii") as f:
         assert "E" not in f.read(), "the guest saw an error"
     pvesm("deactivate", v)
-    pvesm("delsnapshot", v, "before")
+    pvesm("snapshot", "remove", v, "before")
     pvesm("free", v)
     tell("a pool that is full is told as an error; its guest is stopped, sees no error, and goes on once there is room: nothing lost")
 
@@ -244,11 +244,11 @@ def thin_full():
 def thin_crashes():
     """kill -9 within what the contract suite has no call for."""
     for point, prepare, command in (
-            ("free.tagged", ("snapshot", "V", "before"), ("free", "V")),
+            ("free.tagged", ("snapshot", "add", "V", "before"), ("free", "V")),
             ("template.renamed", None, ("template", "V")),
-            ("free.removed", ("snapshot", "V", "before"), ("free", "V")),
+            ("free.removed", ("snapshot", "add", "V", "before"), ("free", "V")),
             ("template.before", None, ("template", "V")),
-            ("clone.before", ("snapshot", "V", "before"), ("clone", "V", "121", "--snapname", "before")),
+            ("clone.before", ("snapshot", "add", "V", "before"), ("clone", "V", "121", "--snapname", "before")),
             ("rename.renamed", None, ("rename", "V", "--vmid", "121")))[:None if options.all else 1]:
         with daemon():
             v = made("alloc", "thin", "120", "", "4M")
@@ -512,7 +512,7 @@ def assert_zero(number):
 
 
 def chain_names():
-    return [row["name"] for row in json.loads(pvesm("snapshots", CHAIN, "--output-format", "json"))]
+    return [row["name"] for row in json.loads(pvesm("snapshot", "list", CHAIN, "--output-format", "json"))]
 
 
 def proxmox_snapshot(name):
@@ -550,23 +550,23 @@ def chain_in_order(order):
     pvesm("alloc", "san", "140", CHAIN.split(":")[1], "8M", "--format", "qcow2")
     chain_write(1)
     turn_clock(3600)
-    pvesm("snapshot", CHAIN, "first")
+    pvesm("snapshot", "add", CHAIN, "first")
     turn_clock(-3600)
     chain_write(2)
     proxmox_snapshot("second")
     chain_write(3)
-    pvesm("snapshot", CHAIN, "third")
+    pvesm("snapshot", "add", CHAIN, "third")
     proxmox_activates(4)
     chain_write(4)
     assert chain_names() == ["first", "second", "third"], chain_names()
-    assert "delete newer snapshots first" in pvesm("rollback", CHAIN, "second", ok=False)
+    assert "delete newer snapshots first" in pvesm("snapshot", "rollback", CHAIN, "second", ok=False)
     for name in order:
-        pvesm("delsnapshot", CHAIN, name)
+        pvesm("snapshot", "remove", CHAIN, name)
         chain_holds(1, 2, 3, 4)
     assert chain_names() == []
-    pvesm("snapshot", CHAIN, "last")
+    pvesm("snapshot", "add", CHAIN, "last")
     chain_write(5)
-    pvesm("rollback", CHAIN, "last")
+    pvesm("snapshot", "rollback", CHAIN, "last")
     chain_holds(1, 2, 3, 4)
     assert_zero(5)
     assert lvs("lv_name") == [("snap_vm-140-disk-0_last.qcow2",), ("vm-140-disk-0.qcow2",)], lvs("lv_name")
@@ -585,13 +585,13 @@ def names():
         pvesm("add", "lvm", "san", "--vgname", VG, "--snapshot-as-volume-chain", "1")
         for name in (short, long):
             pvesm("alloc", "san", "150", name, "4M", "--format", "qcow2")
-        pvesm("snapshot", "san:" + long, "s1")
+        pvesm("snapshot", "add", "san:" + long, "s1")
         pvesm("free", "san:" + short)
         assert visible() == {long, snap}, visible()
         pvesm("alloc", "san", "150", short, "4M", "--format", "qcow2")
-        assert "has no snapshot" in pvesm("delsnapshot", "san:" + short, "old_s1", ok=False)
+        assert "has no snapshot" in pvesm("snapshot", "remove", "san:" + short, "old_s1", ok=False)
         run("lvchange", "--deltag", "pve-" + long, f"{VG}/{snap}")
-        for command in (("free", "san:" + short), ("delsnapshot", "san:" + short, "old_s1")):
+        for command in (("free", "san:" + short), ("snapshot", "remove", "san:" + short, "old_s1")):
             assert f"lvchange --addtag pve-VOLUME {VG}/{snap}" in pvesm(*command, ok=False)
         run("lvchange", "--addtag", "pve-" + long, f"{VG}/{snap}")
         pvesm("free", "san:" + long)
@@ -608,14 +608,14 @@ def thin_names():
     run("lvcreate", "-qq", "-n", snap, "-pr", "-s", f"{VG}/{long}")
     with daemon():
         pvesm("add", "lvmthin", "thin", "--vgname", VG, "--thinpool", "pool")
-        refusal = pvesm("rollback", "thin:" + long, "s1", ok=False)
+        refusal = pvesm("snapshot", "rollback", "thin:" + long, "s1", ok=False)
         pvesm("free", "thin:" + short)
         assert visible() == {long, snap, *foreign}, visible()
         assert "temporarily needs the name" in refusal, refusal
         run("lvremove", "-qq", "-y", *(f"{VG}/{name}" for name in foreign))
-        pvesm("rollback", "thin:" + long, "s1")  # the snapshot loses its origin
+        pvesm("snapshot", "rollback", "thin:" + long, "s1")  # the snapshot loses its origin
         pvesm("alloc", "thin", "150", short, "4M")
-        for command in (("free", "thin:" + short), ("rollback", "thin:" + short, "old_s1")):
+        for command in (("free", "thin:" + short), ("snapshot", "rollback", "thin:" + short, "old_s1")):
             assert "lvchange --addtag storaged-snapshot-of/VOLUME" in pvesm(*command, ok=False)
         run("lvchange", "--addtag", "storaged-snapshot-of/" + long, f"{VG}/{snap}")
         pvesm("free", "thin:" + long)
@@ -641,11 +641,11 @@ def headers():
         for how, named in ((("-F", "raw", "-b", outside), outside), (("-F", "raw", "-b", "vm-141-disk-0"), "vm-141-disk-0"),
                            (("-o", "data_file=" + outside), "data file")):
             set_header(lv_of(CHAIN), *how)
-            for command in (export, ("resize", CHAIN, "2M"), ("snapshot", CHAIN, "s1")):
+            for command in (export, ("resize", CHAIN, "2M"), ("snapshot", "add", CHAIN, "s1")):
                 said = pvesm(*command, ok=False)
                 assert named in said, said
         set_header(lv_of(CHAIN))
-        pvesm("snapshot", CHAIN, "s1")
+        pvesm("snapshot", "add", CHAIN, "s1")
         set_header(lv_of(CHAIN), "-F", "raw", "-b", outside)
         pvesm(*export, "--snapshot", "s1")
         os.unlink(export[-1])
@@ -659,13 +659,13 @@ def crash():
         pvesm("alloc", "san", "140", CHAIN.split(":")[1], "8M", "--format", "qcow2")
         for number, name in enumerate(("aa", "bb"), 1):
             chain_write(number)
-            pvesm("snapshot", CHAIN, name)
-        pvesm("delsnapshot", CHAIN, "bb", ok=False)
+            pvesm("snapshot", "add", CHAIN, name)
+        pvesm("snapshot", "remove", CHAIN, "bb", ok=False)
     with daemon():
         chain_holds(1, 2)
         assert sorted(chain_names()) == ["aa", "bb"]
-        assert "delete it again" in pvesm("rollback", CHAIN, "bb", ok=False)
-        pvesm("delsnapshot", CHAIN, "bb")
+        assert "delete it again" in pvesm("snapshot", "rollback", CHAIN, "bb", ok=False)
+        pvesm("snapshot", "remove", CHAIN, "bb")
         assert chain_names() == ["aa"]
         chain_holds(1, 2)
         damaged = f"/dev/{VG}/snap_vm-140-disk-0_aa.qcow2"
@@ -675,7 +675,7 @@ def crash():
             f.seek(0)
             f.write(bytes(4096))
             os.fsync(f.fileno())
-        for words in (("delsnapshot", CHAIN, "aa"), ("rollback", CHAIN, "aa"), ("snapshot", CHAIN, "cc"), ("resize", CHAIN, "64M")):
+        for words in (("snapshot", "remove", CHAIN, "aa"), ("snapshot", "rollback", CHAIN, "aa"), ("snapshot", "add", CHAIN, "cc"), ("resize", CHAIN, "64M")):
             assert "has no valid qcow2 image" in pvesm(*words, ok=False), words
         with open(damaged, "r+b", buffering=0) as f:
             f.write(head)
@@ -707,7 +707,7 @@ def resize():
         pvesm("alloc", "san", "140", CHAIN.split(":")[1], "8M", "--format", "qcow2")
         for number, name in enumerate(("aa", "bb"), 1):
             chain_write(number)
-            pvesm("snapshot", CHAIN, name)
+            pvesm("snapshot", "add", CHAIN, name)
         pvesm("resize", CHAIN, "16M", ok=False)
         assert chain_size() == 8 * MIB
     with daemon():
@@ -727,7 +727,7 @@ def resize():
         assert "verification failed" not in out, out
         pvesm("deactivate", CHAIN, "--snapname", "bb")
         assert not any(lv_active(f"snap_vm-140-disk-0_{name}.qcow2") for name in ("aa", "bb"))
-        pvesm("rollback", CHAIN, "bb")
+        pvesm("snapshot", "rollback", CHAIN, "bb")
         assert chain_size() == 8 * MIB and listed()[0] != (24 * MIB, 0), listed()
     tell("a resize killed between the LV and its image is done again; a snapshot is read with those below it")
 
@@ -849,9 +849,9 @@ def live_steps(chain):
     assert json.loads(guest("damage", GUEST_DISK)) == [] and int(guest("count", GUEST_DISK)) > 2
     assert [(lv, set(tags.split(","))) for lv, tags in lvs("lv_name", "lv_tags")] == \
         [(name, {"pve-vm-140", "pve-" + name, f"storaged-size/{32 * MIB}"})], lvs("lv_name", "lv_tags")
-    pvesm("snapshot", CHAIN, "dd")
+    pvesm("snapshot", "add", CHAIN, "dd")
     pvesm("activate", CHAIN)
-    pvesm("delsnapshot", CHAIN, "dd")  # under the lease, so without the storage's lock
+    pvesm("snapshot", "remove", CHAIN, "dd")  # under the lease, so without the storage's lock
     chain.check(f"/dev/{VG}/{name}")
     assert [row[0] for row in lvs("lv_name")] == [name], lvs("lv_name")
 
@@ -871,8 +871,8 @@ def locked_operations():
     for words, is_change in (
             (("alloc", "san", "150", "vm-150-disk-0", "4M", "--format", "raw"), True), (("list", "san"), False), (("resize", raw, "8M"), True),
             (("activate", raw), False), (("deactivate", raw), False), (("rename", raw, "--vmid", "151"), True), (("free", moved), True),
-            (("alloc", "san", "140", "vm-140-disk-0.qcow2", "8M", "--format", "qcow2"), True), (("snapshot", CHAIN, "aa"), True),
-            (("snapshots", CHAIN), False), (("rollback", CHAIN, "aa"), True), (("snapshot", CHAIN, "bb"), True), (("delsnapshot", CHAIN, "aa"), True),
+            (("alloc", "san", "140", "vm-140-disk-0.qcow2", "8M", "--format", "qcow2"), True), (("snapshot", "add", CHAIN, "aa"), True),
+            (("snapshot", "list", CHAIN), False), (("snapshot", "rollback", CHAIN, "aa"), True), (("snapshot", "add", CHAIN, "bb"), True), (("snapshot", "remove", CHAIN, "aa"), True),
             (("resize", CHAIN, "12M"), True), (("free", CHAIN), True)):
         begin = history().last()
         pvesm(*words)
@@ -884,7 +884,7 @@ def locked_operations():
 def reader_beside_a_writer():
     """Who has a volume exclusively keeps it so when it, or a snapshot of it, is activated for reading as well."""
     pvesm("alloc", "san", "140", "vm-140-disk-0.qcow2", "8M", "--format", "qcow2")
-    pvesm("snapshot", CHAIN, "aa")
+    pvesm("snapshot", "add", CHAIN, "aa")
 
     def held():
         return re.findall(r"^LK LV (\w+) ", run("lvmlockctl", "--info"), re.M)

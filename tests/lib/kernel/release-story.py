@@ -82,11 +82,11 @@ def upgrade(limits):
     expected = {storage: [row | {"vtype": "vm-vol"} for row in listed] for storage, listed in rows.items()}
     assert found == expected, f"listed then: {rows}\nlisted now: {found}"
     for volume in volumes:
-        pvesm("rollback", volume, "two_x")
-        pvesm("delsnapshot", volume, "two_x")
-        pvesm("delsnapshot", volume, "one")
-        pvesm("snapshot", volume, "now")
-        pvesm("delsnapshot", volume, "now")
+        pvesm("snapshot", "rollback", volume, "two_x")
+        pvesm("snapshot", "remove", volume, "two_x")
+        pvesm("snapshot", "remove", volume, "one")
+        pvesm("snapshot", "add", volume, "now")
+        pvesm("snapshot", "remove", volume, "now")
     for row in (row for s in found.values() for row in s):
         pvesm("free", row["volid"])
     left = [line.split()[0] for line in lvs().splitlines()]

@@ -29,7 +29,7 @@ DLM = STOP_DLM + "printf 'enable_fencing=1\\nenable_startup_fencing=0\\nprotocol
 
 class FenceWords(LvmWords):
     def create_group(self, locking):
-        self.on_lun(1, ALL, f"pvesm lun create-vg {san.wwid(1)} --vgname ibm --locking {locking}")
+        self.on_lun(1, ALL, f"pvesm vg add {san.wwid(1)} --vgname ibm --locking {locking}")
         self.must(1, "pvesm add lvm ibm --vgname ibm --shared 1", timeout=120)
         wait_until(lambda: len(set(self.keys())) == 3 and len(self.keys()) >= 12, "a key on each path of each node", 120, 1)
         self.assertFalse(self.is_reserved())
@@ -47,7 +47,7 @@ class FenceWords(LvmWords):
         return self.on(n, f"for d in /dev/sd?; do {write} && echo ok; done")[1].count("ok")
 
     def fencing(self):
-        return {row["node"]: row for row in json.loads(self.must(1, "pvesm fence-status --output-format json"))["nodes"]}
+        return {row["node"]: row for row in json.loads(self.must(1, "pvesm fencing list --output-format json"))["nodes"]}
 
     def start_writer(self, n, vmid):
         volume = self.alloc(n, vmid)

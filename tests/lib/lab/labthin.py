@@ -27,7 +27,7 @@ class ThinCase(LvmWords, LabCase):
     def setUp(self):
         if self.on(1, "grep -q 'lvm: ibm' /etc/pve/storage.cfg")[0] != 0:
             nodes = tuple(node.all_of(self.lab))
-            self.on_lun(1, nodes, f"pvesm lun create-vg {os.path.basename(san.device(1))} --vgname ibm --locking {self.LOCKING}")
+            self.on_lun(1, nodes, f"pvesm vg add {os.path.basename(san.device(1))} --vgname ibm --locking {self.LOCKING}")
             is_shared = len(nodes) > 1 or self.LOCKING != "none"
             self.run_on(1, f"pvesm add lvm ibm --vgname ibm --shared {int(is_shared)} --thin 1 --thin-step {self.STEP}")
 

@@ -38,17 +38,17 @@ class ZfsStory(TargetStory):
         self.sh("pvesm alloc tank 100 '' 4M")
         for word in "one", "two":
             self.write(DISK, word)
-            self.sh(f"pvesm snapshot {DISK} {word}")
+            self.sh(f"pvesm snapshot add {DISK} {word}")
         self.assertEqual(self.read(DISK, "--snapshot one"), "one")
-        self.refused(f"pvesm rollback {DISK} one", "remove 'two' first")
+        self.refused(f"pvesm snapshot rollback {DISK} one", "remove 'two' first")
         size = f"blockdev --getsize64 $(pvesm path {DISK})"
-        self.sh(f"pvesm delsnapshot {DISK} two; pvesm activate {DISK}; pvesm resize {DISK} 8M")
+        self.sh(f"pvesm snapshot remove {DISK} two; pvesm activate {DISK}; pvesm resize {DISK} 8M")
         self.assertEqual(int(self.sh(size)), 8 << 20)
-        self.sh(f"pvesm rollback {DISK} one")
+        self.sh(f"pvesm snapshot rollback {DISK} one")
         self.assertEqual((int(self.sh(size)), self.read(DISK)), (4 << 20, "one"))
 
     def nothing_needed_is_destroyed(self):
-        for command in f"pvesm free {DISK}", f"pvesm rollback {DISK} one", f"pvesm deactivate {DISK}":
+        for command in f"pvesm free {DISK}", f"pvesm snapshot rollback {DISK} one", f"pvesm deactivate {DISK}":
             self.refused(self.while_open(DISK, command), "open|in use")
         self.sh(f"pvesm deactivate {DISK}")
         self.server("zfs hold backup tank/data/vm-100-disk-0@one")
@@ -72,7 +72,7 @@ class ZfsStory(TargetStory):
         """To the storage files, and back."""
         stream = pathlib.Path(self.lab.share, "random")
         stream.write_bytes(struct.pack("<Q", 2 << 20) + random.randbytes(2 << 20))
-        self.sh(f"pvesm import {DISK} raw+size /share/random; pvesm snapshot {DISK} old")
+        self.sh(f"pvesm import {DISK} raw+size /share/random; pvesm snapshot add {DISK} old")
         self.write(DISK, "new")
         self.sh(f"pvesm move {DISK} files --delete 1; pvesm move files:100/vm-100-disk-0.qcow2 tank --delete 1")
         self.assertEqual(self.read(DISK), "new")

@@ -245,7 +245,7 @@ class BadInput(DaemonTest):
                  ("add", "dir", LONG, "--path", "/x"), ("add", "dir", "new", "--nosuch", "1"), ("set", "st", "--content", "junk"),
                  ("list", "st", "--content", "junk"), ("list", "..",), ("status", "--enabled", "maybe"),
                  ("free", "nonsense"), ("path", "st:../../etc/passwd"), ("resize", "st:100/vm-100-disk-0.qcow2", "0"),
-                 ("snapshot", "st:100/vm-100-disk-0.qcow2", "a b"), ("scan", "nfs"), ("scan", "nfs", "a;b")]
+                 ("snapshot", "add", "st:100/vm-100-disk-0.qcow2", "a b"), ("scan", "nfs"), ("scan", "nfs", "a;b")]
         for args in cases:
             with self.subTest(args=[a[:40] for a in args]):
                 self.cli_refused(self.d.pvesm(*args, check=False), 2)
@@ -269,15 +269,15 @@ class BadInput(DaemonTest):
         out = os.path.join(self.tmp, "stream")
         for args in [("free", gone), ("resize", gone, "4M"), ("activate", gone), ("holders", gone), ("export", gone, "raw+size", out),
                      ("rename", gone, "--vmid", "101"), ("template", gone), ("copy", gone, "local"), ("clone", "st:100/base-100-disk-9.raw", "101"),
-                     ("snapshot", qcow2, "a1"), ("snapshots", qcow2), ("rollback", qcow2, "a1"), ("notes", backup, "x"), ("protect", backup, "1")]:
+                     ("snapshot", "add", qcow2, "a1"), ("snapshot", "list", qcow2), ("snapshot", "rollback", qcow2, "a1"), ("notes", backup, "x"), ("protect", backup, "1")]:
             with self.subTest(args=args):
                 volname = args[1].split(":", 1)[1]
                 self.cli_refused(self.d.pvesm(*args, check=False), 255, f'dir storage "st" has no volume "{volname}"')
         for args, status, words in [(("add", "floppy", "new"), 2, "this node has plugins for cephfs, cifs, dir,"),
                                     (("lun",), 255, "incomplete command 'pvesm lun'"),
                                     (("lun", "nosuch"), 255, "unknown command 'pvesm lun nosuch'"),
-                                    (("lun", "extend-vg", "3600"), 2, "vgname: property is missing"),
-                                    (("lun", "reduce-vg", "3600"), 2, "vgname: property is missing"),
+                                    (("vg", "extend", "3600"), 2, "vgname: property is missing"),
+                                    (("vg", "reduce", "3600"), 2, "vgname: property is missing"),
                                     (("lun", "scan", "--lun", "5"), 2, "a LUN number needs a target"),
                                     (("extractconfig", backup), 255, "does not read backups"),
                                     (("repair", "st", "--code", "NOSUCH"), 255, '"NOSUCH" can\'t be repaired automatically')]:

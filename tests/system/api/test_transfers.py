@@ -184,15 +184,15 @@ class ResumableUpload(Transfer):
         self.refused(self.put(MiB, client=ann, size=MiB + 1), 400, "size")
         (row,) = bob.get(self.d.at("st", "/uploads"))
         self.assertEqual([row[key] for key in ("volid", "node", "offset", "size")], ["st:iso/a.iso", "n1", MiB, len(DATA)])
-        self.assertRegex(self.d.pvesm("uploads", "st").out, rf"{row['id']} +st:iso/a.iso +{MiB} +{len(DATA)} +ann@pve")
+        self.assertRegex(self.d.pvesm("transfer", "list", "st").out, rf"{row['id']} +st:iso/a.iso +{MiB} +{len(DATA)} +ann@pve")
         self.assertEqual([(f["code"], f["severity"]) for f in self.d.pvesm("health", "st", "--output-format", "json").json],
                          [("UPLOAD_UNFINISHED", "info")])
         os.utime(*self.partials(), (0, time.time() - 2 * 3600))
         self.assertIn(f"pvesm transfer remove st {row['id']}", self.d.pvesm("doctor", check=False).out)
         self.fails(bob.request("DELETE", self.d.at("st", f"/uploads/{row['id']}")), 403)
-        self.d.pvesm("discard-upload", "st", row["id"])
+        self.d.pvesm("transfer", "remove", "st", row["id"])
         self.assertEqual(os.listdir(self.isos), [])
-        self.cli_refused(self.d.pvesm("discard-upload", "st", row["id"], check=False), text="no unfinished upload")
+        self.cli_refused(self.d.pvesm("transfer", "remove", "st", row["id"], check=False), text="no unfinished upload")
         (self.isos / f".partial-{'0' * 40}").write_bytes(b"of 0.2.0")
         self.assertEqual([(r["id"], r["offset"]) for r in self.d.get(self.d.at("st", "/uploads"))], [("0" * 40, 8)])
 

@@ -84,7 +84,7 @@ class Restore(RecordTest):
 
     def test_everything_comes_back_into_an_empty_directory(self):
         disk = self.d.alloc("old", 100)
-        self.d.pvesm("share", disk)
+        self.d.pvesm("shared-volume", "add", disk)
         self.d.post("/access/users", userid="ann@pve")
         self.put("priv/storage/old.pw", "secret")
         self.put("nodes/n9/qemu-server/100.conf", "name: a\nlock: backup\nmemory: 1\n")
@@ -98,7 +98,7 @@ class Restore(RecordTest):
         self.assertEqual(self.restore(), planned)
         self.assertEqual([name for name, action in planned.items() if action != "add"], ["corosync.conf", "ha/resources.cfg"])
         self.assertEqual(self.d.volids("old"), [disk])
-        self.assertIn(disk, self.d.pvesm("shared-disks", "old").out)
+        self.assertIn(disk, self.d.pvesm("shared-volume", "list", "old").out)
         self.assertIn("ann@pve", [u["userid"] for u in self.d.get("/access/users")])
         self.assertEqual(os.stat(self.pve + "/priv/storage/old.pw").st_mode & 0o777, 0o600)
         self.assertEqual(self.text("nodes/n9/qemu-server/100.conf"), "name: a\nmemory: 1\n")
@@ -124,11 +124,11 @@ class Restore(RecordTest):
 
     def test_what_is_live_stays(self):
         disk = self.d.alloc("new", 300)
-        self.d.pvesm("share", disk)
+        self.d.pvesm("shared-volume", "add", disk)
         for name in ("priv/storage/old.pw", "nodes/a/qemu-server/1.conf", "nodes/a/qemu-server/2.conf", "nodes/gone/lxc/3.conf"):
             self.put(name, "then")
         self.back_up()
-        self.d.pvesm("unshare", disk)
+        self.d.pvesm("shared-volume", "remove", disk)
         self.d.pvesm("activate", disk)
         self.d.put("/storage/new", content="images,iso")
         shutil.rmtree(self.pve + "/nodes")
@@ -236,7 +236,7 @@ class Restore(RecordTest):
 
     def test_a_disk_that_guests_share_keeps_none_of_them_out(self):
         disk, folder = self.d.alloc("old", 100), f"nodes/{NODE}/qemu-server/"
-        self.d.pvesm("share", disk)
+        self.d.pvesm("shared-volume", "add", disk)
         for vmid in (100, 101):
             self.put(f"{folder}{vmid}.conf", f"scsi1: {disk}\n")
         self.back_up()

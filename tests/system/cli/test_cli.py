@@ -260,12 +260,12 @@ class Verbs(DaemonTest):
     def test_snapshot_verbs(self):
         vol = "st:100/vm-100-disk-0.qcow2"
         self.d.pvesm("alloc", "st", "100", "vm-100-disk-0.qcow2", "1M")
-        self.d.pvesm("snapshot", vol, "before")
-        self.assertIn("before", self.d.pvesm("snapshots", vol).out)
-        self.d.pvesm("rollback", vol, "before")
-        self.cli_refused(self.d.pvesm("rollback", vol, "nosuch", check=False), None, "nosuch")
-        self.d.pvesm("delsnapshot", vol, "before")
-        self.assertNotIn("before", self.d.pvesm("snapshots", vol).out)
+        self.d.pvesm("snapshot", "add", vol, "before")
+        self.assertIn("before", self.d.pvesm("snapshot", "list", vol).out)
+        self.d.pvesm("snapshot", "rollback", vol, "before")
+        self.cli_refused(self.d.pvesm("snapshot", "rollback", vol, "nosuch", check=False), None, "nosuch")
+        self.d.pvesm("snapshot", "remove", vol, "before")
+        self.assertNotIn("before", self.d.pvesm("snapshot", "list", vol).out)
 
     def test_repair_without_a_code_repairs_all_that_can_be(self):
         self.d.alloc("st", 100, "vm-100-x.raw", "4")
@@ -307,13 +307,13 @@ class Verbs(DaemonTest):
 
     def test_tasks_are_listed(self):
         self.d.pvesm("alloc", "st", "100", "vm-100-disk-0.qcow2", "1M")
-        self.d.pvesm("snapshot", "st:100/vm-100-disk-0.qcow2", "one")
+        self.d.pvesm("snapshot", "add", "st:100/vm-100-disk-0.qcow2", "one")
         rows = self.d.pvesm("task", "list", "--output-format", "json").json
         self.assertTrue(rows)
         upid = rows[0]["upid"]
-        self.assertIn("OK", self.d.pvesm("task", "status", upid).out)
+        self.assertIn("OK", self.d.pvesm("task", "show", upid).out)
         self.assertIn("TASK OK", self.d.pvesm("task", "log", upid).out)
-        self.cli_refused(self.d.pvesm("task", "status", "UPID:nonsense", check=False))
+        self.cli_refused(self.d.pvesm("task", "show", "UPID:nonsense", check=False))
 
     def test_root_option_and_no_daemon(self):
         program = os.path.join(self.d.build, "pvesm")
@@ -376,15 +376,15 @@ class Streams(DaemonTest):
         vol = self.d.alloc("st", 101, "vm-101-disk-0.qcow2", "1M")
         file = f"{self.path}/images/101/vm-101-disk-0.qcow2"
         qemu_write(file, 0x11, 0, 65536, "qcow2")
-        self.d.pvesm("snapshot", vol, "first")
+        self.d.pvesm("snapshot", "add", vol, "first")
         qemu_write(file, 0x22, 0, 65536, "qcow2")
         stream = os.path.join(self.tmp, "q")
         self.d.pvesm("export", vol, "qcow2+size", stream, "--with-snapshots", "1")
         self.d.pvesm("import", "st:201/vm-201-disk-0.qcow2", "qcow2+size", stream, "--with-snapshots", "1")
-        self.assertIn("first", self.d.pvesm("snapshots", "st:201/vm-201-disk-0.qcow2").out)
+        self.assertIn("first", self.d.pvesm("snapshot", "list", "st:201/vm-201-disk-0.qcow2").out)
         copy = f"{self.path}/images/201/vm-201-disk-0.qcow2"
         self.assertTrue(qemu_reads(copy, 0x22, 0, 65536, "qcow2"))
-        self.d.pvesm("rollback", "st:201/vm-201-disk-0.qcow2", "first")
+        self.d.pvesm("snapshot", "rollback", "st:201/vm-201-disk-0.qcow2", "first")
         self.assertTrue(qemu_reads(copy, 0x11, 0, 65536, "qcow2"))
 
     def test_taken_name(self):

@@ -195,13 +195,13 @@ class Streams(ClusterTest):
         self.assertIn("Removed", pvesm("free", "own:100/vm-100-disk-0.raw", "--node", "n2").out)
         self.assertEqual(self.n2.d.volids("own"), ["own:101/vm-101-disk-0.raw"])
         self.assertIn("not available on node 'n1'", pvesm("list", "own", check=False).err)
-        pvesm("lun", "ports", "--node", "n2")
+        pvesm("lun", "port", "list", "--node", "n2")
         self.assertIn("vm-100-disk-0.raw", pvesm("info", "own:100/vm-100-disk-0.raw", "--node", "n2").out)
         self.a_node_that_is_not_there_is_said_in_one_way()
 
     def a_node_that_is_not_there_is_said_in_one_way(self):
         verbs = (("list", "own"), ("status",), ("info", "own:100/vm-100-disk-0.raw"), ("scan", "nfs", "10.77.0.9"), ("scan", "cephfs"), ("scan", "lvm"),
-                 ("lun", "ports"), ("lun", "multipath"), ("ceph", "health"), ("ceph", "pool", "list"), ("ceph", "repair"),
+                 ("lun", "port", "list"), ("lun", "multipath"), ("ceph", "health"), ("ceph", "pool", "list"), ("ceph", "repair"),
                  ("vg", "guard"), ("doctor",), ("task", "list"))
         pvesm = self.n1.d.pvesm
         for words in verbs:

@@ -39,7 +39,7 @@ class Foreign(DaemonTest):
         row = self.d.get("/cluster/locks")[0]
         self.assertEqual((row["name"], row.get("node"), row["waiting"]), ("storage-sh", None, 1))
         self.assertGreaterEqual(row["age"], 0)
-        self.assertIn("storage-sh", self.d.pvesm("cluster", "locks").out)
+        self.assertIn("storage-sh", self.d.pvesm("cluster", "lock", "list").out)
         self.assertEqual(answers, [])
         os.rmdir(self.lock)
         t.join(60)

@@ -26,11 +26,11 @@ class OldPlugins(DaemonTest):
         run("qemu-io", "-f", "qcow2", "-c", "write -P 1 0 1M", path)
         pvesm("deactivate", VOLUME)
 
-        pvesm("snapshot", VOLUME, "before")
+        pvesm("snapshot", "add", VOLUME, "before")
         run("qemu-io", "-f", "qcow2", "-c", "write -P 2 0 1M", path)
-        pvesm("rollback", VOLUME, "before")
+        pvesm("snapshot", "rollback", VOLUME, "before")
         run("qemu-io", "-f", "qcow2", "-c", "read -P 1 0 1M", path)
-        pvesm("delsnapshot", VOLUME, "before")
+        pvesm("snapshot", "remove", VOLUME, "before")
 
         pvesm("resize", VOLUME, "12M")
         self.assertEqual(qemu_img_info(path)["virtual-size"], 12 * MiB)

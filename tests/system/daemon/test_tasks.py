@@ -81,8 +81,8 @@ class Tasks(DaemonTest):
         upid = self.d.delete(self.d.at("old", "/prunebackups"), prune_backups="keep-last=1")
         wait_until(lambda: "01_01-10_00_00.vma" in self.d.get(self.d.task(upid) + "/status").get("step", ""), "it waits to remove a backup")
         step = self.d.get(self.d.task(upid) + "/status")["step"]
-        self.assertIn(step, self.d.pvesm("task", "status", upid).out)
-        self.assertEqual(self.d.pvesm("task", "status", upid, "--output-format", "json").json["step"], step)
+        self.assertIn(step, self.d.pvesm("task", "show", upid).out)
+        self.assertEqual(self.d.pvesm("task", "show", upid, "--output-format", "json").json["step"], step)
         os.rmdir(lock)
         self.d.done(upid)
         self.assertNotIn("step", self.d.get(self.d.task(upid) + "/status"))

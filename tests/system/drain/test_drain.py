@@ -248,13 +248,13 @@ class OneNode(DaemonTest):
     def test_a_chain_whose_snapshot_a_guest_has_by_a_second_way_stays(self):
         self.d.add_dir("chain", self.old + "/chain", **{"snapshot-as-volume-chain": 1})
         volume, overlay, mounted = self.d.alloc("chain", 100, format="qcow2"), self.tmp + "/overlay.qcow2", self.mount_again()
-        self.d.pvesm("snapshot", volume, "s1")
+        self.d.pvesm("snapshot", "add", volume, "s1")
         run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", mounted + "/chain/images/100/snap-s1-vm-100-disk-0.qcow2", overlay)
         write_conf(self.d, 101, f"scsi0: {overlay}\n")
         for is_storage in (False, True):
             if is_storage:
                 self.d.add_dir("mounted", mounted + "/chain")
-            for command in (("move", volume, "one", "--delete", "1"), ("free", volume), ("delsnapshot", volume, "s1")):
+            for command in (("move", volume, "one", "--delete", "1"), ("free", volume), ("snapshot", "remove", volume, "s1")):
                 self.cli_refused(self.d.pvesm(*command, check=False), text="guest 101")
         run("qemu-img", "check", overlay)
 
@@ -264,14 +264,14 @@ class OneNode(DaemonTest):
         folder, overlay = os.path.dirname(self.d.path(volume)), self.tmp + "/overlay.qcow2"
         write_conf(self.d, 100, f"scsi0: {volume}\n")
         for name in ("s1", "s2", "s3"):
-            self.d.pvesm("snapshot", volume, name)
+            self.d.pvesm("snapshot", "add", volume, name)
         run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", folder + "/snap-s2-vm-100-disk-0.qcow2", overlay)
         write_conf(self.d, 101, f"scsi0: {overlay}\n")
-        self.cli_refused(self.d.pvesm("delsnapshot", volume, "s2", check=False), text="guest 101")
+        self.cli_refused(self.d.pvesm("snapshot", "remove", volume, "s2", check=False), text="guest 101")
         for name in ("s1", "s3"):
-            self.d.pvesm("delsnapshot", volume, name)
+            self.d.pvesm("snapshot", "remove", volume, name)
         os.rename(overlay, folder + "/overlay")
-        self.cli_refused(self.d.pvesm("delsnapshot", volume, "s2", check=False), text="overlay is built on")
+        self.cli_refused(self.d.pvesm("snapshot", "remove", volume, "s2", check=False), text="overlay is built on")
         run("qemu-img", "check", folder + "/overlay")
 
     def test_the_extents_of_a_vmdk_stay(self):

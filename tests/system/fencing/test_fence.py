@@ -32,7 +32,7 @@ class Fence(FenceCase):
             self.assertRegex(said, "sx: fenced by export hook: .* 10.77.0.3, 10.77.9.3; n1 writes; n3: the server does not let")
             self.assertIn("must wait for the node's locks: Ganesha releases them 10 s after the node has stopped", said)
         self.assertEqual((self.writers(), self.writers("sy")), (["n1", "n2"], ["n1", "n2", "n3"]))
-        self.assertRegex(self.n1.d.pvesm("fence-status").out, r"(?s)n3 +fenced +off.*\nsx +export hook +Ganesha")
+        self.assertRegex(self.n1.d.pvesm("fencing", "list").out, r"(?s)n3 +fenced +off.*\nsx +export hook +Ganesha")
         self.denied("is fenced itself", "fence", "n1", on=self.n3)
         self.denied("has not reported a reboot", "unfence", "n3")
         self.assertIn("NODE_FENCED", self.problems(self.n3))
@@ -149,7 +149,7 @@ class Fence(FenceCase):
 
         for line in ("fencing: yes", "fence-delay: 0", "watchdog-timeout: 1x", "watchdog: /dev/null"):
             Path(self.n1.pve, "cluster.cfg").write_text(f"fencing: auto\n{line}\n")
-            self.assertIn("Fencing: manual\ncluster.cfg: invalid {} '{}'".format(*line.split(": ")), self.n1.d.pvesm("fence-status").out)
+            self.assertIn("Fencing: manual\ncluster.cfg: invalid {} '{}'".format(*line.split(": ")), self.n1.d.pvesm("fencing", "list").out)
         Path(self.n1.pve, "priv/storaged/fencing/state.json").write_text('{"version": 1, "nodes": {"n3": 7}}')
         self.denied("state.json is damaged", "unfence", "n3", "--force")
 

@@ -20,7 +20,7 @@ class Watchdog(FenceCase):
 
     def test_it_is_fed_only_while_the_cluster_answers(self):
         self.configure("fencing: auto\nfence-delay: 3600\nwatchdog-timeout: 151\n")
-        self.assertIn("at most the 150 seconds", self.n1.d.pvesm("fence-status").out)
+        self.assertIn("at most the 150 seconds", self.n1.d.pvesm("fencing", "list").out)
         self.configure("fencing: auto\nfence-delay: 3600\nwatchdog-timeout: 10\n")
         for process in (self.n3.fs, self.n3.corosync):
             self.wait_fed(self.n3)
@@ -118,7 +118,7 @@ class TwoNodes(Split):
         self.hook(on=n1)
         self.hook(on=n2)
         self.configure("fencing: auto\nfence-delay: 1\nwatchdog-timeout: 10\n")
-        self.assertRegex(n1.d.pvesm("fence-status").out, "Fencing: manual\n.* with two_node in")
+        self.assertRegex(n1.d.pvesm("fencing", "list").out, "Fencing: manual\n.* with two_node in")
         volume = self.hold_volume(n2)
         self.split(n1, n2)
         for n in self.nodes:
@@ -435,7 +435,7 @@ class Options(ClusterTest):
             Path(n1.conf).write_text(plain.replace("votequorum\n", f"votequorum\n    {line}\n"))
             n1.start_corosync()
             text = "Fencing: auto" if line.endswith("3") else f"with {line.partition(':')[0]} in corosync.conf"
-            wait_until(lambda text=text: text in n1.d.pvesm("fence-status").out, line, 60)
+            wait_until(lambda text=text: text in n1.d.pvesm("fencing", "list").out, line, 60)
             self.assertEqual("QUORUM_ON_BOTH_SIDES" in n1.d.pvesm("doctor", "--output-format", "json", check=False).out, not line.endswith("3"))
             n1.kill_corosync()
 

@@ -71,7 +71,7 @@ class Guests(ClusterTest):
     def test_a_guest_whose_disk_another_node_has_used_stays_paused(self):
         def resume():
             return [row.get("reason", row["state"]) for row in self.n2.post("/nodes/n1/guests/resume")][0]
-        self.n1.pvesm("guest", "policy", "--auto", "0")
+        self.n1.pvesm("guest", "policy", "set", "--auto", "0")
         guest = QemuGuest(self, self.n1, "web", [self.path], drive=",werror=stop")
         limit = resource.prlimit(guest.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
         guest.wait_state("io-error")

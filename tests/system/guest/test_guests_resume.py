@@ -32,7 +32,7 @@ class Resume(DaemonTest):
         paused.qmp("cont")
         counts(paused.path)
         paused.qmp("stop")
-        self.d.pvesm("guest", "policy", "--order", "web,db", "--skip", "skipped")
+        self.d.pvesm("guest", "policy", "set", "--order", "web,db", "--skip", "skipped")
         filler = fill()
         fill_other()
         for guest in (*guests.values(), other):
@@ -82,11 +82,11 @@ class Resume(DaemonTest):
         self.loses_no_write("web", lambda *_: self.report())
 
     def test_no_write_is_lost_by_a_skipped_guest(self):
-        self.d.pvesm("guest", "policy", "--skip", "web")
+        self.d.pvesm("guest", "policy", "set", "--skip", "web")
         self.loses_no_write("web", self.resume_by_hand)
 
     def test_no_write_is_lost_without_auto(self):
-        self.d.pvesm("guest", "policy", "--auto", "0")
+        self.d.pvesm("guest", "policy", "set", "--auto", "0")
         write_conf(self.d, 300, "name: db\n")
         self.loses_no_write("300", self.resume_by_hand)
 
@@ -115,7 +115,7 @@ class Resume(DaemonTest):
         self.assertEqual(damage(guest.path), [])
 
     def test_without_auto_only_the_command_resumes(self):
-        self.d.pvesm("guest", "policy", "--auto", "0")
+        self.d.pvesm("guest", "policy", "set", "--auto", "0")
         guest, repair = self.outage()
         repair()
         self.d.stop()
@@ -128,7 +128,7 @@ class Resume(DaemonTest):
     def test_a_guest_that_stays_paused_is_a_problem_and_an_alarm(self):
         def paused(view):
             return [(p["severity"], p["storage"], p["summary"]) for p in self.d.get(f"/cluster/{view}") if p["code"] == "GUEST_PAUSED"]
-        self.d.pvesm("guest", "policy", "--auto", "0")
+        self.d.pvesm("guest", "policy", "set", "--auto", "0")
         self.d.pvesm("monitor", "set", "--delay", "0", "--interval", "1")
         inbox, alarm = Inbox(self.d, self.tmp), "guest-paused:web@n1"
         fill = small_storage(self, self.d, "one")
@@ -165,8 +165,8 @@ class Resume(DaemonTest):
         self.cli_refused(self.d.pvesm("guest", "snapshot", "add", "web", "monday", check=False), text="is raw")
 
     def test_the_policy_keeps_what_is_not_given(self):
-        self.d.pvesm("guest", "policy", "--order", "a,b", "--skip", "c", "--delay", "3")
-        self.d.pvesm("guest", "policy", "--skip", "")
+        self.d.pvesm("guest", "policy", "set", "--order", "a,b", "--skip", "c", "--delay", "3")
+        self.d.pvesm("guest", "policy", "set", "--skip", "")
         self.refused(self.d.request("PUT", "/cluster/guests/policy", {"delay": -1}), 400, "delay")
         self.assertEqual(self.d.get("/cluster/guests/policy"), {"auto": 1, "order": "a,b", "skip": "", "delay": 3})
 

@@ -21,7 +21,7 @@ from tests.lib.storage.hangfs import CaselessFs, ForgetfulFs, dead_mount
 
 
 def changes(volid):
-    return [("snapshot", volid, "later"), ("rollback", volid, "before"), ("delsnapshot", volid, "before"), ("resize", volid, "8M"),
+    return [("snapshot", "add", volid, "later"), ("snapshot", "rollback", volid, "before"), ("snapshot", "remove", volid, "before"), ("resize", volid, "8M"),
             ("rename", volid, "--vmid", "300"), ("template", volid), ("free", volid)]
 
 
@@ -33,7 +33,7 @@ def pretend_proxmox(daemon):
 class Refusals:
     def all_refused(self, daemon, commands, text):
         for words in commands:
-            with self.subTest(words[0]):
+            with self.subTest(" ".join(words[:2])):
                 r = daemon.pvesm(*words, check=False)
                 self.assertNotEqual(r.rc, 0)
                 self.assertIn(text, r.err)
@@ -164,7 +164,7 @@ class Rollback(DaemonTest):
             wait_until(hold.exists, "the first disk is being merged")
             try:
                 others = [self.d.pvesm("guest", "snapshot", verb, "100", name, check=False, timeout=10)
-                          for verb, name in (("remove", "before"), ("add", "later"), ("rollback", "kept"))]
+                          for verb, name in (("remove", "before"), ("add", "later"), ("snapshot", "rollback", "kept"))]
             finally:
                 hold.unlink()
             first.result()
@@ -238,7 +238,7 @@ class OneNode(Refusals, DaemonTest):
         return str(path)
 
     def test_a_running_guest_keeps_its_disk(self):
-        self.d.pvesm("snapshot", self.volid, "before")
+        self.d.pvesm("snapshot", "add", self.volid, "before")
         self.d.pvesm("activate", self.volid)
         self.conf(f"virtio0: {self.volid}\n")
         guest = QemuGuest(self, self.d, 100, [self.path])
@@ -252,7 +252,7 @@ class OneNode(Refusals, DaemonTest):
         guest.kill()
         self.assertEqual(damage(self.path), [])
         run("qemu-img", "check", "-r", "leaks", self.path)
-        self.d.pvesm("rollback", self.volid, "before")
+        self.d.pvesm("snapshot", "rollback", self.volid, "before")
         self.d.pvesm("deactivate", self.volid)
 
     def test_a_guest_without_monitor_or_configuration_counts(self):
@@ -319,7 +319,7 @@ class OneNode(Refusals, DaemonTest):
             self.d.add_dir(name, f"{self.tmp}/{name}")
         first, second = (self.volid.replace("st:", name + ":") for name in ("first", "second"))
         QemuGuest(self, self.d, 100, [self.d.path(first)], more=["-S"], monitor=False)
-        self.all_refused(self.d, [("free", second), ("snapshot", self.volid, "one")], "is in use by guest 100")
+        self.all_refused(self.d, [("free", second), ("snapshot", "add", self.volid, "one")], "is in use by guest 100")
         run("umount", "-l", self.tmp + "/first")  # as for a stale NFS mount
         run("mount", "--bind", top, self.tmp + "/first")
         self.all_refused(self.d, [("free", first), ("deactivate", first)], "is in use by guest 100")
@@ -343,7 +343,7 @@ class OneNode(Refusals, DaemonTest):
         alias, namesake = self.volid.replace("st:", "second:"), self.d.alloc("apart", 100, format="qcow2")
         QemuGuest(self, self.d, 100, [self.path], more=["-S"])
         with dead_mount(top):
-            self.all_refused(self.d, [("resize", alias, "+4M"), ("snapshot", alias, "one"), ("free", alias)], "is in use by guest 100")
+            self.all_refused(self.d, [("resize", alias, "+4M"), ("snapshot", "add", alias, "one"), ("free", alias)], "is in use by guest 100")
             self.d.pvesm("free", namesake)
 
     def test_a_mounted_logical_volume_is_seen(self):
@@ -443,10 +443,10 @@ class OneNode(Refusals, DaemonTest):
         conf = self.conf(text % "1M")
         self.d.pvesm("resize", self.volid, "1G")
         self.assertEqual(conf.read_text(), text % "1G")
-        self.d.pvesm("snapshot", self.volid, "small")
+        self.d.pvesm("snapshot", "add", self.volid, "small")
         self.d.pvesm("resize", self.volid, "+1M")
         self.assertEqual(conf.read_text(), text % "1025M")
-        self.d.pvesm("rollback", self.volid, "small")
+        self.d.pvesm("snapshot", "rollback", self.volid, "small")
         self.assertEqual(conf.read_text(), text % "1G")
         for params in {"update_guest": 0}, {"reclaim": 1}:
             self.d.put(self.d.at("st", "/resize"), volume=self.volid, size="+1M", sync=1, **params)
@@ -499,21 +499,21 @@ class OneNode(Refusals, DaemonTest):
         self.d.pvesm(*renames[0])
 
     def test_a_layer_of_a_stopped_guest_stays(self):
-        self.d.pvesm("snapshot", self.volid, "before")
+        self.d.pvesm("snapshot", "add", self.volid, "before")
         self.d.add_dir("other")
         middle, top = self.tmp + "/middle.qcow2", self.d.alloc("other", 100, format="qcow2")
         run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", self.path, middle)
         run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", middle, self.d.path(top))
         self.conf(f"scsi0: {top}\n")
-        self.all_refused(self.d, [("free", self.volid), ("rollback", self.volid, "before"), ("rename", self.volid, "--vmid", "300"),
+        self.all_refused(self.d, [("free", self.volid), ("snapshot", "rollback", self.volid, "before"), ("rename", self.volid, "--vmid", "300"),
                                   ("move", self.volid, "other")], "is needed by guest 100 (backing file of scsi0)")
         run("qemu-img", "check", self.d.path(top))
 
     def test_a_volume_does_not_change_under_an_unmerged_overlay(self):
         """The change would make the volume the newer file, so that a guest's start would take the overlay for merged."""
-        self.d.pvesm("snapshot", self.volid, "before")
+        self.d.pvesm("snapshot", "add", self.volid, "before")
         raw = self.d.alloc("st", 101, format="raw")
-        of_qcow2 = [("resize", self.volid, "+4M"), ("snapshot", self.volid, "after"), ("delsnapshot", self.volid, "before")]
+        of_qcow2 = [("resize", self.volid, "+4M"), ("snapshot", "add", self.volid, "after"), ("snapshot", "remove", self.volid, "before")]
         for path, format_, commands in (self.path, "qcow2", of_qcow2), (self.d.path(raw), "raw", [("resize", raw, "+4M")]):
             overlay = os.path.splitext(path)[0] + ".nightly"
             run("qemu-img", "create", "-f", "qcow2", "-F", format_, "-b", path, overlay)
@@ -535,7 +535,7 @@ class OneNode(Refusals, DaemonTest):
         self.d.add_dir("second", bound)
         run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", self.path, overlay)
         volid = self.volid.replace("st:", "second:")
-        self.all_refused(self.d, [("resize", volid, "+4M"), ("snapshot", volid, "after")], ".nightly is built on volume")
+        self.all_refused(self.d, [("resize", volid, "+4M"), ("snapshot", "add", volid, "after")], ".nightly is built on volume")
         os.unlink(overlay)
         self.d.pvesm("resize", volid, "+4M")
 
@@ -556,7 +556,7 @@ class OneNode(Refusals, DaemonTest):
         store("etc/libvirt/qemu/empty", "")
         store("var/lib/libvirt/qemu/snapshot/db/empty", "")
         top, past, spare, last = (self.d.alloc("st", vmid, format="qcow2") for vmid in range(101, 105))
-        self.d.pvesm("snapshot", self.volid, "before")
+        self.d.pvesm("snapshot", "add", self.volid, "before")
         disk = pathlib.Path(self.d.path(top))
         run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", self.path, disk)
         store("etc/libvirt/storage/disks", f"<pool type='dir'><target><path>{disk.parent}</path></target></pool>")
@@ -564,7 +564,7 @@ class OneNode(Refusals, DaemonTest):
         store("run/libvirt/storage/transient", f"<poolstate><pool type='dir'><target><path>{disk.parent}</path></target></pool></poolstate>")
         for source in f"file='{disk}'", f"pool='disks' volume='{disk.name}'", f"pool='transient' volume='{disk.name}'":
             store("etc/libvirt/qemu/db", domain(source))
-            self.all_refused(self.d, [("free", self.volid), ("rollback", self.volid, "before"), ("free", top), ("free", past)],
+            self.all_refused(self.d, [("free", self.volid), ("snapshot", "rollback", self.volid, "before"), ("free", top), ("free", past)],
                              "is needed by guest db")
         self.refused(self.d.request("DELETE", self.d.at("st", f"/content/{top}"), {"if-unused": 1, "sync": 1}), 409)
         self.d.pvesm("free", spare)
@@ -583,7 +583,7 @@ class OneNode(Refusals, DaemonTest):
         self.d.add_dir("chain", snapshot_as_volume_chain=1)
         volid = self.d.alloc("chain", 101, format="qcow2")
         for name in "before", "newer":
-            self.d.pvesm("snapshot", volid, name)
+            self.d.pvesm("snapshot", "add", volid, name)
         layer, file = (text.replace("/vm-101", "/snap-before-vm-101") for text in (volid, self.d.path(volid)))
         run("qemu-io", "-c", "write -P 5 0 4k", file)
         for text in f"scsi0: {file}\n", f"scsi0: {layer}\nunused0: {volid}\n":
@@ -594,10 +594,10 @@ class OneNode(Refusals, DaemonTest):
         self.assertIn(volid, [row["volid"] for row in self.d.get(self.d.at("chain", "/drain"), to="st")["blocked"]])
 
         self.conf(f"scsi0: {layer},ro=1\n")
-        self.all_refused(self.d, [("free", volid), ("delsnapshot", volid, "before")], "is needed by guest 100 (scsi0)")
-        self.d.pvesm("delsnapshot", volid, "newer")
+        self.all_refused(self.d, [("free", volid), ("snapshot", "remove", volid, "before")], "is needed by guest 100 (scsi0)")
+        self.d.pvesm("snapshot", "remove", volid, "newer")
         self.conf(f"scsi0: {volid}\n")
-        self.d.pvesm("rollback", volid, "before")
+        self.d.pvesm("snapshot", "rollback", volid, "before")
         run("qemu-io", "-c", "read -P 5 0 4k", self.d.path(volid))
 
     def test_an_overlay_is_not_taken_for_a_snapshot(self):
@@ -610,7 +610,7 @@ class OneNode(Refusals, DaemonTest):
     def test_a_snapshot_as_a_disk_keeps_a_volume_of_any_name(self):
         self.d.add_dir("chain", snapshot_as_volume_chain=1)
         self.d.pvesm("alloc", "chain", "101", "data.qcow2", "4M")
-        self.d.pvesm("snapshot", "chain:101/data.qcow2", "before")
+        self.d.pvesm("snapshot", "add", "chain:101/data.qcow2", "before")
         self.conf("scsi0: chain:101/snap-before-data.qcow2\n")
         self.all_refused(self.d, [("free", "chain:101/data.qcow2")], "its disk is the snapshot")
 
@@ -657,7 +657,7 @@ class Cluster(Refusals, ClusterTest):
         self.path = self.n1.path(self.volid)
 
     def test_a_guest_on_another_node_needs_no_lease(self):
-        self.n1.pvesm("snapshot", self.volid, "before")
+        self.n1.pvesm("snapshot", "add", self.volid, "before")
         write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n2")
         guest = QemuGuest(self, self.n2, 100, [self.path])
         counts(self.path)
@@ -673,7 +673,7 @@ class Cluster(Refusals, ClusterTest):
         self.assertEqual(damage(self.path), [])
         self.all_refused(self.n1, [("rename", self.volid, "--vmid", "300")], "on node n2: run the command there")
         self.n1.pvesm("activate", self.volid)
-        self.n1.pvesm("rollback", self.volid, "before")
+        self.n1.pvesm("snapshot", "rollback", self.volid, "before")
 
     def test_a_node_that_cannot_be_asked_means_no(self):
         other, state = self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)
@@ -695,7 +695,7 @@ class Cluster(Refusals, ClusterTest):
         self.all_refused(self.n1, [("free", base)], "guest 100 (backing file of virtio0) on node n3")
 
     def test_the_record_of_a_silent_node_answers_for_it(self):
-        self.n1.pvesm("snapshot", self.volid, "before")
+        self.n1.pvesm("snapshot", "add", self.volid, "before")
         free = [self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)]
         QemuGuest(self, self.n3, "by-hand", [self.path], drive=",file.locking=off")
         mounted = self.n1.alloc("pool", 103)
@@ -730,7 +730,7 @@ class Cluster(Refusals, ClusterTest):
         wait_until(lambda: holders() == ["n2"], "it has its lease", 90)
         self.all_refused(self.n1, [("activate", self.volid), ("free", self.volid)], "n2")
         guest.kill()
-        self.n1.pvesm("snapshot", self.volid, "at-once")
+        self.n1.pvesm("snapshot", "add", self.volid, "at-once")
         guest = QemuGuest(self, self.n2, "web", [self.path])
         wait_until(lambda: holders() == ["n2"], "it has its lease again", 90)
         guest.kill()

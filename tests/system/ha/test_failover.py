@@ -603,7 +603,7 @@ class Requests(Case):
         self.wait_state("huge", "stopped")
         self.wait(lambda: self.stored("profiles/unit%3Ahuge").get("memory") == 1 << 50, "the cluster knows its size")
         self.ha("set", "unit:huge", "--state", "started")
-        self.n1.d.pvesm("guest", "policy", "--order", "b,a")
+        self.n1.d.pvesm("guest", "policy", "set", "--order", "b,a")
         self.n3.lose_power()
         on = {name: self.wait_runs(name, self.n1, self.n2) for name in "ab"}
         self.assertGreater((on["a"].units / "a.starts").stat().st_mtime_ns, (on["b"].units / "b.pid").stat().st_mtime_ns)

@@ -552,10 +552,10 @@ class Libvirt(ClusterTest):
     def test_memory_is_refused_after_a_rollback(self):
         n1 = self.n1
         volid = n1.d.alloc("pool", 101, format="qcow2")
-        n1.d.pvesm("snapshot", volid, "old")
+        n1.d.pvesm("snapshot", "add", volid, "old")
         self.virsh(n1, "create", self.variant(n1, "web", n1.d.path(volid), ("'raw'", "'qcow2'")))
         self.virsh(n1, "save", "web", self.tmp + "/memory")
-        n1.d.pvesm("snapshot", volid, "saved")
+        n1.d.pvesm("snapshot", "add", volid, "saved")
         n1.d.pvesm("snapshot", "rollback", volid, "old")
         for n in self.nodes:
             self.assertIn("written to after", self.virsh(n, "restore", self.tmp + "/memory", check=False).err)

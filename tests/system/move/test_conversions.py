@@ -82,7 +82,7 @@ class Conversions(Moving, DaemonTest):
         volume = self.image("cluster_size=64k")
         self.scribble(volume, 1)
         old = self.read(volume)
-        self.d.pvesm("snapshot", volume, "old")
+        self.d.pvesm("snapshot", "add", volume, "old")
         self.scribble(volume, 2)
         stream = pathlib.Path(self.tmp, "stream")
         for options, expected in ((), self.read(volume)), (("--snapshot", "old"), old):

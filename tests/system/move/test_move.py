@@ -45,7 +45,7 @@ class Stopped(Case):
         new = self.move(old, "bb")
         self.assertEqual((self.move(old, "bb"), sorted(self.d.volids("bb"))), (new, [other, new]))
         self.assertEqual((self.is_leased(old), self.is_leased(new)), (False, True))
-        self.assertEqual(self.d.pvesm("moves").lines[1].split(), [old, "moved", "n1", new])
+        self.assertEqual(self.d.pvesm("move", "list").lines[1].split(), [old, "moved", "n1", new])
         self.cli_refused(self.d.pvesm("activate", old, check=False), text=f"was moved to '{new}'")
         self.d.pvesm("unmark", old)
         self.d.pvesm("activate", old)
@@ -68,11 +68,11 @@ class Stopped(Case):
         self.add_dirs("chain", snapshot_as_volume_chain=1)
         volume = self.disk("aa", "qcow2")
         small = self.read(volume)
-        self.d.pvesm("snapshot", volume, "small")
+        self.d.pvesm("snapshot", "add", volume, "small")
         self.d.pvesm("resize", volume, "+4M")
         self.write(volume, len(small) + MiB, 4096)
         large = self.read(volume)
-        self.d.pvesm("snapshot", volume, "large")
+        self.d.pvesm("snapshot", "add", volume, "large")
         self.d.pvesm("snapshot", "rollback", volume, "small")
         for words in ("move", volume, "chain"), ("export", volume, "raw+size", self.tmp + "/stream", "--snapshot", "large"):
             self.cli_refused(self.d.pvesm(*words, check=False), text=f"resize the volume to {len(large) // 1024} KiB")
@@ -156,7 +156,7 @@ class Stopped(Case):
         plain, far, data = (self.d.alloc("aa", vmid, format="raw") for vmid in (100, 101, 102))
         base = self.d.post(self.d.at("aa", "/template"), volume=self.d.alloc("aa", 103, format="qcow2"), sync=1)
         chain, iso = self.d.alloc("chain", 104, format="qcow2"), "aa:iso/cloud.img"
-        self.d.pvesm("snapshot", chain, "s1")
+        self.d.pvesm("snapshot", "add", chain, "s1")
         pathlib.Path(self.d.path(iso)).write_bytes(bytes(MiB))
         aa, bb = (self.d.get("/storage/" + name)["path"] + "/images" for name in ("aa", "bb"))
         images = {plain: self.overlay(aa + "/100/vm-100-disk-0.before-upgrade", self.d.path(plain), "raw"),
@@ -188,7 +188,7 @@ class Stopped(Case):
     def test_guest_keeps_the_snapshot_below_its_own_overlay(self):
         self.add_dirs("chain", snapshot_as_volume_chain=1)
         volume = self.d.alloc("chain", 101, format="qcow2")
-        self.d.pvesm("snapshot", volume, "s1")
+        self.d.pvesm("snapshot", "add", volume, "s1")
         self.configure(self.overlay(self.tmp + "/top.qcow2", self.d.path(volume).replace("vm-101", "snap-s1-vm-101")))
         self.assertIn("guest 100 (backing file of virtio0)", self.plan(volume)["bb"].get("reason", ""))
 

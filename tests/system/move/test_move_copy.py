@@ -63,10 +63,10 @@ class Stopped(Case):
     def test_snapshots_inside_a_chain_are_dropped_only_on_request(self):
         self.add_dirs("c1", "c2", snapshot_as_volume_chain=1)
         volume = self.disk("c1", "qcow2")
-        self.d.pvesm("snapshot", volume, "outer")
+        self.d.pvesm("snapshot", "add", volume, "outer")
         self.qemu("qemu-img", "snapshot", "-c", "inner", self.d.path(volume))
         self.assertEqual(self.plan(volume)["c2"].get("code"), "snapshots")
-        self.d.pvesm("snapshot", volume, "later")  # now it is in a lower file
+        self.d.pvesm("snapshot", "add", volume, "later")  # now it is in a lower file
         self.assertEqual(self.plan(volume)["c2"].get("code"), "snapshots")
         self.same(self.read(self.move(volume, "c2", drop_snapshots=1)), self.read(volume))
 
@@ -85,9 +85,9 @@ class Stopped(Case):
             for name, *changes in (("base", "write -P 1 0 3M", "write -c -P 2 3M 1M"), ("zeroed", "write -z 1056k 32k"),
                                    ("branch", "truncate 8M", "write -P 3 4M 2M")):
                 if name == "branch":
-                    self.d.pvesm("rollback", volume, "base")
+                    self.d.pvesm("snapshot", "rollback", volume, "base")
                 self.qemu("qemu-io", *(f"-c{change}" for change in changes), path)
-                self.d.pvesm("snapshot", volume, name)
+                self.d.pvesm("snapshot", "add", volume, name)
                 states[name] = self.read(volume)
             self.qemu("qemu-io", "-c", "write -P 4 2M 512", path)
             states[None], moved = self.read(volume), self.move(volume, "c2")
@@ -102,7 +102,7 @@ class Stopped(Case):
         for i, change in enumerate(changes):
             self.qemu("qemu-io", "-f", "qcow2", "-d", "unmap", "-c", change, self.d.path(volume))
             states[f"day{i}"] = hashlib.sha1(self.read(volume)).digest()
-            self.d.pvesm("snapshot", volume, f"day{i}")
+            self.d.pvesm("snapshot", "add", volume, f"day{i}")
 
         def count_read():
             pids = [self.d.pid, *(pid for pid, *_ in children_of(self.d.pid))]
@@ -121,7 +121,7 @@ class Stopped(Case):
         volume = self.d.alloc("c1", size="8M", format="qcow2")
         self.qemu("qemu-io", "-c", "write -P 7 0 8M", self.d.path(volume))
         for name, size in ("large", 4 * MiB + 4096), ("small", 8 * MiB):
-            self.d.pvesm("snapshot", volume, name)
+            self.d.pvesm("snapshot", "add", volume, name)
             self.qemu("qemu-img", "resize", "--shrink", self.d.path(volume), str(size))
         self.same(self.read(self.move(volume, "c2")), self.read(volume))
 
@@ -129,7 +129,7 @@ class Stopped(Case):
         self.add_dirs("c1", "c2", snapshot_as_volume_chain=1)
         self.add_dirs("full", preallocation="falloc")
         chain = self.disk("c1", "qcow2", vmid=101)
-        self.d.pvesm("snapshot", chain, "s1")
+        self.d.pvesm("snapshot", "add", chain, "s1")
         base = self.d.pvesm("template", self.disk("aa")).out.strip()
         clone = self.d.done(self.d.post(self.d.at("aa", "/clone"), volume=base, vmid=102))
         for volume, storage in (chain, "c2"), (clone, "bb"), (self.disk("aa", vmid=103), "full"):

@@ -54,15 +54,15 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.d.add_dir("chain", **{"snapshot-as-volume-chain": 1})
         volume, file = self.move(self.boot(self.volid), "chain", format="qcow2"), pathlib.Path(self.tmp, "web.xml")
         self.virsh("destroy", "web")
-        self.d.pvesm("snapshot", volume, "s1")
+        self.d.pvesm("snapshot", "add", volume, "s1")
         self.virsh("start", "web")
         live = self.virsh("dumpxml", "web")
         self.assertIn("snap-s1-", live)
         self.virsh("destroy", "web")
         file.write_text(live)
         self.virsh("define", str(file))
-        for verb, name in (("snapshot", "s2"), ("delsnapshot", "s1"), ("rollback", "s1")):
-            self.cli_refused(self.d.pvesm(verb, volume, name, check=False), text="<backingStore>")
+        for verb, name in (("add", "s2"), ("remove", "s1"), ("rollback", "s1")):
+            self.cli_refused(self.d.pvesm("snapshot", verb, volume, name, check=False), text="<backingStore>")
 
     def test_a_guest_outside_all_storages_starts_without_storaged(self):
         path = self.d.path(self.boot(self.volid))
@@ -162,12 +162,12 @@ class Libvirt(WithLibvirt, DaemonTest):
 
     def test_a_disk_is_not_rolled_back_under_saved_memory(self):
         volid = self.disk("one", "qcow2")
-        self.d.pvesm("snapshot", volid, "before")
+        self.d.pvesm("snapshot", "add", volid, "before")
         self.boot(volid)
         self.virsh("managedsave", "web")
-        self.assertIn("saved memory", self.refusal("rollback", volid, "before"))
+        self.assertIn("saved memory", self.refusal("snapshot", "rollback", volid, "before"))
         self.virsh("managedsave-remove", "web")
-        self.d.pvesm("rollback", volid, "before")
+        self.d.pvesm("snapshot", "rollback", volid, "before")
         self.virsh("start", "web")
         self.domain_runs_on(volid)
 
@@ -313,7 +313,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         table.check()
 
     def test_no_write_is_lost_by_a_skipped_guest(self):
-        self.d.pvesm("guest", "policy", "--skip", "web")
+        self.d.pvesm("guest", "policy", "set", "--skip", "web")
         table = self.fill_and_make_room()
         self.assertIn("io-error", self.guest.qmp("query-status"))
         self.virsh("resume", "web")

@@ -192,7 +192,7 @@ with rbd.Image(ctx, 'empty', read_only=True) as image:
             self.runs_on(guest, volume, data)
             self.assertEqual((self.configured(), self.marks()), ([volume], {}))
             if not states:
-                self.d.pvesm("snapshot", volume, "live")
+                self.d.pvesm("snapshot", "add", volume, "live")
                 states["live"] = self.read(volume, "live")[:len(data)]
             self.has_states(volume, states)
 

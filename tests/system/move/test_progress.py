@@ -45,7 +45,7 @@ class Moves(Moving, DaemonTest):
 
     def test_stopped_volumes_share_one_total(self):
         plain, whole = self.disk("aa"), self.disk("aa", "qcow2", 2 * SIZE)
-        self.d.pvesm("snapshot", whole, "s1")
+        self.d.pvesm("snapshot", "add", whole, "s1")
         seen = watch(self, self.d, self.begin(plain, "bb", bwlimit=SLOW, **{"with": whole}), 3 * SIZE)
         self.assertIn("verifying", {p["phase"] for p in seen})
         self.assertLessEqual(steps_back(seen), {"verifying"})
@@ -53,7 +53,7 @@ class Moves(Moving, DaemonTest):
     def test_snapshots_that_are_copied_one_by_one(self):
         self.d.add_dir("chain", **{"snapshot-as-volume-chain": 1})
         volume = self.disk("aa", "qcow2")
-        self.d.pvesm("snapshot", volume, "s1")
+        self.d.pvesm("snapshot", "add", volume, "s1")
         self.assertEqual(steps_back(watch(self, self.d, self.begin(volume, "chain", bwlimit=SLOW, verify=0), SIZE)), set())
 
     @needs_program("qemu-system-x86_64")

@@ -258,7 +258,7 @@ class Guests(Pve):
 
     def test_a_shared_disk_gets_no_lease(self):
         install_plugin(self.root)
-        self.d.pvesm("share", self.disks[1])
+        self.d.pvesm("shared-volume", "add", self.disks[1])
         self.d.pvesm("manage", "st")
         self.assertEqual(self.held(), self.disks[:1])
 
@@ -315,7 +315,7 @@ class Groups(Pve):
         self.lockd.group("plain", locks="none")
         wwid = "3600507680c80810c2000000000000001"
         for words in (("add", "lvm", "ibm", "--vgname", "ibm"), ("add", "lvm", "ibm", "--vgname", "ibm", "--shared", 1, "--force"),
-                      ("vg", "convert", "plain", "--locking", "dlm"), ("lun", "create-vg", wwid, "--vgname", "new", "--locking", "sanlock")):
+                      ("vg", "convert", "plain", "--locking", "dlm"), ("vg", "add", wwid, "--vgname", "new", "--locking", "sanlock")):
             self.fails_with("can't migrate guests", *words)
         self.d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--shared", 1)
         self.assertFalse(self.local.exists())

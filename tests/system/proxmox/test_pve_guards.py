@@ -125,7 +125,7 @@ class Stalled(DaemonTest):
     def test_a_guest_whose_memory_was_sent_is_named_and_resumed_only_if_storaged_sent_it(self):
         def report():
             return str(self.d.pvesm("guest", "resume", "--output-format", "json").json)
-        self.d.pvesm("guest", "policy", "--auto", "0")
+        self.d.pvesm("guest", "policy", "set", "--auto", "0")
         fill = small_storage(self, self.d, "one")
         volid = self.d.alloc("one")
         os.makedirs(self.root + "/usr/sbin", exist_ok=True)

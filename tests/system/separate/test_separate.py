@@ -122,7 +122,7 @@ class Plan(SeparateTest):
 
     def abort_under_a_guest_with_snapshots(self):
         d = self.node.d
-        d.pvesm("snapshot", self.disk(101), "later")
+        d.pvesm("snapshot", "add", self.disk(101), "later")
         guest = QemuGuest(self, d, 101, [d.path(self.disk(101))], more=("-S",))
         self.refuses("abort", "stop the guest, or delete them")
         self.assertEqual((d.volids("sh"), self.status()["next"]), ([self.volid], "detach"))
@@ -173,7 +173,7 @@ class Plan(SeparateTest):
 
     def running_guests(self):
         d = self.node.d
-        d.pvesm("snapshot", self.volid, "before")
+        d.pvesm("snapshot", "add", self.volid, "before")
         with self.file(d.path(ISO), "x" * 4096):
             guest = QemuGuest(self, d, 101, [d.path(self.volid)], more=("-S", "-cdrom", d.path(ISO)))
             self.blocks("SNAPSHOTS", self.volid)
@@ -258,7 +258,7 @@ class Story(SeparateTest):
         for volid in (ISO, BACKUP):
             pathlib.Path(self.node.d.path(volid)).write_bytes(b"x" * 4096)
         self.start_guest()
-        self.node.d.pvesm("snapshot", self.add_guest(101, "qcow2", f"ide2: {ISO},media=cdrom\n"), "before")
+        self.node.d.pvesm("snapshot", "add", self.add_guest(101, "qcow2", f"ide2: {ISO},media=cdrom\n"), "before")
         self.add_template(110, self.node, {111: self.node})
         foreign, _ = self.add_template(120, self.first, {121: self.node})
         self.plan_changes_nothing(foreign)
@@ -271,7 +271,7 @@ class Story(SeparateTest):
         self.check_separated(left=[ISO, BACKUP, foreign, base, clone, original])
         self.first.d.pvesm("activate", clone)
         self.assertIn("solo:iso/setup.iso", self.conf(101).read_text())
-        self.assertIn("before", self.node.d.pvesm("snapshots", self.disk(101)).out)
+        self.assertIn("before", self.node.d.pvesm("snapshot", "list", self.disk(101)).out)
         self.assertIn("base-110", qemu_img_info(self.node.d.path(self.disk(111)))["backing-filename"])
         self.refuses("abort", "can't be undone")
 

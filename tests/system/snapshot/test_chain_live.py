@@ -174,7 +174,7 @@ class Live(DaemonTest):
         self.verify()
         self.assertEqual(self.live.names(), [TOP, "aa"])
         for name in ("bb", "aa"):
-            self.d.pvesm("delsnapshot", self.volume, name)
+            self.d.pvesm("snapshot", "remove", self.volume, name)
         self.assertEqual(self.files(), [FILE])
         self.live.check(self.path)
 

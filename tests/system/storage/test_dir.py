@@ -212,7 +212,7 @@ class Dir(DaemonTest):
         r = self.d.request("POST", self.at + "/template", {"volume": vol, "sync": 1})
         self.assertIn("has snapshots; delete them before making it a template", self.refused(r, 409).message)
         self.assertEqual(self.d.volids("st"), [vol])
-        self.assertIn("aa", self.d.pvesm("snapshots", vol).out)
+        self.assertIn("aa", self.d.pvesm("snapshot", "list", vol).out)
 
     def test_resize_raw_and_qcow2(self):
         raw, qcow2 = self.d.alloc("st", 100, "", "1M"), self.d.alloc("st", 100, "vm-100-q.qcow2", "1M")

@@ -51,8 +51,8 @@ static void words_find_rows(void **state)
                 { "ta", "li", "task list", 0 },
                 { "task", "l", "", VERB_E_AMBIGUOUS }, /* list, log */
                 { "p", NULL, "", VERB_E_AMBIGUOUS },
-                { "snapshot", NULL, "snapshot add", 0 }, /* and not snapshots */
-                { "sn", NULL, "", VERB_E_AMBIGUOUS },    /* snapshot, snapshots */
+                { "snapshot", NULL, "", VERB_E_GROUP },
+                { "delsnapshot", NULL, "", VERB_E_UNKNOWN },
                 { "scan", "nfs", "scan nfs", 0 },
                 { "sc", "n", "scan nfs", 0 },
                 { "scan", "lvm", "scan lvm", 0 },
@@ -179,12 +179,9 @@ static void nouns_leave_arguments_alone(void **state)
                 { "pvesm fence li", "fence", 1 },
                 { "pvesm fencing add list", "fence", 1 },
                 { "pvesm upload list a.iso", "upload", 2 },
-                { "pvesm shared-disk list", "shared-volume list", 1 },
-                { "pvesm snapshot st:a list", "snapshot add", 2 },
                 { "pvesm snapshot list st:a", "snapshot list", 1 },
                 { "pvesm move st:a list", "move", 2 },
                 { "pvesm move list", "move list", 0 },
-                { "pvesm guest policy --auto 0", "guest policy set", 2 },
                 { "pvesm user mod a", "user set", 1 },
                 { "pvesm user del a", "user remove", 1 },
                 { "pvesm acl modify /", "acl add", 1 },
@@ -416,8 +413,8 @@ static void manual_and_completion_have_every_command(void **state)
                 if (!strpbrk(quoted, "-'") && !strstr(man, quoted)) /* these are escaped */
                         fail_msg("no manual of %s", v->name);
         }
-        assert_null(strstr(man, "delsnapshot"));
-        assert_null(strstr(bash, "delsnapshot"));
+        assert_null(strstr(man, "nfsscan"));
+        assert_null(strstr(bash, "nfsscan"));
         assert_null(strstr(man, "\n'")); /* roff would take it for a request */
 }
 

@@ -1,1 +1,0 @@
-ha/watchdog.c
