@@ -23,7 +23,7 @@ BEGIN {
 
 use parent 'PVE::Storage::Plugin';
 
-our $VERSION = '0.6.0';
+our $VERSION = '0.7.0';
 
 my $NEWEST_API = 17;
 

@@ -2,7 +2,7 @@
 RUN_TESTS = STORAGED_MAKE="$(MAKE) ASAN=$(ASAN) SUFFIX=$(SUFFIX) CC=$(CC)" tests/run --build $(B) --lab-jobs $(LAB_JOBS)
 SECONDS ?= 60
 
-.PHONY: asan-programs release-first release-0.2.0 release-0.3.0 release-0.4.0 release-0.5.0 check-commit check-changed check-fast check-unit check-system check-fault soak-tests
+.PHONY: asan-programs release-first release-0.5.0 release-previous check-commit check-changed check-fast check-unit check-system check-fault soak-tests
 
 # tests/run builds what these need.
 check: ## all tests but the tier soak (hours); resumes where it was stopped, with KEEP=1 also after an edit
@@ -20,7 +20,7 @@ check-fast: ## the always tier
 asan-programs:
 	$(Q)$(MAKE) --no-print-directory ASAN=1 SUFFIX= $(ASAN_GOALS)
 
-release-first release-0.2.0 release-0.3.0 release-0.4.0 release-0.5.0: release-%:
+release-first release-0.5.0 release-previous: release-%:
 	$(Q)tests/upgrade/release $* > /dev/null || [ $$? = 77 ]
 
 check-unit: all test-binaries ## unit tests

@@ -18,7 +18,7 @@ from tests.random.world import storage_of
 
 TWO_YEARS = 2 * 365 * 86400
 TIME_IN_NAME = "%Y%m%dT%H%M%SZ"
-PLUGIN_IS_LOADED = json.dumps({"api": 15, "plugin": "0.6.0", "types": {"dir": 1}, "problems": []})
+PLUGIN_IS_LOADED = json.dumps({"api": 15, "plugin": "0.7.0", "types": {"dir": 1}, "problems": []})
 
 
 # --- backups

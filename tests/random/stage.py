@@ -62,7 +62,7 @@ class Stage:
         os.chmod(top, 0o755)
         order = {**self.order, "history": str(history), "top": top, "limit": limit, "overlap": overlap, "scale": scale}
         if any(option.startswith("old") for option in history.options):
-            order["old"] = run(f"{REPO}/tests/upgrade/release", "0.5.0", timeout=None).out.strip()
+            order["old"] = run(f"{REPO}/tests/upgrade/release", "previous", timeout=None).out.strip()
         argv = [sys.executable, os.path.abspath(__file__)]
         if history.owner == "model":
             order["is_lab"] = bool(volume_sites.KINDS[history.layout].lab)

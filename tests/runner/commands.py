@@ -13,8 +13,8 @@ from .parts import COMMANDS, GATE, Part, selectors
 PLAIN, SANITIZED, QUICK = "build", "build-asan", "build-quick"
 # What a need makes. Images come first: they wait for the network while the compiler runs.
 GOALS = {"lab": "lab-node", "ceph": "lab-ceph", "systemd": "lab-systemd", "debian": "other-debian-root", "web": "web web-types",
-         "filers": "lab-filers", "zfs": "lab-zfs", "nvme": "lab-nvme", "npm": "web-types", "0.2.0": "release-0.2.0",
-         "0.3.0": "release-0.3.0", "0.4.0": "release-0.4.0", "0.5.0": "release-0.5.0", "site": "lab-site",
+         "filers": "lab-filers", "zfs": "lab-zfs", "nvme": "lab-nvme", "npm": "web-types",
+         "previous": "release-previous", "too-old": "release-0.5.0", "site": "lab-site",
          "clients": "clients", "release": "release-first", "valgrind": "build/tests/pidfd.so", "libfuzzer": "fuzzers"}
 PACKAGES = {"npm": ["web"], "web": ["web", "browser"], "clients": ["web", "clients"], "lintian": ["lintian"],
             "backup": ["backup"]}  # groups of tools/packages

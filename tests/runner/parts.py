@@ -14,7 +14,7 @@ GATE = {ALWAYS, "1"}  # the tiers that every commit must pass: one with sanitize
 GATE_BUDGET, CHECK_BUDGET = 1900, 18500  # CPU seconds
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd", "site"}
 MARKS = {"once", "quick", "wide"}  # they stand among the needs, but ask for nothing
-NEEDS = IMAGES | MARKS | {"release", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian",
+NEEDS = IMAGES | MARKS | {"release", "previous", "too-old", "npm", "web", "clients", "valgrind", "libfuzzer", "debian",
                           "lintian", "backup", "alone", "idle"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",

@@ -12,7 +12,7 @@
  */
 #include "core/job/background-task.h"
 
-#define RELEASE_PREVIOUS "0.5.0"
+#define RELEASE_PREVIOUS "0.6.0"
 
 /* Tells whether a version is older than the previous release. Returns false for NULL. */
 bool release_is_too_old(const char *version);

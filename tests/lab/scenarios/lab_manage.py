@@ -10,7 +10,7 @@ from tests.lib.base.harness import main, wait_until
 from tests.lib.lab.labcase import LabCase
 from tests.lib.lab.lablvm import LvmWords
 
-LOADED = json.dumps({"api": 15, "plugin": "0.6.0", "types": {"lvm": 1}, "problems": []})
+LOADED = json.dumps({"api": 15, "plugin": "0.7.0", "types": {"lvm": 1}, "problems": []})
 CHECK = "/usr/share/storaged/pve-check"
 NODES = (1, 2)
 

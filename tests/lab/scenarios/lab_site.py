@@ -14,7 +14,7 @@ from tests.lib.lab.sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
 from tests.lib.project.manual import Manual
 from tests.lib.releases import debs
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION = "ae39b4dccc8f0ae2eb0fdb40b1b34929bcb32c0f", "0.5.0"
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "091cdfc917649a9d7cc800a62b03c9e0d0c14984", "0.6.0"
 PREVIOUS_GUEST_PASSAGE = "guests.md", "pvesm alloc", "virsh start"  # where that release's manual creates a guest
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
 

@@ -161,7 +161,7 @@ class UnderCallers(Upgrade):
         systemd.install(self.lab, n, self.old, *PACKAGES)
         self.check_mark(n)
         self.sh(n, f"systemctl is-active storaged && systemctl is-active storaged.socket && {RESTART}")
-        self.check(n, "0.5.0")
+        self.check(n, "0.6.0")
 
     def test_node_by_node_and_back(self):
         for n in NODES:
@@ -204,7 +204,7 @@ class FromLastRelease(Upgrade):
         for guest in guests:
             self.change(guest, self.new, self.version)
         self.run_on(1, f"pvesm snapshot remove {guests[0].volume} old; pvesm snapshot add {guests[0].volume} new")
-        self.change(guests[0], self.old, "0.5.0")
+        self.change(guests[0], self.old, "0.6.0")
         self.check_data()
         for guest in guests:
             guest.qmp("stop")

@@ -4,7 +4,7 @@ import json
 
 from tests.lib.base.harness import run
 
-LOADED = {"api": 15, "plugin": "0.6.0", "types": dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1), "problems": []}
+LOADED = {"api": 15, "plugin": "0.7.0", "types": dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1), "problems": []}
 
 
 def put(root, name, text=""):

@@ -14,6 +14,11 @@ def first_release(*more):
 
 def previous_release(*more):
     """The only other release that a cluster may run."""
+    return release("previous", *more)
+
+
+def too_old_release(*more):
+    """The newest release that a cluster refuses."""
     return release("0.5.0", *more)
 
 
