@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Keeps a lease or migration ticket under both ids of a linked clone: the id with its template's name, and the id
- * without it. A node with release 0.2.0 reads and changes only the file for the id that it was given, and relies on
- * that file's content. So one file never supersedes another: each is valid until it is removed.
+ * A lease or migration ticket is written to one file, under the volume's canonical id. Releases up to 0.6.0 also keep a
+ * copy under the id that includes a linked clone's template, and 0.2.0 wrote only that one. So reading still returns
+ * all such files, and each is valid until it is removed. Writing removes the copies.
  */
 #include "core/volume/alias.h"
 
@@ -197,6 +197,8 @@ int alias_read(const char *path, enum alias_naming naming, const char *volume, A
                 TRY(find_aliases(path, naming, canonical, &others));
         for (size_t i = 0; i < others.n; i++)
                 TRY(add_version(ret, others.items[i], naming, canonical));
+        if (volid_is_same(json_get_string(ret->versions[0], "alias"), canonical))
+                volume = json_get_string(ret->versions[0], "alias");
         for (size_t i = 0; i < ret->n; i++)
                 if (!str_eq(json_get_string(ret->versions[i], "volume"), canonical))
                         volume = json_get_string(ret->versions[i], "volume");
@@ -211,41 +213,38 @@ bool alias_is(const char *volume)
         return colon && !str_eq(volname_canonical(colon + 1), colon + 1);
 }
 
-json_object *alias_find(const AliasFiles *f, const char *id)
+/* Removes the files under a linked clone's other ids. */
+static int remove_copies(const char *path, enum alias_naming naming, const char *volume, const Fence *fence)
 {
-        for (size_t i = 0; i < f->n; i++)
-                if (str_eq(json_get_string(f->versions[i], "volume"), id))
-                        return f->versions[i];
-        return NULL;
-}
+        AUTO(alias_files_deinit) AliasFiles f = { 0 };
 
-int alias_list(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret, StrList *ret_ids)
-{
-        AUTO(freep) char *canonical = NULL;
-
-        strlist_append(ret_ids, volume);
         if (!alias_is(volume))
                 return 0;
-        TRY(volid_canonical(volume, &canonical));
-        strlist_append(ret_ids, canonical);
-        TRY(alias_read(path, naming, volume, ret));
-        for (size_t i = 0; i < ret->n; i++) {
-                const char *id = json_get_string(ret->versions[i], "volume");
+        TRY(alias_read(path, naming, volume, &f));
+        for (size_t i = 0; i < f.n; i++) {
+                const char *id = json_get_string(f.versions[i], "volume");
+                AUTO(freep) char *copy = NULL;
 
-                if (!strlist_has(ret_ids, id))
-                        strlist_append(ret_ids, id);
+                if (!alias_is(id))
+                        continue;
+                TRY(locate(path, naming, id, &copy));
+                TRY(fs_unlink_fenced(copy, fence));
         }
         return 0;
 }
 
-int alias_write(const char *path, enum alias_naming naming, const char *id, json_object *record, const Fence *fence)
+int alias_write(const char *path, enum alias_naming naming, const char *volume, json_object *record, const Fence *fence)
 {
-        AUTO(freep) char *copy = NULL;
+        AUTO(freep) char *canonical = NULL;
 
-        if (alias_is(id))
-                TRY(locate(path, naming, id, &copy));
-        if (!record)
-                return fs_unlink_fenced(copy ?: path, fence);
-        JSON_SET(record, J_STRING("volume", id));
-        return record_store_file(get_kind(naming), copy ?: path, record, fence);
+        TRY(volid_canonical(volume, &canonical));
+        JSON_SET(record, J_STRING("volume", canonical), J_IF(alias_is(volume), J_STRING("alias", volume)));
+        TRY(record_store_file(get_kind(naming), path, record, fence));
+        return remove_copies(path, naming, volume, fence);
+}
+
+int alias_remove(const char *path, enum alias_naming naming, const char *volume, const Fence *fence)
+{
+        TRY(remove_copies(path, naming, volume, fence));
+        return fs_unlink_fenced(path, fence);
 }

@@ -2,8 +2,8 @@
 #pragma once
 /*
  * Reads and writes the files that store one lease or migration ticket. Such a file is named after the volume's
- * canonical id. A linked clone also has an alias, which is the id that includes its template's name. A copy of the file
- * is kept under that alias, because storaged 0.2.0 looks only under the id that it was given.
+ * canonical id. A linked clone also has an alias, which is the id that includes its template's name. The record names
+ * that alias. Earlier releases have also stored a copy of the file under it.
  */
 #include "core/volume/lease.h"
 #include "wire/json.h"
@@ -37,12 +37,8 @@ int alias_read(const char *path, enum alias_naming naming, const char *volume, A
 void alias_list_once(bool is_enough);
 /* Returns whether the volume id includes a template's name, as the alias of a linked clone does. */
 bool alias_is(const char *volume);
-/* Returns the content of the file that is stored under exactly this id, or NULL. */
-json_object *alias_find(const AliasFiles *f, const char *id);
-/*
- * Lists the volume ids under which the lease or migration ticket has a file, or may get one when it is changed.
- * `volume` comes from alias_read(). If it does not include a template, there is only one id, and nothing is read.
- */
-int alias_list(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret, StrList *ret_ids);
-/* Replaces the file of one id by `record`, whose "volume" is set here; NULL removes it. */
-int alias_write(const char *path, enum alias_naming naming, const char *id, json_object *record, const Fence *fence);
+/* Stores `record`, whose "volume" and "alias" are set here. `volume` comes from alias_read(). */
+int alias_write(const char *path, enum alias_naming naming, const char *volume, json_object *record,
+                const Fence *fence);
+/* Removes all files of the lease or migration ticket. `volume` comes from alias_read(). */
+int alias_remove(const char *path, enum alias_naming naming, const char *volume, const Fence *fence);

@@ -288,8 +288,6 @@ static int lease_from_files(const AliasFiles *f, uint64_t generation, Lease *ret
                         r = lease_merge(ret, other, generation);
         }
         (void) snprintf(ret->volume, sizeof(ret->volume), "%s", f->volume);
-        ret->is_unsynced = f->n == 1 ? alias_is(f->volume)
-                                     : other && other->generation != json_get_uint(f->versions[0], "generation", 0);
         return r;
 }
 
@@ -327,13 +325,11 @@ int lease_load_listed(const char *path, const char *volume, Lease *ret, struct s
         return load(path, ALIAS_BY_LISTED_NAME, volume, 0, ret, err);
 }
 
-static int write_file(const char *path, const char *id, const Lease *l, const Fence *fence)
+static int write_file(const char *path, const Lease *l, const Fence *fence)
 {
         AUTO_JSON *o = json_object_new_object();
-        int r = json_add_string(o, "volume", id);
+        int r = json_add_string(o, "volume", l->volume);
 
-        if (r >= 0 && alias_is(l->volume))
-                r = json_add_string(o, "alias", l->volume);
         if (r >= 0)
                 r = json_add_string(o, "node", l->node);
         if (r >= 0 && lease_is_shared(l))
@@ -363,55 +359,16 @@ static int write_file(const char *path, const char *id, const Lease *l, const Fe
         if (r >= 0 && l->is_split)
                 r = json_add_bool01(o, "split", true);
         if (r >= 0 && !lease_is_valid(o))
-                return invariant_refuse(id, "the record could not be read again", NULL);
-        return r < 0 ? r : alias_write(path, ALIAS_BY_NAME, id, o, fence);
+                return invariant_refuse(l->volume, "the record could not be read again", NULL);
+        return r < 0 ? r : alias_write(path, ALIAS_BY_NAME, l->volume, o, fence);
 }
 
-static bool names(json_object *record, const char *node)
-{
-        return str_eq(json_get_string(record, "node"), node) || str_eq(json_get_string(record, "partner"), node);
-}
-
-/* Another node stays under the ids that it chose: if it runs 0.2.0, it would never remove itself from any other. */
-static bool belongs_under(const AliasFiles *f, const char *id, const char *node, const char *here)
-{
-        bool is_recorded = false;
-
-        for (size_t i = 0; i < f->n; i++)
-                is_recorded |= names(f->versions[i], node);
-        return str_eq(node, here) || !is_recorded || names(alias_find(f, id), node);
-}
-
-static int store_files(const char *path, const Lease *l, const char *here, const Fence *fence)
-{
-        AUTO(alias_files_deinit) AliasFiles f = { 0 };
-        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        AUTO(freep) Lease *part = malloc(sizeof(*part));
-        int r = part ? alias_list(path, ALIAS_BY_NAME, l->volume, &f, &ids) : -ENOMEM;
-
-        /* Writes first, removals second: a crash in between must not lose a holder. */
-        for (size_t i = 0; r >= 0 && i < 2 * ids.n; i++) {
-                const char *id = ids.items[i < ids.n ? ids.n - 1 - i : i - ids.n]; /* see alias_list_once() */
-
-                *part = *l;
-                if (!belongs_under(&f, id, l->partner, here))
-                        (void) lease_leave(part, l->partner);
-                if (!belongs_under(&f, id, l->node, here))
-                        (void) lease_leave(part, l->node);
-                if (i < ids.n && lease_is_held(part))
-                        r = write_file(path, id, part, fence);
-                else if (i >= ids.n && !lease_is_held(part))
-                        r = alias_write(path, ALIAS_BY_NAME, id, NULL, fence);
-        }
-        return r;
-}
-
-static int lease_write(const char *path, const Lease *l, const char *here, const Fence *fence)
+static int lease_write(const char *path, const Lease *l, const Fence *fence)
 {
         int r = fault_point("lease.before-write");
 
         if (r >= 0)
-                r = store_files(path, l, here, fence);
+                r = write_file(path, l, fence);
         return r < 0 ? r : fault_point("lease.after-write");
 }
 
@@ -429,16 +386,16 @@ static int lease_remove(const char *path, const Lease *l, const Fence *fence)
 
         if (r < 0)
                 return r;
-        r = store_files(path, l, NULL, fence);
+        r = alias_remove(path, ALIAS_BY_NAME, l->volume, fence);
         if (r < 0)
                 return r;
         r = fault_point("lease.after-remove");
         return r < 0 ? r : sync_removal(path);
 }
 
-int lease_store(const char *path, const Lease *l, const char *here, const Fence *fence, struct storaged_error *err)
+int lease_store(const char *path, const Lease *l, const Fence *fence, struct storaged_error *err)
 {
-        int r = lease_is_held(l) ? lease_write(path, l, here, fence) : lease_remove(path, l, fence);
+        int r = lease_is_held(l) ? lease_write(path, l, fence) : lease_remove(path, l, fence);
 
         return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE_LEASE_VOLUME, "can't write the lease of volume '%s', %s: %s"),
                                  l->volume, path, fs_strerror(r))

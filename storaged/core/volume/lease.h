@@ -39,7 +39,7 @@ typedef struct Lease {
         bool is_followed; /* nobody has asked for it: storaged has found a guest on the volume, and it ends with that
                              guest */
         bool is_split;    /* no migration: an earlier release gave node and partner a lease each, under two ids */
-        bool is_unsynced; /* one of its files is missing, or of another generation (alias.h) */
+        bool is_unsynced; /* this node holds it only under another id of its storage (records.c) */
 } Lease;
 
 #define LEASE_INIT (Lease){ 0 }
@@ -96,8 +96,8 @@ int lease_load(const char *path, const char *volume, Lease *ret, struct storaged
 int lease_load_for(const char *path, const char *volume, uint64_t generation, Lease *ret, struct storaged_error *err);
 /* The same for an id as the storage lists it. It reads no directory, so it suits long lists. */
 int lease_load_listed(const char *path, const char *volume, Lease *ret, struct storaged_error *err);
-/* Writes the record, or removes it if nobody holds the lease. `here`: this node. Durable when it returns. */
-int lease_store(const char *path, const Lease *l, const char *here, const Fence *fence, struct storaged_error *err);
+/* Writes the record, or removes it if nobody holds the lease. Durable when it returns. */
+int lease_store(const char *path, const Lease *l, const Fence *fence, struct storaged_error *err);
 
 /* A short text, such as a node's name. -EBADMSG: it is missing though required, empty, or too long. */
 int record_get_text(json_object *o, const char *key, bool is_required, char *ret, size_t size);

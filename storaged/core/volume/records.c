@@ -363,7 +363,7 @@ static int store_lease_under(const Core *c, const Storing *s, const VolumeId *id
                 (void) lease_leave(&part, v->lease.node);
         if (locate_lease(&c->paths, v, id, &path) < 0)
                 return error_oom(err);
-        return lease_store(path, &part, c->node, &s->fence, err);
+        return lease_store(path, &part, &s->fence, err);
 }
 
 /*

@@ -192,7 +192,7 @@ bool ticket_is_valid(json_object *record)
         return ticket_from_json(record, &TICKET_INIT) >= 0;
 }
 
-/* 0.2.0 decides or renews a linked clone's ticket in only one of its files. */
+/* Tells which of a linked clone's two files counts, if a crash or an earlier release has left them different. */
 static bool is_later(const Ticket *t, const Ticket *other)
 {
         if (t->created != other->created)
@@ -230,25 +230,6 @@ int ticket_load(const char *path, const char *volume, Ticket *ret, struct storag
                      : 0;
 }
 
-/* record NULL removes them. Only a new ticket gets new files: a source that runs 0.2.0 knows of just one. */
-static int store_files(const char *path, const Ticket *t, json_object *record, const Fence *fence)
-{
-        AUTO(alias_files_deinit) AliasFiles f = { 0 };
-        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        int r = alias_list(path, ALIAS_BY_ID, t->volume, &f, &ids);
-        bool is_new = true;
-
-        for (size_t i = 0; i < f.n; i++)
-                is_new &= json_get_uint(f.versions[i], "created", 0) != t->created;
-        for (size_t i = 0; r >= 0 && i < ids.n; i++) {
-                const char *id = ids.items[record ? ids.n - 1 - i : i]; /* see alias_list_once() */
-
-                if (is_new || alias_find(&f, id))
-                        r = alias_write(path, ALIAS_BY_ID, id, record, fence);
-        }
-        return r;
-}
-
 static int ticket_write(const char *path, const Ticket *t, const Fence *fence)
 {
         AUTO_JSON *o = json_object_new_object();
@@ -256,8 +237,6 @@ static int ticket_write(const char *path, const Ticket *t, const Fence *fence)
 
         if (r >= 0)
                 r = json_add_string(o, "volume", t->volume);
-        if (r >= 0 && alias_is(t->volume))
-                r = json_add_string(o, "alias", t->volume);
         if (r >= 0)
                 r = json_add_string(o, "source", t->source);
         if (r >= 0)
@@ -273,7 +252,7 @@ static int ticket_write(const char *path, const Ticket *t, const Fence *fence)
         if (r >= 0 && !ticket_is_valid(o))
                 return invariant_refuse(t->volume, "the record could not be read again", NULL);
         if (r >= 0)
-                r = store_files(path, t, o, fence);
+                r = alias_write(path, ALIAS_BY_ID, t->volume, o, fence);
         return r < 0 ? r : fault_point("ticket.after-write");
 }
 
@@ -283,7 +262,7 @@ static int ticket_remove(const char *path, const Ticket *t, const Fence *fence)
 
         if (r < 0)
                 return r;
-        r = store_files(path, t, NULL, fence);
+        r = alias_remove(path, ALIAS_BY_ID, t->volume, fence);
         if (r >= 0)
                 r = fault_point("ticket.after-remove");
         if (r >= 0)

@@ -316,7 +316,7 @@ static int give_lease(Core *c, Adoption *a, size_t node, const char *lv, struct 
         if (lease_is_held(lease))
                 return 0;
         lease_take(lease, volid, name, clock_usec(CLOCK_REALTIME));
-        return lease_store(path, lease, c->node, &a->fence, err);
+        return lease_store(path, lease, &a->fence, err);
 }
 
 static int give_leases(Core *c, void *data, struct storaged_error *err)

@@ -29,8 +29,8 @@ class Nodes(DaemonTest):
             os.symlink(self.cluster, f"{self.tmp}/{n}/etc/pve")
         self.nodes = {}
 
-    def node(self, name, faults=""):
-        d = Daemon(f"{self.tmp}/{name}", node=name, args=self.daemon_args, env={"STORAGED_FAULTS": faults})
+    def node(self, name, faults="", build=None):
+        d = Daemon(f"{self.tmp}/{name}", node=name, args=self.daemon_args, env={"STORAGED_FAULTS": faults}, build=build)
         self.daemons.append(d)
         self.nodes[name] = d
         return d

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A linked clone has one lease and one ticket, whichever of its two ids is used, and whatever 0.2.0 does to the records."""
+"""A linked clone has one lease and one ticket, whichever of its two ids is used, and whichever files earlier releases have left."""
 import json
 import os
 
-from tests.lib.base.harness import main, needs_program, wait_until
+from tests.lib.base.harness import main, needs_program
 from tests.lib.cluster.nodes import Nodes
+from tests.lib.releases.release import previous_release
 
 LONG = "sh:900/base-900-disk-0.qcow2/901/vm-901-disk-0.qcow2"
 SHORT = "sh:901/vm-901-disk-0.qcow2"
@@ -54,54 +55,37 @@ class Clones(Nodes):
         self.hand("n1", "commit", SHORT)
         self.volumes = (SHORT,)
         self.assertEqual(self.settles(), {"n2": "exclusive"})
-        self.assertEqual(self.stored(), {SHORT: "n2", LONG: "n2"})
+        self.assertEqual(self.stored(), {SHORT: "n2"})
 
-    def test_an_old_record_is_respected_and_only_its_holder_carries_it_over(self):
-        self.write_as_before(LONG, "n1")
-        self.assertEqual(self.holders("n2", SHORT), {"n1": "exclusive"})
-        self.refused(self.ask("n2", "activate", SHORT), 409)
-        self.assertEqual(self.stored(), {LONG: "n1"})  # 0.2.0 would leave a copy behind
-        self.must("n1", "activate", SHORT)
-        self.assertEqual(self.stored(), {SHORT: "n1", LONG: "n1"})
-        self.must("n1", "deactivate", SHORT)
-        self.assertEqual(self.stored(), {})
+    def test_a_lease_is_one_file_that_names_the_alias(self):
+        self.must("n1", "activate", LONG)
+        self.assertEqual([(r["volume"], r["alias"]) for r in self.records("leases")], [(SHORT, LONG)])
 
-    def test_one_file_alone_is_a_lease(self):
-        for removed in (LONG, SHORT):
-            with self.subTest(removed):
-                self.must("n2", "activate", LONG)
-                os.unlink(self.file(removed))  # 0.2.0 on n2 would take the other one for its lease
+    def test_each_file_of_an_earlier_release_is_a_lease(self):
+        for files in ([LONG], [SHORT], [SHORT, LONG]):
+            with self.subTest(files):
+                for volume in files:
+                    self.write_as_before(volume, "n2")
                 for volume in (LONG, SHORT):
                     self.assertEqual(self.holders("n1", volume), {"n2": "exclusive"})
                     self.refused(self.ask("n1", "activate", volume), 409)
-                self.must("n2", "deactivate", removed)
+                self.must("n2", "deactivate", SHORT)
                 self.assertEqual(self.stored(), {})
 
-    def test_a_takeover_by_an_older_node_leaves_the_other_file_in_force(self):
-        for changed, other in ((LONG, SHORT), (SHORT, LONG)):
-            with self.subTest(changed):
-                self.must("n1", "activate", LONG)
-                self.write_as_before(changed, "n3")
-                self.assertIn("'n3'", self.refused(self.ask("n1", "activate", other), 409).message)
-                self.must("n1", "deactivate", other)
-                self.assertEqual(self.stored(), {changed: "n3"})
-                os.unlink(self.file(changed))  # n3 deactivates it
-                self.must("n2", "activate", other)
-                self.must("n2", "deactivate", other)
-                self.assertEqual(self.stored(), {})
-
-    def test_an_older_target_stays_under_the_id_that_it_used(self):
-        self.must("n1", "activate", LONG)
-        self.hand("n1", "prepare", LONG, target="n2")
+    def test_a_clone_migrates_between_this_release_and_the_previous_one(self):
         self.nodes["n2"].stop()
-        self.write_as_before(LONG, "n1", partner="n2", mode="shared", generation=self.records("leases")[0]["generation"])
-        ticket = f"{self.cluster}/priv/storaged/tickets/" + LONG.replace(":", "%3A").replace("/", "%2F")
-        with open(ticket, encoding="ascii") as f:
-            decided = {**json.load(f), "state": "committing"}
-        with open(self.tmp + "/ticket", "w", encoding="ascii") as f:
-            json.dump(decided, f)
-        os.rename(self.tmp + "/ticket", ticket)  # n2 commits, in the one file that it knows
-        wait_until(lambda: self.stored() == {LONG: "n2"}, "the source has left")
+        self.node("n2", build=previous_release())
+        self.volumes = (SHORT,)
+        self.must("n1", "activate", LONG)
+        for source, target in ("n1", "n2"), ("n2", "n1"):
+            for volume in (LONG, SHORT):
+                self.refused(self.ask(target, "activate", volume), 409)
+            self.hand(source, "prepare", LONG, target=target)
+            self.must(target, "activate", SHORT)
+            self.hand(source, "commit", LONG)
+            self.assertEqual(self.settles(), {target: "exclusive"})
+        self.must("n1", "deactivate", SHORT)
+        self.assertEqual((self.stored(), self.records("tickets")), ({}, []))
 
     def test_two_leases_of_one_node_become_one(self):
         self.write_as_before(LONG, "n1")
@@ -118,9 +102,8 @@ class Clones(Nodes):
             self.assertIn("active on both", self.nodes[node].pvesm("free", SHORT, check=False).err)
             self.refused(self.migrate(node, "prepare", SHORT, target="n3"), 409)
         self.must("n2", "deactivate", LONG)
-        self.assertEqual(self.stored(), {LONG: "n1"})
+        self.assertEqual(self.stored(), {SHORT: "n1"})
         self.must("n1", "activate", SHORT)
-        self.assertEqual(self.stored(), {SHORT: "n1", LONG: "n1"})
 
     def test_a_damaged_old_record_is_not_a_free_lease(self):
         self.write_as_before(LONG, "n1")
