@@ -46,7 +46,7 @@ static bool is_proposer(const Engine *e)
         for (size_t i = 0; i < e->peers.n; i++) {
                 const Peer *p = &e->peers.items[i];
 
-                if (p->is_admitted && p->state.has_identity && p->member.nodeid < engine_nodeid(e))
+                if (p->is_admitted && p->member.nodeid < engine_nodeid(e))
                         return false;
         }
         return true;
@@ -154,7 +154,6 @@ bool engine_refuse_foreign_nodes(Engine *e)
 {
         AUTO(freep) MemberState *states = calloc(e->peers.n, sizeof(MemberState));
         enum stranger found[SYNC_MEMBERS_MAX];
-        bool do_all_check = true;
         size_t n = 0;
 
         if (!states) {
@@ -170,17 +169,10 @@ bool engine_refuse_foreign_nodes(Engine *e)
                 stay_out(e);
                 return false;
         }
-        for (size_t i = 0; i < n; i++) {
-                do_all_check &= states[i].has_identity;
+        for (size_t i = 0; i < n; i++)
                 if (found[i] != ORIGIN_MEMBER)
                         refuse(e, &states[i], found[i]);
-        }
-        /*
-         * Leave the refused nodes out only if all members check cluster identities. A member that runs storaged's first
-         * release uses a foreign node's state until that node has left. We must then do the same, so that all members
-         * agree on the new replication term.
-         */
-        for (size_t i = 0; do_all_check && i < e->peers.n; i++)
+        for (size_t i = 0; i < e->peers.n; i++)
                 e->peers.items[i].is_excused |= e->peers.items[i].is_stranger;
         return e->phase == PHASE_WAIT;
 }

@@ -22,9 +22,7 @@ typedef struct Change Change;
 struct Change {
         Change *next;
         StrBuf body;    /* kept until it has been applied, to be sent again in a new term */
-        uint16_t wire;  /* the oldest version that understands it */
         bool is_fenced; /* depends on a lock, named by its number */
-        int refusal;    /* 0, or why a change without effect was sent in its place */
         uint64_t sequence;
         engine_done_fn done;
         void *userdata;

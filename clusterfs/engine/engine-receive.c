@@ -83,7 +83,7 @@ static void fail_sent(Engine *e)
         while (e->sent.first) {
                 Change *c = change_list_take(&e->sent, &e->sent.first);
 
-                change_finish(c, c->refusal ? c->refusal : c->is_fenced ? -ETIMEDOUT : -ESTALE);
+                change_finish(c, c->is_fenced ? -ETIMEDOUT : -ESTALE);
         }
 }
 

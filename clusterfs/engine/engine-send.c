@@ -43,21 +43,10 @@ int engine_send(Engine *e, uint16_t type, uint32_t flags, uint64_t sequence, Str
         return outbox_add(e->outbox, &h, body, bulk);
 }
 
-static void make_void(Change *c, int refusal)
-{
-        c->refusal = refusal;
-        strbuf_deinit(&c->body);
-        op_encode(&c->body, &op_of_nothing);
-        c->wire = op_version(&op_of_nothing);
-}
-
 void engine_send_change(Engine *e, Change *c)
 {
         StrBuf copy = STRBUF_INIT;
 
-        /* A member of this term would not understand it. */
-        if (c->wire > e->wire)
-                make_void(c, c->is_fenced ? -ENOTTY : -ENOENT);
         c->sequence = ++e->sequence;
         strbuf_add(&copy, c->body.data, c->body.len);
         if (engine_send(e, FRAME_CHANGE, e->options.sync == SYNC_FULL ? FRAME_FLAG_ACK : 0, c->sequence, &copy, false) <

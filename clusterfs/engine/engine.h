@@ -79,9 +79,8 @@ int engine_can_store(const Engine *e);
 bool engine_is_quorate(const Engine *e);
 bool engine_is_local(const Engine *e);
 /*
- * `op` is copied. `done` is called once, perhaps before this returns; NULL: nobody waits. -ENOENT is also returned if a
- * member does not understand the change (see engine_wire()). A fenced change can return -ENOTTY, and -ETIMEDOUT if its
- * outcome is unknown, because this node took over the others' tree meanwhile.
+ * `op` is copied. `done` is called once, perhaps before this returns; NULL: nobody waits. A fenced change can return
+ * -ETIMEDOUT if its outcome is unknown, because this node took over the others' tree meanwhile.
  */
 void engine_submit(Engine *e, const Op *op, engine_done_fn done, void *userdata);
 /*
@@ -89,8 +88,6 @@ void engine_submit(Engine *e, const Op *op, engine_done_fn done, void *userdata)
  * applied here; any other error: it could not be ordered.
  */
 void engine_order(Engine *e, engine_done_fn done, void *userdata);
-/* The newest version of frame.h that all members understand. */
-uint16_t engine_wire(const Engine *e);
 /* The number of the last change sent; later ones have higher numbers. */
 uint64_t engine_sequence(const Engine *e);
 /* Sends, stores and answers what has been collected: call it after a batch of requests. */

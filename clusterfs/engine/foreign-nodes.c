@@ -35,19 +35,6 @@ static enum stranger classify_member(const MemberState *by, const MemberState *s
         return ORIGIN_MEMBER;
 }
 
-/*
- * Returns whether the member `by` refuses the member `s`. A member that runs storaged's first release sends no cluster
- * identity. It is assumed to agree with the members with which it last replicated (those of its last term).
- */
-static bool refuses(const MemberState *states, size_t n, const MemberState *by, const MemberState *s)
-{
-        for (size_t i = 0; !by->has_identity && by->last.term > 0 && i < n; i++)
-                if (states[i].last.term == by->last.term && states[i].last.nonce == by->last.nonce &&
-                    classify_member(&states[i], s) != ORIGIN_MEMBER)
-                        return true;
-        return classify_member(by, s) != ORIGIN_MEMBER;
-}
-
 bool foreign_nodes_find(const MemberState *states, size_t n, enum stranger ret[static SYNC_MEMBERS_MAX])
 {
         size_t refusals[SYNC_MEMBERS_MAX] = { 0 }, fewest = SIZE_MAX;
@@ -56,7 +43,7 @@ bool foreign_nodes_find(const MemberState *states, size_t n, enum stranger ret[s
         for (size_t i = 0; i < n; i++) {
                 ret[i] = ORIGIN_MEMBER;
                 for (size_t k = 0; k < n; k++) {
-                        refusals[i] += refuses(states, n, &states[k], &states[i]);
+                        refusals[i] += classify_member(&states[k], &states[i]) != ORIGIN_MEMBER;
                         is_judge[i] |= classify_member(&states[i], &states[k]) != ORIGIN_MEMBER;
                 }
                 if (is_judge[i] && refusals[i] < fewest)

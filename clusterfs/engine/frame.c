@@ -143,13 +143,6 @@ static void partial_remove(FrameParts *p, size_t i)
         VEC_REMOVE(&p->partials, i);
 }
 
-void frame_parts_drop(FrameParts *p, uint32_t nodeid, uint32_t pid)
-{
-        for (size_t i = p->partials.n; i-- > 0;)
-                if (p->partials.items[i].nodeid == nodeid && p->partials.items[i].pid == pid)
-                        partial_remove(p, i);
-}
-
 static int partial_begin(FrameParts *p, uint32_t nodeid, uint32_t pid, const FrameHeader *h, const uint8_t *piece)
 {
         Partial new = { .nodeid = nodeid,

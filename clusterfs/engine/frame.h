@@ -19,7 +19,7 @@
 
 #define FRAME_MAGIC UINT32_C(0x31534643) /* "CFS1" */
 #define FRAME_VERSION 3u                 /* the newest we support */
-#define FRAME_VERSION_MIN 1u             /* the oldest we support */
+#define FRAME_VERSION_MIN 3u             /* the oldest we support */
 #define FRAME_HEADER_SIZE 64u
 #define FRAME_PIECE_MAX (65536u + 1024u) /* a change of 64 KiB fits into one piece */
 #define FRAME_BODY_MAX (4u << 20)
@@ -84,5 +84,3 @@ FrameParts *frame_parts_new(void);
 FrameParts *frame_parts_free(FrameParts *p);
 /* 1: a message is complete, in *ret. 0: pieces are missing, or the frame was ignored. Else -EPROTO, -ENOMEM. */
 int frame_parts_feed(FrameParts *p, uint32_t nodeid, uint32_t pid, const void *packet, size_t len, FrameMessage *ret);
-/* Discards this sender's incomplete messages. */
-void frame_parts_drop(FrameParts *p, uint32_t nodeid, uint32_t pid);

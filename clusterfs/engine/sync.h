@@ -28,10 +28,10 @@ typedef struct MemberState {
         uint32_t ring_node;
         uint64_t ring_seq;
         uint8_t checksum[TREE_HASH_SIZE];
-        bool has_identity; /* the following was sent; the first release does not */
+        bool has_identity; /* the following was sent; a version that lacks it is not admitted */
         ClusterId id;
         Removals removed;
-        bool promises_to_wait; /* see pair.h; sent only if true, and not before 0.5.0 */
+        bool promises_to_wait; /* see pair.h; sent only if true */
 } MemberState;
 
 void member_state_encode(StrBuf *b, const MemberState *s);

@@ -9,7 +9,7 @@
  * system. A file that was opened to be replaced (O_TRUNC) is stored under its name. Data that is appended, or written
  * at an offset, goes to the file only if it still has the name; otherwise a second change writes it to the file that
  * has it. A process that may have read the old content (O_RDWR), or that truncates or sets the time by path, first
- * waits for one round of ordering; so does every writer while an older version takes part.
+ * waits for one round of ordering.
  *
  * If the name refers to another file by then, the answer is ESTALE and the kernel looks the path up again. The same
  * happens to a file that was renamed between the kernel's lookup and its open(): open() does not say which name was

@@ -469,8 +469,7 @@ void fusefs_do_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned cmd, void *arg, st
                 return;
         }
         if ((!is_put && cmd != FENCE_IOCTL) || !(flags & FUSE_IOCTL_DIR) ||
-            in_len != (is_put ? sizeof(*put) : sizeof(*call)) ||
-            !(engine_is_local(fs->engine) || engine_wire(fs->engine) >= OP_FENCED_VERSION)) {
+            in_len != (is_put ? sizeof(*put) : sizeof(*call))) {
                 (void) fuse_reply_err(req, ENOTTY);
                 return;
         }

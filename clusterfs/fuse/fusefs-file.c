@@ -36,7 +36,7 @@ static bool may_open_at_once(const FuseFs *fs, int flags)
 {
         if ((flags & O_TRUNC) || (flags & O_ACCMODE) == O_RDONLY || engine_is_local(fs->engine))
                 return true;
-        return (flags & O_ACCMODE) == O_WRONLY && engine_wire(fs->engine) >= OP_NAMED_VERSION;
+        return (flags & O_ACCMODE) == O_WRONLY;
 }
 
 bool fusefs_is_writing(int flags)

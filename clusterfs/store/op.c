@@ -24,13 +24,6 @@ bool op_is_fenced(const Op *op)
         return (op->type == OP_RENAME || op->type == OP_UNLINK || op->type == OP_PUT) && op->flags & OP_FENCED;
 }
 
-uint16_t op_version(const Op *op)
-{
-        if (op_is_fenced(op))
-                return OP_FENCED_VERSION;
-        return op->type == OP_WRITE && op->flags & OP_NAMED ? OP_NAMED_VERSION : 1;
-}
-
 void op_encode(StrBuf *b, const Op *op)
 {
         put_u8(b, op->type);

@@ -57,8 +57,6 @@ typedef struct Op {
 
 /* A valid file name: 1 to 255 bytes, no slash, no NUL, not "." or "..". */
 bool op_name_is_valid(const char *name, size_t len);
-#define OP_NAMED_VERSION 2u
-#define OP_FENCED_VERSION 3u
 
 /*
  * Has no effect: every version refuses it with -ENOENT, whatever its tree holds, because it sets the time of no object.
@@ -66,8 +64,6 @@ bool op_name_is_valid(const char *name, size_t len);
 extern const Op op_of_nothing;
 /* It is made only while the lock under which it was requested exists. */
 bool op_is_fenced(const Op *op);
-/* The oldest version of frame.h that understands it. */
-uint16_t op_version(const Op *op);
 /* Appends to `b`; check strbuf_error(). */
 void op_encode(StrBuf *b, const Op *op);
 /* Checks everything that does not depend on the tree. Strings and data point into `body`. -EPROTO. */

@@ -162,18 +162,6 @@ class Behind(ClusterCase):
             os.utime(f.fileno(), (8, 8))
         assert os.stat(three.path("held.old")).st_mtime == 8
 
-    def test_beside_a_member_of_an_older_version(self):
-        def restart(*options):
-            self.c[1].stop_fs()
-            self.c[1].start_fs(*options)
-            self.whole()
-        restart("--wire-version", "1")
-        try:
-            self.story(replace, append, "of n1 and n3")
-            self.story(move_away, lambda p: put(p, "of n3"), "of n3")
-        finally:
-            restart()
-
     def is_resurrected(self, is_settled):
         """n3 has a file open to replace it; when `is_settled()` n1 removes it, n3 sees that, and closes what it wrote."""
         ahead, behind = self.c[0], self.c[2]

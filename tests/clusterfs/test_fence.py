@@ -157,28 +157,6 @@ class Fence(ClusterCase):
             self.everywhere(name, "of n2")
             self.free(name)
 
-    def test_beside_a_member_of_an_older_version(self):
-        one, two = self.c[0], self.c[1]
-
-        def restart(*options):
-            two.stop_fs()
-            two.start_fs(*options)
-            self.whole()
-        put(one.path("one"), "first")
-        restart("--wire-version", "2")
-        try:
-            lock = self.lock(one)
-            put(one.path("one.tmp"), "second")
-            assert is_errno(lambda: fence.fenced(lock, one.path("one"), one.path("one.tmp")), errno.ENOTTY)
-            assert is_errno(lambda: fence.fenced(lock, one.path("one")), errno.ENOTTY)
-            assert is_errno(lambda: fence.put(lock, one.path("one"), "second"), errno.ENOTTY)
-            self.everywhere("one", "first")
-        finally:
-            restart()
-        fence.fenced(fence.ident(one.path("priv/lock/one")), one.path("one"), one.path("one.tmp"))
-        self.everywhere("one", "second")
-        self.free()
-
     def writers(self, name, done):
         """Two on each node, and threads that note in `done` what they tell."""
         argv = [sys.executable, fence.__file__]

@@ -8,10 +8,8 @@ import json
 import os
 import shutil
 import sqlite3
-import subprocess
-from unittest import mock
 
-from tests.clusterfs.cluster import REPO, is_errno, run, wait_until
+from tests.clusterfs.cluster import is_errno, run, wait_until
 from tests.clusterfs.clustercase import ClusterCase, Writer, get, put
 from tests.lib.base.harness import main
 
@@ -97,19 +95,6 @@ class Identity(ClusterCase):
         self.c[2].stop_fs()
         put(self.c[0].path("priv/storaged/removed-nodes"), f"3 {next(NUMBERS)} n3\n")
         self.is_refused("was removed from the cluster")
-
-    def test_beside_a_member_of_the_first_release(self):
-        built = subprocess.run([os.path.join(REPO, "tests/upgrade/release"), "first"], capture_output=True, text=True, check=False)
-        if built.returncode == 77:
-            self.skipTest(built.stderr.strip())
-        self.assertEqual(built.returncode, 0, built.stderr)
-        folder = built.stdout.strip()
-        self.c[1].stop_fs()
-        with mock.patch("tests.clusterfs.cluster.PROGRAM", os.path.join(folder, "clusterfs")):
-            self.c[1].start_fs()
-        self.whole()
-        self.test_a_node_of_another_cluster_is_refused()
-        self.test_a_removed_node_is_refused()
 
 
 class Votes(ClusterCase):

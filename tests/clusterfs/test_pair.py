@@ -6,12 +6,10 @@ import signal
 import stat
 import unittest
 from pathlib import Path
-from unittest import mock
 
 from tests.lib.base.harness import main, needs_program, run, wait_until
 from tests.lib.cluster.cluster import NODE, Witness
 from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.releases.release import release
 
 
 def log_of(node):
@@ -117,15 +115,6 @@ class Pair(ClusterfsTest):
         n1.stop_fs(signal.SIGKILL)
         n1.start_fs()
         self.wait_writable(n1)
-
-    def test_release_0_4_0_makes_no_promise(self):
-        n1, n2 = self.nodes
-        n2.stop_fs()
-        with mock.patch("tests.lib.cluster.clusterfs.BUILD", release("0.4.0")):
-            n2.start_fs()
-        self.wait_writable(n2, n1)
-        n2.stop_fs(signal.SIGKILL)
-        wait_until(lambda: not n1.is_writable(), "n1 is read-only")
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

@@ -144,19 +144,6 @@ static void message_with_a_hole_is_refused(void **state)
         p = frame_parts_free(p);
 }
 
-static void dropped_sender_does_not_continue(void **state)
-{
-        FrameParts *p = frame_parts_new();
-        FrameMessage m = { 0 };
-
-        (void) state;
-        assert_int_equal(feed(p, 1, 1, 0, &m), 0);
-        frame_parts_drop(p, 1, 1);
-        assert_int_equal(feed(p, 1, 1, 1, &m), 0);
-        assert_int_equal(feed(p, 1, 1, 2, &m), 0);
-        p = frame_parts_free(p);
-}
-
 static void sender_can_not_hold_more_than_its_share(void **state)
 {
         FrameParts *p = frame_parts_new();
@@ -180,7 +167,6 @@ int main(void)
                 cmocka_unit_test(longer_header_of_a_later_version_is_passed_over),
                 cmocka_unit_test(pieces_of_several_messages_are_put_together),
                 cmocka_unit_test(message_with_a_hole_is_refused),
-                cmocka_unit_test(dropped_sender_does_not_continue),
                 cmocka_unit_test(sender_can_not_hold_more_than_its_share),
         };
 

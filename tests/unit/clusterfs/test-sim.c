@@ -3,9 +3,9 @@
  * The engines of up to 24 nodes over a simulated Corosync (sim-corosync.c): changes by all of them while the network
  * falls apart and heals, daemons are ended, killed and frozen, and some are changed in local mode. After each round of
  * chaos everything is connected again and must come to one tree that has lost no acknowledged change; what was changed
- * alone is in the tree or kept. Or the changes are fenced ones, and daemons come back as older ones that do not know
- * them: then the answers must be true. Or a user on each node takes, renews and abandons one lock, and no two may hold
- * it at once. All chance is of one seed, which is printed when something is wrong:
+ * alone is in the tree or kept. Or the changes are fenced ones: then the answers must be true. Or a user on each
+ * node takes, renews and abandons one lock, and no two may hold it at once.
+ * All chance is of one seed, which is printed when something is wrong:
  *   SIM_SEED=N SIM_NODES=N build/tests/unit/clusterfs/test-sim
  */
 #include <setjmp.h>
@@ -38,7 +38,6 @@
 #define FILES 12u
 #define ALONE "by one alone"
 #define DRAIN_MAX 400000u
-#define OLDER (OP_FENCED_VERSION - 1u)
 #define LOCK_LIFE 1500u /* steps, which are microseconds */
 
 typedef struct Write {
@@ -65,7 +64,6 @@ typedef struct Computer {
         Engine *engine;
         char dir[64];
         unsigned alone; /* files made in local mode so far */
-        uint16_t wire_max;
         User user;
 } Computer;
 
@@ -130,7 +128,7 @@ static void start(unsigned i, bool local)
                                         .sync = SYNC_FULL,
                                         .max_bytes = TREE_SIZE_MAX_DEFAULT,
                                         .lock_usec = world.is_locking ? LOCK_LIFE : ENGINE_LOCK_USEC,
-                                        .wire_max = world.computers[i].wire_max,
+                                        .wire_max = FRAME_VERSION,
                                         .wire_min = FRAME_VERSION_MIN };
         const EngineEvents events = { 0 };
         int r;
@@ -143,16 +141,8 @@ static void start(unsigned i, bool local)
                          (unsigned long long) world.seed);
 }
 
-/* Of that wire version, from now on. */
-static void start_as(unsigned i, uint16_t wire_max)
-{
-        world.computers[i].wire_max = wire_max;
-        start(i, false);
-}
-
 static void stop(unsigned i, bool killed)
 {
-        world.computers[i].wire_max = world.is_fencing && sim_random(12) == 0 ? OLDER : FRAME_VERSION;
         world.is_killing = killed;
         world.computers[i].engine = engine_free(world.computers[i].engine);
         world.is_killing = false;
@@ -552,7 +542,7 @@ static void check(void)
 }
 
 /* What is known of the outcome is true. Counted: made, no lock, not understood, unknown but made, unknown. */
-static void check_fenced(unsigned counts[static 5])
+static void check_fenced(unsigned counts[static 4])
 {
         const Tree *t = engine_tree(world.computers[0].engine);
 
@@ -565,16 +555,15 @@ static void check_fenced(unsigned counts[static 5])
                 is_made = tree_resolve(t, name) != NULL;
                 if (!f->is_over)
                         complain("a fenced change is never answered", 0);
-                if (f->result == 0 ? !is_made : is_made && (f->result == -ESTALE || f->result == -ENOTTY)) {
+                if (f->result == 0 ? !is_made : is_made && f->result == -ESTALE) {
                         print_error("%s: %s, and the file is %sthere\n", name, strerror(-f->result),
                                     is_made ? "" : "not ");
                         complain("a fenced change's answer is not true", 0);
                 }
                 counts[0] += f->result == 0;
                 counts[1] += f->result == -ESTALE;
-                counts[2] += f->result == -ENOTTY;
-                counts[3] += f->result == -ETIMEDOUT && is_made;
-                counts[4] += f->result == -ETIMEDOUT && !is_made;
+                counts[2] += f->result == -ETIMEDOUT && is_made;
+                counts[3] += f->result == -ETIMEDOUT && !is_made;
         }
 }
 
@@ -598,7 +587,7 @@ static void begin(unsigned n, uint64_t seed)
                 (void) snprintf(world.computers[i].dir, sizeof(world.computers[i].dir), "%s/clusterfs-sim-XXXXXX",
                                 access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
                 assert_non_null(mkdtemp(world.computers[i].dir));
-                start_as(i, FRAME_VERSION);
+                start(i, false);
         }
 }
 
@@ -701,7 +690,7 @@ static void begin_fenced(unsigned n, uint64_t seed)
         heal();
 }
 
-static void members_of_an_older_version_come_and_go(unsigned counts[static 5])
+static void members_come_and_go(unsigned counts[static 4])
 {
         for (uint64_t seed = 1; seed <= 6; seed++) {
                 begin_fenced(5, seed);
@@ -717,9 +706,9 @@ static void members_of_an_older_version_come_and_go(unsigned counts[static 5])
 
 /*
  * A node is cut off for a moment and does not even notice: its change is still under way when it has to take the tree
- * of the others, to whom an older member may have come meanwhile.
+ * of the others, one of whom may have restarted meanwhile.
  */
-static void others_went_on_meanwhile(unsigned counts[static 5])
+static void others_went_on_meanwhile(unsigned counts[static 4])
 {
         const unsigned alone[SIM_HOSTS_MAX] = { 1 }, together[SIM_HOSTS_MAX] = { 0 };
 
@@ -733,7 +722,7 @@ static void others_went_on_meanwhile(unsigned counts[static 5])
                 sim_partition(alone);
                 if (seed % 2) {
                         stop(2, false);
-                        start_as(2, OLDER);
+                        start(2, false);
                 }
                 settle_and_drain();
                 put(world.computers[1].engine, "meanwhile", "x", NULL, NULL);
@@ -753,14 +742,14 @@ static void others_went_on_meanwhile(unsigned counts[static 5])
 
 static void what_is_said_of_fenced_changes_is_true(void **state)
 {
-        unsigned counts[5] = { 0 };
+        unsigned counts[4] = { 0 };
 
         (void) state;
-        members_of_an_older_version_come_and_go(counts);
+        members_come_and_go(counts);
         others_went_on_meanwhile(counts);
-        print_message("fenced changes: %u made, %u without their lock, %u not understood, of %u unknown %u made\n",
-                      counts[0], counts[1], counts[2], counts[3] + counts[4], counts[3]);
-        assert_true(counts[0] > 0 && counts[1] > 0 && counts[2] > 0 && counts[3] + counts[4] > 0);
+        print_message("fenced changes: %u made, %u without their lock, of %u unknown %u made\n", counts[0], counts[1],
+                      counts[2] + counts[3], counts[2]);
+        assert_true(counts[0] > 0 && counts[1] > 0 && counts[2] + counts[3] > 0);
 }
 
 static void no_two_hold_one_lock(void **state)

@@ -75,11 +75,8 @@ static void its_id_can_join_anew(void **state)
 
 static void equal_sides_get_no_decision(void **state)
 {
-        const MemberState first_release = { .nodeid = 3, .last = { .term = 4, .nonce = 4 } };
-
         (void) state;
         expect(NULL, member(1, 6, 'B', ""), member(2, 4, 'A', ""), member(3, 0, 0, ""));
-        expect("F--", member(1, 6, 'B', ""), member(2, 4, 'A', ""), first_release);
 }
 
 static void the_newest_removals_are_sent(void **state)

@@ -460,10 +460,10 @@ static void a_change_under_a_lock_is_of_a_later_version(void **state)
         Op got;
 
         (void) state;
-        assert_int_equal(op_version(&op), 1);
+        assert_false(op_is_fenced(&op));
         op.flags = OP_FENCED;
         op.lock = 7;
-        assert_int_equal(op_version(&op), OP_FENCED_VERSION);
+        assert_true(op_is_fenced(&op));
         op_encode(&b, &op);
         assert_int_equal(op_decode(b.data, b.len, &got), 0);
         assert_int_equal(got.lock, 7);
@@ -471,11 +471,11 @@ static void a_change_under_a_lock_is_of_a_later_version(void **state)
                 assert_int_equal(op_decode(b.data, i, &got), -EPROTO);
         strbuf_deinit(&b);
         op.type = OP_UNLINK;
-        assert_int_equal(op_version(&op), OP_FENCED_VERSION);
+        assert_true(op_is_fenced(&op));
         op.type = OP_PUT;
-        assert_int_equal(op_version(&op), OP_FENCED_VERSION);
+        assert_true(op_is_fenced(&op));
         op.type = OP_MKDIR; /* it has no such flag */
-        assert_int_equal(op_version(&op), 1);
+        assert_false(op_is_fenced(&op));
 }
 
 static void changes_that_make_no_sense_are_refused(void **state)
