@@ -63,7 +63,7 @@ int filestore_alloc(void *self, const struct storaged_alloc_spec *spec, char ret
         r = newfile_prepare(fs, is_control_only(fs, spec->format) ? fs->control : fs->data, &f, err);
         if (r < 0)
                 return r;
-        f.is_mostly_empty = spec->size > offsetof(struct storaged_alloc_spec, is_mostly_empty) && spec->is_mostly_empty;
+        f.is_mostly_empty = spec->is_mostly_empty;
         r = newfile_make_image(fs, &f, spec->bytes, err);
         if (r < 0)
                 return r;

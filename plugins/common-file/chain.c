@@ -371,12 +371,11 @@ static int run_merge(FileStore *fs, const char *const argv[], const char *action
                      struct storaged_error *err)
 {
         const struct storaged_host *host = fs->host;
-        bool can_lock = host->size >= offsetof(struct storaged_host, lock) + sizeof(host->lock) && host->lock;
-        int r = can_lock ? host->lock(host->handle, false, err) : 0;
+        int r = host->lock(host->handle, false, err);
 
         if (r == 0)
                 r = store_qemu_img(fs, argv, action, rel, err);
-        return r == 0 && can_lock ? host->lock(host->handle, true, err) : r;
+        return r == 0 ? host->lock(host->handle, true, err) : r;
 }
 
 /* Deletes the oldest snapshot: commits the changes of the next newer file to it, then renames it to that file. */

@@ -20,11 +20,7 @@
 
 int store_may_commit(FileStore *fs, struct storaged_error *err)
 {
-        const struct storaged_host *host = fs->host;
-
-        if (host->size < offsetof(struct storaged_host, may_commit) + sizeof(host->may_commit) || !host->may_commit)
-                return 0; /* allow the change, because an older storaged has no may_commit() to ask */
-        return host->may_commit(host->handle, err);
+        return fs->host->may_commit(fs->host->handle, err);
 }
 
 int store_fault(FileStore *fs, const char *point, struct storaged_error *err)

@@ -177,9 +177,7 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
         r = partial_check_free_space(fs, &vol, tmp.rel, spec->bytes, NULL, err);
         if (r < 0)
                 return r;
-        r = spec->size > offsetof(struct storaged_upload_spec, source) && spec->read
-                    ? receive(fs, spec, fd)
-                    : copy(fs, spec->fd, fd, spec->bytes);
+        r = spec->read ? receive(fs, spec, fd) : copy(fs, spec->fd, fd, spec->bytes);
         if (r == -ECONNABORTED)
                 return error_set(err, r,
                                  MSG(UPLOAD_INTERRUPTED_REFUSED,

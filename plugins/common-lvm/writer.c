@@ -215,7 +215,7 @@ int vg_writer_check(const LvmCmd *c, const char *action, struct storaged_error *
         const struct storaged_host *host = c->pin.host;
         const uint64_t end = now_usec() + MAJORITY_WAIT_USEC;
 
-        if (!vg_writer_is_needed(c) || host->size <= offsetof(struct storaged_host, may_change_group))
+        if (!vg_writer_is_needed(c))
                 return 0;
         for (;;) {
                 struct storaged_error why = STORAGED_ERROR_INIT;

@@ -51,8 +51,7 @@ int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, S
                 return error_set(
                         err, -EINVAL, "%s",
                         str_eq(key, "addresses")
-                                ? MSG(NODE_RECORDED_NO_ADDRESS_OWN,
-                                      "the node has recorded no address of its own; does it run an older release?")
+                                ? MSG(NODE_RECORDED_NO_ADDRESS_OWN, "the node has recorded no address of its own")
                                 : MSG(NODE_STAYS_RECORDED_NO_ADDRESSES,
                                       "a node that stays has recorded no addresses; upgrade and start it first"));
         for (size_t i = 0; i < ret->n; i++)

@@ -210,11 +210,6 @@ int vpd_parse_page(const uint8_t *page, size_t len, const char *vendor, const ch
         return 0;
 }
 
-int vpd_parse_identity(const uint8_t *page, size_t len, VpdIdentity *ret)
-{
-        return vpd_parse_page(page, len, NULL, NULL, ret);
-}
-
 int vpd_has_name(const char *names, const char *wwid)
 {
         size_t n = strlen(wwid);

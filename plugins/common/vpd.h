@@ -20,7 +20,6 @@ typedef struct VpdIdentity {
  * vendor-specific names. 0, or -EINVAL: not a valid page.
  */
 int vpd_parse_page(const uint8_t *page, size_t len, const char *vendor, const char *model, VpdIdentity *ret);
-int vpd_parse_identity(const uint8_t *page, size_t len, VpdIdentity *ret);
 /* True if `names` contains the WWID. */
 int vpd_has_name(const char *names, const char *wwid);
 /*

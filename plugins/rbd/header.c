@@ -14,7 +14,6 @@
 #include "base/message.h"
 
 #define IN_FLIGHT 128
-#define NO_SNAPSHOT UINT64_C(0xfffffffffffffffe) /* Ceph's value for "the live image" */
 
 /* --- requests, many in parallel */
 

@@ -119,15 +119,6 @@ sub query {
     return undef;
 }
 
-# Removes the parameters that storaged 0.4 would refuse. During an upgrade, it runs until its tasks have ended.
-sub adapt_to_previous_release {
-    my ($path, $params) = @_;
-
-    delete $params->{guest};
-    delete $params->{pid} if delete $params->{daemon} || $path =~ m{/deactivate\z};
-    return;
-}
-
 # Sends a request that changes something, but only after storaged has shown that it answers. A storaged that hangs would
 # carry the request out when it resumes, long after the caller has given up. The reply then has the member "unsent".
 sub change {
@@ -135,7 +126,6 @@ sub change {
     my $alive = get_unless_paused(change => $SECONDS{alive}, '/version');
 
     return { %$alive, unsent => 1 } if !$alive->{status};
-    adapt_to_previous_release($path, \%params) if ref $alive->{data} eq 'HASH' && ($alive->{data}{storaged} // '') =~ /\A0\.4\./;
     return ask($SECONDS{$kind}, $method, $path, %params);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 /* Shorthands that every module needs. */
 #include <errno.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,6 +10,8 @@
 
 #include "base/message.h"
 
+/* The size that a struct would have if `member` were its last one, without padding at its end. */
+#define SIZE_UP_TO(type, member) (offsetof(type, member) + sizeof(((type *) NULL)->member))
 #define ELEMENTSOF(array) (sizeof(array) / sizeof((array)[0]))
 
 /* Says "out of memory" in `err`, and returns -ENOMEM. */

@@ -180,14 +180,6 @@ static bool is_fuse(const Mount *m)
         return str_eq(m->type, "fuse") || str_eq(m->type, "fuseblk") || str_skip(m->type, "fuse.");
 }
 
-int mounts_text_is_fuse(const char *table, const char *path)
-{
-        Mount m;
-        int r = mounts_text_find(table, path, &m);
-
-        return r > 0 ? is_fuse(&m) : r;
-}
-
 /*
  * Resolves links without touching what is mounted on the last part of the path. 1: that part is a link, which may lead
  * anywhere.

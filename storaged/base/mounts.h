@@ -17,8 +17,6 @@ int mounts_find(const char *path, Mount *ret);
 int mounts_text_find(const char *table, const char *path, Mount *ret);
 /* Is there a user-space file system (FUSE) at a path? 1, 0, -errno. */
 int mounts_is_fuse(const char *path);
-/* The same, from a table's text and a path without symbolic links. */
-int mounts_text_is_fuse(const char *table, const char *path);
 /* Appends the paths that other mounts give the same file. `path` has no symbolic links. */
 int mounts_list_aliases(const char *path, StrList *ret);
 /* The same, from a table's text. */

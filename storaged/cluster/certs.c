@@ -2,13 +2,10 @@
 /*
  * The files with the certificates.
  *
- * Release 0.1.0 kept the keys of all nodes in the shared directory (nodes/<node>.key), so every node that was
- * ever a member has a copy. If a node's key is there, its daemon is of that release, or was until a moment ago. Such a
- * node gets its own key in two steps, so that the others know the new key before the old one is withdrawn.
+ * A new authority is made when there are files of a node that is no longer a member.
  *
- * A new authority is made when there are files of a node that is no longer a member, and when the last key leaves the
- * shared directory. It is never made while a daemon of release 0.1.0 is a member: that reads the authority only
- * at its start and would be cut off.
+ * Release 0.1.0 kept the keys of all nodes in the shared directory (nodes/<node>.key), so every node that was ever a
+ * member has a copy. A node that finds its key there makes a new one, and removes the file.
  *
  * Keys are written before their certificates, so every certificate has its key.
  *
@@ -32,15 +29,14 @@
 
 typedef struct Files {
         char *nodes, *ca_key, *ca, *cert;
-        char *shared_key;      /* where release 0.1.0 keeps this node's key */
+        char *shared_key;      /* where release 0.1.0 kept this node's key */
         char *next_key, *both; /* while this node changes its key: the new one; the ids of the old and the new one */
 } Files;
 
 /* Which nodes have files. */
 typedef struct Survey {
-        StrList previous; /* other members whose keys are there: their daemons are of release 0.1.0 */
-        StrList left;     /* files of nodes that are no longer members */
-        StrList certs;    /* certificates of the other members */
+        StrList left;  /* files of nodes that are no longer members */
+        StrList certs; /* certificates of the other members */
 } Survey;
 
 static int tls_error(int r, const char *what, struct storaged_error *err)
@@ -61,7 +57,6 @@ Certs *certs_free(Certs *c)
                 return NULL;
         free(c->ca);
         free(c->cert);
-        free(c->previous);
         free(c->published);
         wipe_free(&c->key);
         free(c);
@@ -149,12 +144,11 @@ static int read_pair(const char *key_path, const char *cert_path, X509Pair *ret,
 
 static void survey_deinit(Survey *s)
 {
-        strlist_deinit(&s->previous);
         strlist_deinit(&s->left);
         strlist_deinit(&s->certs);
 }
 
-static int status_batch_add(Survey *s, const Files *f, const CertsPlace *p, const char *name)
+static int survey_add(Survey *s, const Files *f, const CertsPlace *p, const char *name)
 {
         bool is_key = str_ends_with(name, ".key");
         AUTO(freep) char *node = NULL, *path = NULL;
@@ -168,7 +162,7 @@ static int status_batch_add(Survey *s, const Files *f, const CertsPlace *p, cons
                 return 0;
         if (p->members && !strlist_has(p->members, node))
                 return strlist_adds(&s->left, path);
-        return is_key ? strlist_adds(&s->previous, node) : strlist_adds(&s->certs, path);
+        return is_key ? 0 : strlist_adds(&s->certs, path);
 }
 
 static int survey(Survey *s, const Files *f, const CertsPlace *p, struct storaged_error *err)
@@ -179,7 +173,7 @@ static int survey(Survey *s, const Files *f, const CertsPlace *p, struct storage
         if (r == -ENOENT)
                 return 0;
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = status_batch_add(s, f, p, names.items[i]);
+                r = survey_add(s, f, p, names.items[i]);
         return r < 0 ? error_set(err, r, MSG(CANT_READ_DIRECTORY, "can't read the directory %s: %s"), f->nodes,
                                  fs_strerror(r))
                      : 0;
@@ -215,12 +209,10 @@ static int look_for_work(Certs *c, const Files *f, const CertsPlace *p, const X5
                 r = fs_exists(f->shared_key);
         if (r < 0)
                 return r;
-        c->is_due = r > 0 || key_is_shared(&s, own->key) || (s.left.n > 0 && s.previous.n == 0) || !x509_is_pair(&ca) ||
+        c->is_due = r > 0 || key_is_shared(&s, own->key) || s.left.n > 0 || !x509_is_pair(&ca) ||
                     !x509_is_signed(own->cert, ca.cert) ||
                     gnutls_x509_crt_get_expiration_time(own->cert) < time(NULL) + RENEW_DAYS * DAY_SEC;
-        strlist_sort(&s.previous);
-        c->previous = strlist_join(&s.previous, ", ");
-        return c->previous ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        return 0;
 }
 
 /* 0, CERTS_E_MISSING if there is no key that belongs to the certificate, or negative. */
@@ -263,8 +255,6 @@ int certs_load(Certs **ret, const CertsPlace *p, struct storaged_error *err)
         if (r != 0)
                 return r;
         r = take_key(c, p->key, &own, err);
-        if (r == CERTS_E_MISSING)
-                r = take_key(c, f.shared_key, &own, err);
         if (r == 0)
                 r = look_for_work(c, &f, p, &own, err);
         if (r == 0)
@@ -339,7 +329,6 @@ int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *e
         AUTO(x509_pair_deinit) X509Pair ca = { 0 }, own = { 0 };
         AUTO(survey_deinit) Survey s = { 0 };
         AUTO(files_deinit) Files f = { 0 };
-        bool is_known, is_over;
         int r = files_init(&f, p, err), answer;
 
         if (r < 0)
@@ -355,18 +344,14 @@ int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *e
                 gnutls_x509_privkey_deinit(own.key);
                 own.key = NULL;
         }
-        if (r >= 0)
-                r = fs_exists(f.shared_key);
         if (r < 0)
                 return r;
-        is_known = x509_is_pair(&own); /* the others know this node's own key */
-        is_over = is_known && s.previous.n == 0 && (r > 0 || s.left.n > 0);
-        r = answer = get_ca(&ca, &f, is_over, fence, err);
+        r = answer = get_ca(&ca, &f, s.left.n > 0, fence, err);
         if (r >= 0)
                 r = make_own(&own, &ca, &f, p, fence, err);
-        if (r >= 0 && is_known)
+        if (r >= 0)
                 r = remove_file(f.shared_key, fence, err);
-        for (size_t i = 0; r >= 0 && is_over && i < s.left.n; i++)
+        for (size_t i = 0; r >= 0 && i < s.left.n; i++)
                 r = remove_file(s.left.items[i], fence, err);
         return r < 0 ? r : answer;
 }
@@ -375,16 +360,9 @@ int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *e
 
 int certs_replace_authority(const CertsPlace *p, const Fence *fence, struct storaged_error *err)
 {
-        AUTO(survey_deinit) Survey s = { 0 };
         AUTO(files_deinit) Files f = { 0 };
         int r = files_init(&f, p, err);
 
-        if (r >= 0)
-                r = survey(&s, &f, p, err);
-        if (r >= 0 && s.previous.n > 0)
-                return error_set(err, -EBUSY,
-                                 MSG(NODE_RUNS_RELEASE, "node '%s' runs release 0.1.0: upgrade storaged there"),
-                                 s.previous.items[0]);
         if (r >= 0)
                 r = remove_file(f.ca_key, fence, err);
         return r < 0 ? r : certs_make(p, fence, err);

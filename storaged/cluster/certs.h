@@ -36,7 +36,6 @@ typedef struct Certs {
         bool is_due;           /* they are usable, but certs_make() has something to do */
         char *published;       /* file of this node's certificate, as the others see it */
         FsSeen seen;           /* that file when it was read */
-        char *previous;        /* other nodes whose daemons share their keys, as release 0.1.0 does; "": none */
 } Certs;
 
 /* 0, CERTS_E_MISSING, or negative with `err`. */
@@ -57,7 +56,7 @@ int certs_get_end(const Certs *c, int64_t *ret);
  */
 int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
 
-/* These need that lock, too. -EBUSY: a member runs release 0.1.0, and would be cut off. */
+/* These need that lock, too. */
 int certs_replace_authority(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
 /* The three steps to a new key: both keys are valid; the new one is published; the old one is invalid. */
 int certs_announce_key(const CertsPlace *p, const Fence *fence, struct storaged_error *err);

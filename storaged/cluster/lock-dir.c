@@ -219,10 +219,8 @@ static int note_write(LockDir *d, const char *path)
 {
         char text[FILEID_TEXT_MAX];
         struct timespec now[2];
-        int r = fault_point("lock.before-note");
+        int r = fileid_look(path, &d->id);
 
-        if (r >= 0)
-                r = fileid_look(path, &d->id);
         if (r < 0)
                 return r;
         fileid_print(&d->id, text);

@@ -6,9 +6,6 @@
  * can write there. A removed node still has the certificate authority's key, and so can sign a certificate in another
  * node's name. But it can't impersonate that node, because it lacks that node's private key.
  *
- * The authority's signature is accepted instead only for nodes of release 0.1.0. Their keys are in the shared directory
- * (cluster/certs.c), and for up to a day they may present a certificate that is no longer there.
- *
  * Each check rereads the files that have changed. If the cluster file system does not answer, we use the last content,
  * because it may be restarting. We do the same if a member's file is missing, because the member creates the file again
  * (core/nodes/links.c).
@@ -184,29 +181,11 @@ static bool has_announced_key(const Trust *t, gnutls_x509_crt_t cert, const char
         return memcmp(ids, shown, sizeof(shown)) == 0 || memcmp(ids + sizeof(shown), shown, sizeof(shown)) == 0;
 }
 
-/*
- * Returns whether the authority has signed the certificate of a node whose key is still in the shared directory. Such a
- * node runs release 0.1.0, or is about to get its own key.
- */
-static bool is_signed_for_previous(const Trust *t, gnutls_x509_crt_t cert, const char *node)
-{
-        AUTO(freep) char *key = xasprintf("%s/nodes/%s.key", t->dir, node);
-        AUTO(freep) char *path = xasprintf("%s/ca.crt", t->dir), *pem = NULL;
-        gnutls_x509_crt_t ca = NULL;
-        bool is_good;
-
-        if (fs_exists(key) <= 0 || fs_read_file(path, PEM_MAX, &pem, NULL) < 0 || x509_read_cert(pem, &ca) < 0)
-                return false;
-        is_good = x509_is_signed(cert, ca);
-        gnutls_x509_crt_deinit(ca);
-        return is_good;
-}
-
 static bool is_certificate_of(Trust *t, gnutls_x509_crt_t cert, const char *node, const char *purpose)
 {
         if (!gnutls_x509_crt_check_key_purpose(cert, purpose, 0))
                 return false;
-        return has_key_of(t, cert, node) || has_announced_key(t, cert, node) || is_signed_for_previous(t, cert, node);
+        return has_key_of(t, cert, node) || has_announced_key(t, cert, node);
 }
 
 int trust_check(Trust *t, gnutls_session_t session, const char *node, enum trust_role role)

@@ -6,8 +6,8 @@
  * protection, because each request checks that its sender is a member. With a wrong clock at boot, it could also cut a
  * node off.
  *
- * Nodes of the previous release do check the period. So we make the nodes' certificates valid from long ago until far
- * in the future, even if the clock is wrong at that moment.
+ * The nodes' certificates are valid from long ago until far in the future, even if the clock is wrong when they are
+ * made.
  */
 #include "base/try.h"
 #include "cluster/x509.h"

@@ -7,7 +7,7 @@
  * frame there, pvesm answers with the file. If the frame carries a socket instead, pvesm copies between the file and
  * that socket.
  *
- * A peer that does not know this convention simply uses the stream. Examples are a worker of release 0.2.0, and a
- * daemon that forwards the request.
+ * A peer that does not know this convention simply uses the stream. An example is a daemon that forwards the
+ * request.
  */
 #define FILE_OFFER_SUFFIX ".or-file"

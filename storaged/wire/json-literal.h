@@ -23,7 +23,6 @@ typedef struct JsonMember {
 #define J_TEXT(key, text) J_VALUE(key, json_nonempty_string(text))
 #define J_INT(key, number) J_VALUE(key, json_checked(json_object_new_int64(number)))
 #define J_UINT(key, number) J_VALUE(key, json_checked(json_object_new_uint64(number)))
-#define J_DOUBLE(key, number) J_VALUE(key, json_checked(json_object_new_double(number)))
 /* A boolean as Proxmox VE writes it: 1 or 0. */
 #define J_BOOL01(key, flag) J_INT(key, (bool) (flag))
 /* A boolean as JSON writes it: true or false. */

@@ -9,7 +9,7 @@ char *secret_name_make(const char *storage, const char *user)
 {
         char *name = NULL;
 
-        (void) str_printf(&name, SECRET_NAME_PREFIX "%s%s%s", storage, user ? "@" : "", user ? user : "");
+        (void) str_printf(&name, SECRET_NAME_PREFIX "%s@%s", storage, user);
         return name;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Old plugins still work with today's host; broken ones are refused with the reason. */
+/* Broken plugins are refused with the reason. */
 #include "harness.h"
 
 #include <errno.h>
@@ -18,72 +18,6 @@ static const char *plugin_path(const char *file)
 
         (void) snprintf(path, sizeof(path), "%s/%s", folder, file);
         return path;
-}
-
-static void old_plugin_works(void **state)
-{
-        Harness h;
-
-        (void) state;
-        harness_init(&h, plugin_path("old-plugin.so"), NULL);
-        harness_dir_make(&h);
-        harness_spawn(&h);
-        assert_int_equal(harness_start(&h, true), 0);
-        assert_int_equal(h.n_log, 1);
-        assert_int_equal(harness_call(&h, "activate", NULL), 0);
-        assert_int_equal(harness_call(&h, "status", NULL), 0);
-        assert_int_equal(json_get_uint(h.reply, "used", 0), 2000);
-        assert_int_equal(harness_call(&h, "list", "{}"), 0);
-        assert_int_equal(json_object_array_length(h.reply), 2);
-        assert_string_equal(json_get_string(json_object_array_get_idx(h.reply, 0), "volid"), "Test-1:vm-100-disk-0");
-        assert_string_equal(json_get_string(json_object_array_get_idx(h.reply, 1), "volid"), "Test-1:vm-100-disk-1");
-        assert_int_equal(harness_call(&h, "path", "{\"volume\":\"vm-100-disk-0\"}"), 0);
-        assert_string_equal(json_get_string(h.reply, "path"), "/dev/old/vm-100-disk-0");
-        assert_int_equal(harness_end(&h), 0);
-        harness_dir_remove(&h);
-        harness_deinit(&h);
-}
-
-static void old_plugin_lacks_newer_operations(void **state)
-{
-        static const char *const later[] = {
-                "activate_volume",
-                "deactivate_volume",
-                "holders",
-                "snapshot",
-                "rollback",
-                "delete_snapshot",
-                "list_snapshots",
-                "clone",
-                "template",
-                "rename",
-                "export",
-                "import",
-                "upload",
-                "set_notes",
-                "set_protected",
-                "alloc",
-                "free",
-                "resize",
-                "fence",
-        };
-        Harness h;
-
-        (void) state;
-        harness_init(&h, plugin_path("old-plugin.so"), NULL);
-        assert_int_equal(json_object_array_length(json_get(h.description, "operations")), 2);
-        assert_true(harness_has(&h, "list") && harness_has(&h, "path"));
-        harness_dir_make(&h);
-        harness_spawn(&h);
-        assert_int_equal(harness_start(&h, true), 0);
-        for (size_t i = 0; i < sizeof(later) / sizeof(later[0]); i++) {
-                assert_int_equal(harness_call(&h, later[i], "{\"volume\":\"vm-100-disk-0\",\"snapshot\":\"a\"}"),
-                                 -EOPNOTSUPP);
-                assert_non_null(strstr(h.text, "type old does not support"));
-        }
-        assert_int_equal(harness_end(&h), 0);
-        harness_dir_remove(&h);
-        harness_deinit(&h);
 }
 
 /* Refused by --describe with the reason on stderr, and by a worker with the same reason as the answer to start. */
@@ -156,8 +90,6 @@ static void non_library_is_refused(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(old_plugin_works),
-                cmocka_unit_test(old_plugin_lacks_newer_operations),
                 cmocka_unit_test(plugin_of_another_abi_is_refused),
                 cmocka_unit_test(too_small_plugin_struct_is_refused),
                 cmocka_unit_test(plugin_without_a_required_operation_is_refused),

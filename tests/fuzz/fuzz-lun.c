@@ -40,7 +40,7 @@ static void try_vpd(const uint8_t *data, size_t size)
         char serial[24], wwid[WWID_MAX], text[300];
         VpdIdentity id;
 
-        if (vpd_parse_identity(data, size, &id) == 0 && strnlen(id.wwid, WWID_MAX) == WWID_MAX)
+        if (vpd_parse_page(data, size, NULL, NULL, &id) == 0 && strnlen(id.wwid, WWID_MAX) == WWID_MAX)
                 abort();
         if (vpd_parse_serial(data, size, serial, sizeof(serial)) == 0 &&
             strnlen(serial, sizeof(serial)) == sizeof(serial))

@@ -96,15 +96,16 @@ static void start(void)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         Config *c = NULL;
-        json_object *json;
+        AUTO(strbuf_deinit) StrBuf check = STRBUF_INIT;
+        json_object *json = NULL;
 
         if (!schema)
                 start();
         assert(config_parse(schema, (const char *) data, size, &c) == 0);
         if (!c->foreign)
                 check_text(c, c->text, "", true);
-        json = config_check_to_json(c);
-        assert(json);
+        config_write_check(c, &check);
+        assert(strbuf_error(&check) == 0 && json_parse(check.data, check.len, &json) >= 0);
         json_object_put(json);
         edit_all(c);
         config_free(c);

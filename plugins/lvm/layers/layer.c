@@ -21,7 +21,6 @@
  * invalid.
  */
 #define AUTOCLEAR_OFFSET 88
-#define LARGE_CLUSTERS_RELEASE "0.6.0"
 
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX])
 {
@@ -181,33 +180,9 @@ static int add_tables(Lvm *l, const char *name, const char *path, uint64_t bytes
         return write_tables(l, path, bytes, cluster, err);
 }
 
-static bool have_all_nodes_release(const Lvm *l, const char *release)
-{
-        const struct storaged_host *h = l->host;
-
-        if (h->size <= offsetof(struct storaged_host, have_all_nodes_release) || !h->have_all_nodes_release)
-                return false;
-        return h->have_all_nodes_release(h->handle, release);
-}
-
-/*
- * Larger clusters wait until all nodes are upgraded. An older release underestimates the space that a write takes in
- * them, so it would not notice that the guest has reached the end of its volume.
- */
 uint64_t layer_choose_cluster(const Lvm *l, uint64_t bytes, uint64_t most)
 {
-        const uint64_t cluster = layout_inherit_cluster(most ?: LAYOUT_CLUSTER_MAX, bytes);
-
-        if (!l->is_thin)
-                return LAYOUT_CLUSTER_MIN;
-        if (cluster == LAYOUT_CLUSTER_MIN || have_all_nodes_release(l, LARGE_CLUSTERS_RELEASE))
-                return cluster;
-        l->host->log(
-                l->host->handle, STORAGED_LOG_INFO,
-                "storage \"%s\": a new large disk gets small qcow2 clusters, which make its writes slower, because "
-                "not all nodes are known to run storaged " LARGE_CLUSTERS_RELEASE " or newer",
-                l->storage);
-        return LAYOUT_CLUSTER_MIN;
+        return l->is_thin ? layout_inherit_cluster(most ?: LAYOUT_CLUSTER_MAX, bytes) : LAYOUT_CLUSTER_MIN;
 }
 
 int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, uint64_t cluster,
@@ -275,9 +250,7 @@ int layer_set_backing(Lvm *l, const char *name, const char *backing, struct stor
 
 uint64_t layer_get_rate(const Lvm *l)
 {
-        const struct storaged_host *h = l->host;
-
-        return h->size > offsetof(struct storaged_host, get_rate) && h->get_rate ? h->get_rate(h->handle) : 0;
+        return l->host->get_rate(l->host->handle);
 }
 
 int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *name, struct storaged_error *err)

@@ -338,11 +338,6 @@ const char *upload_get_path(const Upload *u)
         return u->path;
 }
 
-uint64_t upload_get_size(const Upload *u)
-{
-        return u->size;
-}
-
 void upload_hand_over(Upload *u)
 {
         free(TAKE(u->path));

@@ -46,6 +46,5 @@ const struct storaged_error *upload_get_error(const Upload *u);
 UploadPipe *upload_take_pipe(Upload *u);
 /* The path of the spool file, or NULL. Borrowed. */
 const char *upload_get_path(const Upload *u);
-uint64_t upload_get_size(const Upload *u);
 /* From now on the caller has to remove the file. */
 void upload_hand_over(Upload *u);

@@ -204,12 +204,3 @@ void config_write_check(const Config *c, StrBuf *b)
                 jsonw_raw(b, "null", strlen("null"));
         jsonw_object_end(b);
 }
-
-json_object *config_check_to_json(const Config *c)
-{
-        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        json_object *o = NULL;
-
-        config_write_check(c, &b);
-        return strbuf_error(&b) < 0 || json_parse(b.data, b.len, &o) < 0 ? NULL : o;
-}

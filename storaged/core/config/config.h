@@ -86,7 +86,5 @@ int config_check_fields(const Config *c, const Type *type, const char *id, const
 json_object *storage_config_to_json(const StorageConfig *s);
 /* As in GET /storage/{id}: with the digest, and with content and nodes as text separated by commas. */
 json_object *storage_config_to_api(const StorageConfig *s, const char *digest);
-/* The output of `pvesm config check --output-format json`. */
-json_object *config_check_to_json(const Config *c);
 /* The same as text. */
 void config_write_check(const Config *c, StrBuf *b);

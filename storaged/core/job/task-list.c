@@ -229,17 +229,3 @@ void task_write_line(void *strbuf, uint64_t n, const char *text)
         jsonw_add_string(strbuf, "t", text);
         jsonw_object_end(strbuf);
 }
-
-int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, json_object **ret,
-                   uint64_t *ret_total, struct storaged_error *err)
-{
-        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        int r;
-
-        jsonw_array_begin(&b);
-        r = task_store_read_log(s, upid, start, limit, task_write_line, &b, ret_total, err);
-        jsonw_array_end(&b);
-        if (r >= 0 && (strbuf_error(&b) < 0 || json_parse(b.data, b.len, ret) < 0))
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        return r;
-}

@@ -85,9 +85,6 @@ int task_store_read_log(TaskStore *s, const char *upid, uint64_t start, uint64_t
                         uint64_t *ret_total, struct storaged_error *err);
 /* A task_line_fn that appends {"n": 1, "t": "text"} to a StrBuf. */
 void task_write_line(void *strbuf, uint64_t n, const char *text);
-/* An array of these, for a few lines. */
-int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, json_object **ret,
-                   uint64_t *ret_total, struct storaged_error *err);
 /* *ret: the limit that is now in force. */
 int task_store_request_bwlimit(TaskStore *s, const char *upid, const char *user, uint64_t kib, uint64_t *ret,
                                struct storaged_error *err);

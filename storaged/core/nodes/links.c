@@ -46,7 +46,6 @@ struct Links {
         char *told_address;        /* what the server was last configured with */
         Remote *remote;            /* created when it is first needed, to save memory */
         struct storaged_error why; /* why there is no certificate */
-        char *told_previous;       /* the nodes in the last warning about their keys */
         unsigned n_steps;          /* changes in a row that did not complete it */
         uint64_t due_usec;         /* when the next change is due; 0: none is */
         links_ready_fn fn;
@@ -248,27 +247,11 @@ static int make_when_useful(Job *j, Links *l, bool is_urgent, struct storaged_er
         return membership_is_quorate(l->core->members) ? make_certificate(j, l, err) : 0;
 }
 
-/* A removed node has a copy of such keys. They are valid until all nodes are upgraded. */
-static void links_tell_previous(Links *l, const char *nodes)
-{
-        char *copy = str_eq(nodes, l->told_previous) ? NULL : strdup(nodes);
-
-        if (!copy)
-                return;
-        free(l->told_previous);
-        l->told_previous = copy;
-        if (*nodes)
-                log_warning("nodes of release 0.1.0 keep their private keys in the cluster file system: %s. "
-                            "Until storaged is upgraded there, a node that was removed could impersonate them. If "
-                            "storaged is no longer used on a node, remove its key from %s/nodes",
-                            nodes, l->dir);
-}
-
 static int check_certificate(Job *j, Links *l, struct storaged_error *err)
 {
         AUTO(cert_work_deinit) CertWork w = { 0 };
         int r = cert_work_init(&w, l, NULL, err);
-        bool is_missing, is_due, has_previous;
+        bool is_missing, is_due;
 
         if (r >= 0)
                 r = job_in_io_thread(j, load_files, &w, err);
@@ -278,19 +261,12 @@ static int check_certificate(Job *j, Links *l, struct storaged_error *err)
         }
         is_missing = r == CERTS_E_MISSING;
         is_due = is_missing || (w.found && w.found->is_due);
-        has_previous = w.found && w.found->previous[0];
         l->cluster = w.cluster;
         if (!is_due)
                 l->n_steps = 0, l->due_usec = 0;
-        if (w.found) {
-                links_tell_previous(l, w.found->previous);
+        if (w.found)
                 links_take(l, TAKE(w.found));
-        }
-        r = is_due ? make_when_useful(j, l, is_missing, err) : 0;
-        /* The last node to be upgraded makes a new authority, and the members don't change when it does. */
-        if (r >= 0 && has_previous)
-                background_task_schedule(l->core, &links_background_task, SETTLE_USEC);
-        return r;
+        return is_due ? make_when_useful(j, l, is_missing, err) : 0;
 }
 
 static int keep_certificate(Job *j, void *data, struct storaged_error *err)
@@ -484,7 +460,6 @@ Links *links_free(Links *l)
         (void) remote_free(l->remote);
         (void) certs_free(l->certs);
         (void) trust_free(l->trust);
-        free(l->told_previous);
         free(l->told_address);
         free(l->listen);
         free(l->key);

@@ -45,7 +45,7 @@ int links_get_peer(Links *l, void *session, char *ret, size_t size);
 /* Whether a member of the cluster may have this address. */
 bool links_is_address_known(Links *l, const struct sockaddr *address, socklen_t len);
 
-/* True if the identity that a node sent is not this cluster's. NULL: the first release, or there is none yet. */
+/* True if the identity that a node sent is not this cluster's. NULL: there is none yet. */
 bool links_is_foreign(const Links *l, const char *cluster);
 /* True while this node identifies itself by another key than this one (PEM). */
 bool links_has_other_key(const Links *l, const char *key);

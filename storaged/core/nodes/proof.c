@@ -37,7 +37,7 @@ static bool is_given(const char *text)
 
 /*
  * Whether the node has booted since it activated the volume, and has not used the volume since. A guest that was
- * started without storaged runs under the old lease; from release 0.6.0 on, its node publishes that.
+ * started without storaged runs under the old lease; its node publishes that.
  */
 static bool has_rebooted_since(Core *c, const ProofQuestion *q)
 {

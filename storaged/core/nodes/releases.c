@@ -21,13 +21,17 @@ bool release_is_too_old(const char *version)
         return version && strverscmp(version, RELEASE_PREVIOUS) < 0;
 }
 
-/*
- * Returns whether the record that the node publishes for fencing shows a supported release, which sets the flag
- * "volume-types" there. Releases before 0.5.0 rewrite the record without this flag when they start.
- */
+/* Tells whether the record that the node publishes for fencing shows this release or a newer one. */
+static bool has_release(const Core *c, const char *node, const char *release)
+{
+        const char *recorded = json_get_string(json_get(c->node_records, node), "release");
+
+        return recorded && strverscmp(recorded, release) >= 0;
+}
+
 bool release_is_announced(const Core *c, const char *node)
 {
-        return json_get_bool(json_get(c->node_records, node), "volume-types", false);
+        return has_release(c, node, RELEASE_PREVIOUS);
 }
 
 bool release_is_absent(const Core *c, const char *node)
@@ -51,16 +55,14 @@ bool releases_are_announced(const Core *c)
         return !releases_find_unannounced(c);
 }
 
-static bool has_release(const Core *c, const char *node, const char *release)
+bool release_is_supported_before(const char *release)
 {
-        const char *recorded = json_get_string(json_get(c->node_records, node), "release");
-
-        return recorded && strverscmp(recorded, release) >= 0;
+        return strverscmp(RELEASE_PREVIOUS, release) < 0;
 }
 
-bool release_is_current(const Core *c, const char *node)
+bool release_is_before(const Core *c, const char *node, const char *release)
 {
-        return str_eq(node, c->node) || has_release(c, node, STORAGED_VERSION);
+        return !str_eq(node, c->node) && !has_release(c, node, release) && !release_is_absent(c, node);
 }
 
 const char *releases_find_before(const Core *c, const char *release)
@@ -69,20 +71,19 @@ const char *releases_find_before(const Core *c, const char *release)
         const Member *members = membership_get_members(c->members, &n);
 
         for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && !has_release(c, m->name, release) && !release_is_absent(c, m->name))
+                if (!m->is_local && release_is_before(c, m->name, release))
                         return m->name;
         return NULL;
 }
 
-const char *releases_find_older(const Core *c)
+int release_refuse(const char *node, const char *version, struct storaged_error *err)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && !release_is_current(c, m->name))
-                        return m->name;
-        return NULL;
+        return error_set(
+                err, -EOPNOTSUPP,
+                PUBLIC_MSG(NODE_TOO_OLD,
+                           "node '%s' runs storaged %s, which is too old for this cluster: upgrade it to %s or newer",
+                           node, version, previous),
+                node, version, RELEASE_PREVIOUS);
 }
 
 int release_check(const Core *c, const char *node, struct storaged_error *err)
@@ -92,12 +93,7 @@ int release_check(const Core *c, const char *node, struct storaged_error *err)
 
         if (!m || !m->is_online)
                 return 0;
-        return error_set(
-                err, -EOPNOTSUPP,
-                PUBLIC_MSG(NODE_TOO_OLD,
-                           "node '%s' runs storaged %s, which is too old for this cluster: upgrade it to %s or newer",
-                           node, version, previous),
-                node, version, RELEASE_PREVIOUS);
+        return release_refuse(node, version, err);
 }
 
 int releases_check(const Core *c, struct storaged_error *err)

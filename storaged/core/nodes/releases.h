@@ -8,7 +8,7 @@
  * - too old: it is online, and its storaged answers with an older version. The node is reported, and whatever needs its
  *   cooperation is refused.
  * - unknown: it is offline, has just joined, or only votes. Nothing is refused because of it. But an old storaged may
- *   start there at any moment, so callers take the precautions that are safe beside every release.
+ *   start there at any moment, so changes take the storage's lock, which every release respects.
  */
 #include "core/job/background-task.h"
 
@@ -29,19 +29,21 @@ bool release_is_absent(const Core *c, const char *node);
 bool releases_are_announced(const Core *c);
 /* Returns another member whose record does not show the previous release or a newer one, or NULL. */
 const char *releases_find_unannounced(const Core *c);
-/* Returns whether the node's record shows this release or a newer one. This node itself always does. */
-bool release_is_current(const Core *c, const char *node);
+
 /*
- * Returns a member that last ran an older release than this one, or has never run storaged. Returns NULL if there is
- * none.
+ * Every special case for the previous release asks one of the next three functions, and writes `release` as a literal:
+ * the first release that does not need the case. tests/system/project/test_release_cases.py then fails as soon as no
+ * supported release needs it. Members on which storaged has never run don't count.
  */
-const char *releases_find_older(const Core *c);
-/*
- * Returns a member that last ran a release before this one, which must be 0.6.0 or later. Returns NULL if there is
- * none. Members on which storaged has never run don't count.
- */
+/* Tells whether a cluster may have a node of a release before `release`. This is for what is written in any case. */
+bool release_is_supported_before(const char *release);
+/* Tells whether the node last ran a release before `release`. */
+bool release_is_before(const Core *c, const char *node, const char *release);
+/* Returns a member that last ran a release before `release`, or NULL. */
 const char *releases_find_before(const Core *c, const char *release);
 
+/* Returns -EOPNOTSUPP with the refusal of a node that runs `version`, which is too old. */
+int release_refuse(const char *node, const char *version, struct storaged_error *err);
 /*
  * Returns -EOPNOTSUPP, with advice on the upgrade, if the node last reported a release of storaged that is too old.
  * `err` may be NULL.

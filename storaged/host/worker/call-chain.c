@@ -26,7 +26,7 @@ static int image_row(void *userdata, const struct storaged_snapshot *s)
         call_add_text(c->reply, "parent", s->parent);
         call_add_text(c->reply, "path", path);
         call_add_uint(c->reply, "size", s->bytes);
-        if (s->size > offsetof(struct storaged_snapshot, n_children) && s->n_children > 0)
+        if (s->n_children > 0)
                 call_add_uint(c->reply, "children", s->n_children);
         jsonw_object_end(c->reply);
         return strbuf_error(c->reply);

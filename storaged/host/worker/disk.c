@@ -44,13 +44,13 @@ int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, 
 
         d->plugin = spec;
         d->name = spec->name;
-        d->needs_room = spec->size > offsetof(struct storaged_disk, make_room) && spec->make_room;
-        d->cluster_bytes = spec->size > offsetof(struct storaged_disk, cluster_bytes) ? spec->cluster_bytes : 0;
+        d->needs_room = spec->make_room;
+        d->cluster_bytes = spec->cluster_bytes;
         if (spec->image)
                 return disk_open_image(d, spec->image, spec->format, spec->snapshot, is_writable, err);
         if (is_writable ? !spec->write : !spec->read)
                 return disk_open_fd(d, spec->name, spec->fd, 0, err);
-        d->ops = spec->size > offsetof(struct storaged_disk, flush) && spec->flush ? &flushing : &ops;
+        d->ops = spec->flush ? &flushing : &ops;
         d->size = spec->bytes;
         if (spec->flags & DISK_FLAG_HASHING)
                 d->hashing = (const HashingDisk *) spec;

@@ -10,12 +10,13 @@
 #include <dlfcn.h>
 #include <sys/stat.h>
 
+#include "base/macro.h"
 #include "base/str.h"
 #include "host/capabilities.h"
 #include "host/pinned.h"
 
-/* The smallest struct that this ABI ever had: it ends with the last required operation. */
-#define PLUGIN_SIZE_MIN (offsetof(struct storaged_plugin, path) + sizeof(((struct storaged_plugin *) NULL)->path))
+/* The size that the struct had in 0.6.0, which is the oldest release whose plugins work. */
+#define PLUGIN_SIZE_MIN SIZE_UP_TO(struct storaged_plugin, prepare_activations)
 
 #define OP(name) #name, offsetof(struct storaged_plugin, name)
 
@@ -131,8 +132,8 @@ static int copy_ops(const char *path, const struct storaged_plugin *theirs, stru
         size = theirs->size;
         if (size < PLUGIN_SIZE_MIN)
                 return error_set(err, -EINVAL,
-                                 "plugin %s registered %u bytes of operations, but at least %zu are needed: use "
-                                 "STORAGED_REGISTER",
+                                 "plugin %s registered %u bytes of operations, but at least %zu are needed: rebuild "
+                                 "it with this release's headers, and use STORAGED_REGISTER",
                                  path, size, PLUGIN_SIZE_MIN);
         *ret = (struct storaged_plugin) { 0 };
         memcpy(ret, theirs, size < sizeof(*ret) ? size : sizeof(*ret));

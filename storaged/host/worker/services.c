@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fileid.h"
+#include "base/macro.h"
 #include "base/proc.h"
 #include "base/str.h"
 #include "wire/json.h"
@@ -27,10 +28,14 @@
 
 #define PROGRESS_EVERY_USEC (100 * USEC_PER_MSEC)
 
-/*
- * Structs from a plugin begin with their size. None of them has ever been smaller than today, so a smaller size is an
- * uninitialised variable, not an older struct.
- */
+/* The sizes that these structs had in 0.6.0, which is the oldest release whose plugins work. */
+#define PROC_SIZE_MIN SIZE_UP_TO(struct storaged_proc, userdata)
+#define PROC_RESULT_SIZE_MIN SIZE_UP_TO(struct storaged_proc_result, last_error)
+#define VOLNAME_SIZE_MIN SIZE_UP_TO(struct storaged_volname, format)
+#define STREAM_SIZE_MIN SIZE_UP_TO(struct storaged_stream, is_copied)
+#define DISK_SIZE_MIN SIZE_UP_TO(struct storaged_disk, cluster_bytes)
+
+/* Structs from a plugin begin with their size. A size below `smallest` is an uninitialised variable. */
 static bool size_is_set(uint32_t size, size_t smallest)
 {
         return size >= smallest && size < 1u << 16;
@@ -350,7 +355,7 @@ static int service_proc_run(void *handle, const struct storaged_proc *given, str
         ProcSpec spec;
         int status;
 
-        if (!size_is_set(given->size, sizeof(proc)) || !size_is_set(ret->size, sizeof(result)))
+        if (!size_is_set(given->size, PROC_SIZE_MIN) || !size_is_set(ret->size, PROC_RESULT_SIZE_MIN))
                 return error_set(err, -EINVAL, "proc_run() was called with a struct whose size is not set");
         proc.size = given->size;
         copy_sized(&proc, given, sizeof(proc));
@@ -389,7 +394,7 @@ static int service_parse_volname(void *handle, const char *volname, struct stora
         struct storaged_volname v = { .size = sizeof(v) };
         int r;
 
-        if (!size_is_set(ret->size, sizeof(v)))
+        if (!size_is_set(ret->size, VOLNAME_SIZE_MIN))
                 return error_set(err, -EINVAL, "parse_volname() was called with a struct whose size is not set");
         r = volname_parse(s->naming, volname, &v, err);
         if (r < 0)
@@ -429,14 +434,14 @@ static void service_give_up(void *handle, const struct storaged_error *why)
 static int service_stream_send(void *handle, struct storaged_stream *stream, const struct storaged_disk *disk,
                                struct storaged_error *err)
 {
-        if (!size_is_set(stream->size, sizeof(*stream)) || (disk && !size_is_set(disk->size, sizeof(*disk))))
+        if (!size_is_set(stream->size, STREAM_SIZE_MIN) || (disk && !size_is_set(disk->size, DISK_SIZE_MIN)))
                 return error_set(err, -EINVAL, "stream_send() was called with a struct whose size is not set");
         return transfer_send(&((Services *) handle)->transfer, stream, disk, err);
 }
 
 static int service_stream_open(void *handle, struct storaged_stream *stream, struct storaged_error *err)
 {
-        if (!size_is_set(stream->size, sizeof(*stream)))
+        if (!size_is_set(stream->size, STREAM_SIZE_MIN))
                 return error_set(err, -EINVAL, "stream_open() was called with a struct whose size is not set");
         return transfer_open(&((Services *) handle)->transfer, stream, err);
 }
@@ -444,7 +449,7 @@ static int service_stream_open(void *handle, struct storaged_stream *stream, str
 static int service_stream_receive(void *handle, struct storaged_stream *stream, const struct storaged_disk *disk,
                                   struct storaged_error *err)
 {
-        if (!size_is_set(stream->size, sizeof(*stream)) || (disk && !size_is_set(disk->size, sizeof(*disk))))
+        if (!size_is_set(stream->size, STREAM_SIZE_MIN) || (disk && !size_is_set(disk->size, DISK_SIZE_MIN)))
                 return error_set(err, -EINVAL, "stream_receive() was called with a struct whose size is not set");
         return transfer_receive(&((Services *) handle)->transfer, stream, disk, err);
 }

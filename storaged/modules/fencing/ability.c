@@ -243,7 +243,7 @@ int job_fencing_check_undo(Job *j, const char *what, struct storaged_error *err)
                 const StorageConfig *s = c->config->storages[i];
 
                 VEC_EACH (node, &fencing_state.nodes) {
-                        const bool can_answer = fencing_state_is_online(c, *node) && release_is_current(c, *node);
+                        const bool can_answer = fencing_state_is_online(c, *node) && release_is_announced(c, *node);
 
                         if (!can_answer || !ability_can_probe_undo(s) || !storage_config_is_enabled_on(s, *node))
                                 continue;

@@ -40,7 +40,7 @@ int cutoff_dry_run(const Cutoff *x, struct storaged_error *err);
  * which name the keys of nodes that were admitted since, too.
  */
 int cutoff_confirm(const Cutoff *x, CutoffProof *ret, json_object **ret_params, struct storaged_error *err);
-/* Whether cutoff_confirm() can be called: the node that would ask the storage may run an older release. */
+/* Whether cutoff_confirm() can be called: the plugin has such a check, and the fence has recorded its parameters. */
 bool cutoff_can_confirm(const Cutoff *x);
 /* Cuts the node off one storage. Saves the result, even a failure, in the storage's row in the record of fences. */
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err);

@@ -321,7 +321,7 @@ static int register_other(Job *j, size_t i, void *data, struct storaged_error *e
         x.job = j;
         if (!stays(&x, node) || !fencing_state_is_online(job_get_core(j), node))
                 return 0;
-        if (registration->trusts_dry_runs && release_is_current(job_get_core(j), node))
+        if (registration->trusts_dry_runs && release_is_announced(job_get_core(j), node))
                 r = job_release_check(j, node, &why);
         else
                 r = act(&x, node, "fence-register", NULL, NULL, &why);
@@ -506,8 +506,7 @@ static int probe(const Cutoff *x, struct storaged_error *err)
         const char *agent = pick_agent(x);
         AUTO_JSON *params = NULL, *answer = NULL;
 
-        if ((x->flags & CUTOFF_KEEP_CEPH) || !offers_group_step(x, "fence-probe") ||
-            !release_is_current(job_get_core(x->job), agent))
+        if ((x->flags & CUTOFF_KEEP_CEPH) || !offers_group_step(x, "fence-probe"))
                 return 0;
         TRY(make_params(x, &params, err));
         TRY(act(x, agent, "fence-probe", params, &answer, err));
@@ -558,8 +557,7 @@ int cutoff_dry_run(const Cutoff *x, struct storaged_error *err)
 
 bool cutoff_can_confirm(const Cutoff *x)
 {
-        return may_offer(x, "fence-check") && json_get(get_row(x), "params") &&
-               release_is_current(job_get_core(x->job), pick_agent(x));
+        return may_offer(x, "fence-check") && json_get(get_row(x), "params");
 }
 
 /* Adds the keys of the nodes that have joined, or were unfenced, since `params` were recorded. */
@@ -632,7 +630,7 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
         if (r < 0)
                 return r;
         take_proof(answer, ret);
-        TRY(check_identity(x, answer, err)); /* a node of the previous release has made no probe */
+        TRY(check_identity(x, answer, err));
         return try_both_sides(x, ret, err);
 }
 

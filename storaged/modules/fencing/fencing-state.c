@@ -22,6 +22,7 @@
 #include "core/config/oversize.h"
 #include "core/job/aside.h"
 #include "core/job/record.h"
+#include "core/nodes/releases.h"
 #include "core/record-kinds.h"
 #include "modules/fencing/record-kinds.h"
 #include "modules/fencing/rules.h"
@@ -84,7 +85,7 @@ static const char *check_option(const char *key, const char *value)
 }
 
 /*
- * The format of cluster.cfg. Indented lines are ignored, because nodes of release 0.4.0 skip them, and all nodes must
+ * The format of cluster.cfg. Indented lines are ignored, because the previous release skips them, and all nodes must
  * use the same options.
  */
 static const OptionsFormat options_format = { .check = check_option };
@@ -350,12 +351,11 @@ int fencing_state_make_record(bool has_watchdog, json_object **ret)
         addresses = strlist_join(&list, ",");
         alloc_check(addresses);
         /*
-         * The last three members tell other nodes which release this is; see core/nodes/releases.c. "volume-locks" came
-         * with 0.4.0, "volume-types" with 0.5.0, and "release" with 0.6.0. An older release rewrites this record
-         * without the members that it does not know.
+         * "release" tells other nodes which release this is; see core/nodes/releases.c. 0.6.0 also looks for
+         * "volume-types". An older release rewrites this record without the members that it does not know.
          */
         *ret = JSON_OBJECT(J_STRING("boot", boot), J_STRING("addresses", addresses), J_STRING("nvme-host", nvme_host),
-                           J_BOOL01("watchdog", has_watchdog), J_BOOL01("volume-locks", true),
-                           J_BOOL01("volume-types", true), J_STRING("release", STORAGED_VERSION));
+                           J_BOOL01("watchdog", has_watchdog), J_STRING("release", STORAGED_VERSION),
+                           J_IF(release_is_supported_before("0.7.0"), J_BOOL01("volume-types", true)));
         return 0;
 }

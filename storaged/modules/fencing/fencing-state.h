@@ -7,7 +7,6 @@
 #include "core/nodes/removed.h"
 
 #define FENCING_STATE_KEY_SIZE 24
-#define FENCING_STATE_BOOT_SIZE 40
 
 typedef struct FencingOptions {
         bool is_automatic, follows_pve_ha;

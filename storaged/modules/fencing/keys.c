@@ -13,7 +13,6 @@
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/each.h"
-#include "core/nodes/releases.h"
 #include "core/storage/consent.h"
 #include "modules/fencing/record-kinds.h"
 #include "modules/fencing/step.h"
@@ -118,12 +117,6 @@ static int change_key(Job *j, const Round *round, const char *node, const char *
 
         if (!fencing_state_is_online(c, node))
                 return error_set(err, -EHOSTDOWN, PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node), node);
-        /* The previous release would register its key again. */
-        if (round->is_withdrawal && !release_is_current(c, node))
-                return error_set(err, -EPROTO,
-                                 MSG(NODE_NOT_RUN_RELEASE_STORAGED,
-                                     "node '%s' does not run this release of storaged: upgrade it first"),
-                                 node);
         if (round->is_dry_run)
                 return 0;
         return job_fencing_step(j, &(FencingStep) { node, round->storage, action, params }, NULL, err);

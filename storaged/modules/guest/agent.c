@@ -11,7 +11,6 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "core/job/helper.h"
-#include "core/nodes/releases.h"
 #include "modules/guest/module-state.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -96,8 +95,6 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
                 subject = xasprintf("guest %s", id);
                 step = xasprintf("asking %s", subject);
         }
-        if (agent == AGENT_LIBVIRT)
-                JSON_SET(all, J_BOOL01("has-older-nodes", releases_find_unannounced(c) != NULL));
         call.label = programs[agent];
         call.step = step ?: "looking for guests";
         call.subject = subject;

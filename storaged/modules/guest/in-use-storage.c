@@ -121,9 +121,9 @@ static int check_activator(Job *j, const Guest *g, const DiskRef *n, struct stor
         AUTO(freep) VolumeRecords *v = NULL;
 
         if (is_libvirt && !g->has_hook)
-                return refuse_boot(
-                        g, n->volid,
-                        MSG(NODE_MUST_ANSWER, "its node must answer, and have storaged-libvirt 0.4.0 or later"), err);
+                return refuse_boot(g, n->volid,
+                                   MSG(NODE_MUST_ANSWER_WITH_HOOK, "its node must answer, and have storaged-libvirt"),
+                                   err);
         if (is_libvirt && n->is_cdrom)
                 return refuse_boot(g, n->volid, AS_DISK, err);
         if (is_libvirt ? !n->is_shareable : !is_scripted)

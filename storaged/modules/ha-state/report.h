@@ -11,9 +11,8 @@
 #define HA_REPORT_FILES "priv/storaged/ha/reports*", "priv/storaged/ha/profiles*"
 
 /*
- * The name of a pseudo storage, which is listed among the required storages of each guest with UEFI or TPM state. Nodes
- * that run release 0.3.0 don't report this storage as active, so an HA manager of any release never places such a guest
- * on them.
+ * The name of a pseudo storage that every node reports as active. Stored profiles of guests with UEFI or TPM state may
+ * list it among their storages.
  */
 #define HA_FIRMWARE_STORAGE "UEFI and TPM state"
 

@@ -10,7 +10,6 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
-#include "core/nodes/releases.h"
 #include "modules/fencing/ability.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/ha-state/rules/command.h"
@@ -79,7 +78,6 @@ static int adopt(Job *j, const HaEdit *edit, StrList *warnings, char **ret_xml, 
         AUTO(texts_deinit) Texts t = { 0 };
         const StrBuf *text = &t.of[HA_FILE_RESOURCES];
         const HaSection *resource;
-        const char *older;
         char what[160];
 
         TRY(job_ha_store_load(j, &s, err));
@@ -89,11 +87,6 @@ static int adopt(Job *j, const HaEdit *edit, StrList *warnings, char **ret_xml, 
         resource = ha_config_find(&after, HA_FILE_RESOURCES, edit->id);
         if (edit->kind == HA_EDIT_SET)
                 return job_ha_adopt(j, resource, warnings, ret_xml, err);
-        older = releases_find_older(job_get_core(j));
-        if (older && ha_domain_needs_quotes(resource->domain ?: ""))
-                return error_set(err, -EOPNOTSUPP,
-                                 "node '%s' runs an older release: " MSG(UPGRADE_STORAGED, "upgrade storaged on it"),
-                                 older);
         (void) snprintf(what, sizeof(what), "add %s", edit->id);
         TRY(job_ha_check_setup(j, what, err));
         TRY(job_fencing_check_undo(j, what, err));

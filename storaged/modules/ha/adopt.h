@@ -5,7 +5,7 @@
 
 /*
  * Checks the guest on all online nodes, and turns its autostart off. Only the type, id, domain and volumes of
- * `resource` are used. *ret_xml gets a domain's definition, unless its node runs 0.4.0; the caller frees it. Returns
+ * `resource` are used. *ret_xml gets a domain's definition; the caller frees it. Returns
  * -ENOENT if no node has the guest, and -EINVAL if the guest can't fail over. Don't hold HA_LOCK, because this waits
  * for libvirt. If `ret_xml` is NULL, the guest is only checked.
  */

@@ -17,14 +17,6 @@ static const char *const phases[] = {
         [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL
 };
 
-/* An earlier release's libvirt hook relies on this call to update the leases, so do that even if no job can start. */
-static void begin_gate(Request *r)
-{
-        if (request_get(r, "domain"))
-                background_task_schedule(r->core, &follow_background_task, 0);
-        request_begin_job(r);
-}
-
 static int run_gate(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         const char *domain = request_get(r, "domain"), *unit = request_get(r, "unit");
@@ -111,7 +103,7 @@ static const ParamSpec shutdown_params[] = {
 
 const Route ha_agent_routes[] = {
         { "POST", "/nodes/{node}/ha-gate", gate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
-          .description = "Fails unless high availability lets the guest start on this node.", .handler = begin_gate,
+          .description = "Fails unless high availability lets the guest start on this node.",
           .job = { "hagate", "{domain}", run_gate } },
         { "POST", "/nodes/{node}/ha-adopt", adopt_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Checks that a guest of this node can fail over, and turns its autostart off.",

@@ -13,7 +13,6 @@
 #include "cluster/membership.h"
 #include "core/config/options.h"
 #include "core/nodes/node-call.h"
-#include "core/nodes/releases.h"
 #include "core/volume/held.h"
 #include "host/guest-process.h"
 #include "modules/fencing/guard-watchdog.h"
@@ -194,7 +193,7 @@ int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_err
         if (!str_eq(membership_get_split_option(c->members), "two_node"))
                 q.majority = membership_get_majority(c->members);
         if (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.majority != q.majority)
-                (void) job_guard_call(j, &q, -EBADF, NULL, &ignored); /* an earlier release's guard lacks this call */
+                (void) job_guard_call(j, &q, -EBADF, NULL, &ignored); /* the next round tries again */
         if (q.majority == 0 || membership_is_majority(c->members))
                 return 0;
         return error_set(err, -EROFS,
@@ -254,11 +253,7 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
                 if (r && has_start_at_gate(r))
                         return true;
         }
-        /*
-         * Stay armed while a node runs an old release. Its manager does not know about standby, and would assume that
-         * this node was reset.
-         */
-        return !releases_are_announced(c) || guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
+        return guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
 }
 
 /*

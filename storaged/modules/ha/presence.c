@@ -240,7 +240,7 @@ static void read_fenced(Job *j, HaPresence *p)
         p->fenced = json_object_get(json_get(record, "nodes"));
 }
 
-/* Whether all online nodes receive heartbeats as messages. An older storaged or clusterfs does not set "hears". */
+/* Whether all online nodes receive heartbeats as messages. A node whose clusterfs is down does not set "hears". */
 static bool can_all_hear(const Core *c, const HaPresence *p)
 {
         size_t n = 0;
@@ -306,7 +306,7 @@ static HaPresence *open_presence(Core *c)
 
 /*
  * Breaks the locks of silent nodes, which would block every failover until they expire. A node that has never sent a
- * heartbeat is spared, because it runs an older release.
+ * heartbeat is spared, because it takes no part in HA.
  */
 static int break_locks_of_silent(Job *j, struct storaged_error *err)
 {

@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
-#include "core/nodes/releases.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/newest.h"
@@ -186,15 +185,12 @@ static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct sto
         return job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
 }
 
-/*
- * Returns whether storaged-guard has a current note that lists the guest's disks. Notes are ignored while any node runs
- * an old release, because its guard would not replace a note from an earlier run of the guest.
- */
+/* Returns whether storaged-guard has a current note that lists the guest's disks. */
 static bool has_guards_note(const Core *c, const char *uuid)
 {
         AUTO(freep) char *flag_file = xasprintf(GUARD_DIRECTORY "/" GUARD_NOTE GUARD_CURRENT, uuid);
 
-        return releases_are_announced(c) && inventory_has_file(c, flag_file);
+        return inventory_has_file(c, flag_file);
 }
 
 /*

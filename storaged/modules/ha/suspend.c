@@ -128,10 +128,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
                 TRY(job_each(j, guard->guests.n, AT_ONCE, resume_one, &round, err));
                 return round.is_unfinished ? BACKGROUND_E_AGAIN : 0;
         }
-        /*
-         * Don't pause if storaged-guard reports no `majority`. Such a guard is of an earlier release, and would not
-         * remember the pause.
-         */
+        /* A guard that requires no majority does not freeze the guests. */
         if (guard->timeout_s == 0 || guard->majority == 0)
                 return 0;
         return now_usec() < get_due(c, guard) ? BACKGROUND_E_AGAIN

@@ -54,7 +54,7 @@ enum arrival_source arrival_judge_copy(const Guest *copy)
 
 enum arrival_step arrival_next(const ArrivalFacts *f)
 {
-        const bool may_end_source = !f->needs_source && !f->is_aborted && !f->is_source_old;
+        const bool may_end_source = !f->needs_source && !f->is_aborted;
         const bool replaces_source = f->has_run && may_end_source;
 
         switch (f->source) {
@@ -108,7 +108,6 @@ static enum arrival_source ask_for_job(Job *j, Arrival *a, enum arrival_source s
         const int copy = job_copy_ask_state(j, a->ticket.source, a->guest.uuid, &ignored);
         const bool is_left_alone = copy == DOMAIN_COPY_LEFT_PAUSED || copy == DOMAIN_COPY_ACTIVE;
 
-        a->facts.is_source_old = copy_is_unsupported(copy);
         return source == SOURCE_PAUSED && is_left_alone ? SOURCE_ABANDONED : source;
 }
 

@@ -55,8 +55,7 @@ typedef struct ArrivalFacts {
         bool has_run; /* the copy on this node runs, or has run before it was paused */
         /* libvirt has not finished the migration on this node. In a post-copy migration, the guest already runs. */
         bool needs_source;
-        bool is_aborted;    /* the migration ticket is aborted, so the disks stay on the source */
-        bool is_source_old; /* the source runs 0.5.0, which does not end its copy on request */
+        bool is_aborted; /* the migration ticket is aborted, so the disks stay on the source */
 } ArrivalFacts;
 
 /* Derives the source's state from `copy`, its entry for the guest, which is zeroed if the source has none. */

@@ -77,7 +77,7 @@ static int ask_to_resume(Job *j, void *data, struct storaged_error *err)
         const ResumeRequest *request = data;
         const int r = ask_source(j, &request->ticket, COPY_RESUME, request->uuid, err);
 
-        if (r >= 0 || copy_is_unsupported(r))
+        if (r >= 0)
                 return 0;
         if (now_usec() < request->end_usec)
                 return BACKGROUND_E_AGAIN;

@@ -23,12 +23,6 @@ enum domain_copy copy_get_state(const Core *c, const char *uuid);
 /* Returns the enum domain_copy of another node's copy, or an error. */
 int job_copy_ask_state(Job *j, const char *node, const char *uuid, struct storaged_error *err);
 
-/* Whether a call has failed with `code` because the other node runs 0.5.0, which lacks the route. */
-static inline bool copy_is_unsupported(int code)
-{
-        return code == -ENOENT || code == -EOPNOTSUPP;
-}
-
 /* On the target of the migration ticket `t`: has the source end its copy. */
 int job_copy_end_on_source(Job *j, const Ticket *t, const char *uuid, struct storaged_error *err);
 /*

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/node-call.h"
+#include "core/nodes/releases.h"
 #include "core/storage/vg-nodes.h"
 #include "modules/fencing/fencing-state.h"
 #include "modules/lun-test/order.h"
@@ -16,7 +17,6 @@
 #include "modules/san/vg.h"
 #include "wire/lun-test-area.h"
 
-#define FIRST_RELEASE "0.6.0"
 #define KEY_WITHOUT_CLUSTER "0x1000000000000001" /* the key that the node gets as the first member of a cluster */
 #define UDEV_SCAN_USEC (2 * USEC_PER_SEC)
 
@@ -49,13 +49,8 @@ static int check_node(Job *j, const LunTest *t, const char *node, struct storage
                               node);
         if (job_node_call(j, &(NodeCall) { node, "GET", { "clock" } }, &answer, &why) < 0)
                 return refuse(t, why.code, err, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), node, why.text);
-        version = json_get_string(answer, "version") ?: "0";
-        if (strverscmp(version, FIRST_RELEASE) < 0)
-                return refuse(t, -EOPNOTSUPP, err,
-                              MSG(LUN_TEST_NODE_OLD, "node '%s' runs storaged %s, which lacks the test: upgrade it, or "
-                                                     "leave it out with --nodes"),
-                              node, version);
-        return 0;
+        version = json_get_string(answer, "version");
+        return release_is_too_old(version) ? release_refuse(node, version, err) : 0;
 }
 
 int job_refusals_check_nodes(Job *j, const LunTest *t, struct storaged_error *err)

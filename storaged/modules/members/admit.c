@@ -236,31 +236,20 @@ static int hand_out(Job *j, const Admission *a, json_object **ret, struct storag
 }
 
 /*
- * If HA is used, refuses a node whose release does not follow HA's rules. `pvecm addnode` sends no version, because
- * that command does not run on the new node.
- */
-static int check_follows_ha(const Core *c, const Admission *a, struct storaged_error *err)
-{
-        if (!ha_is_used(c) || coroconf_get_number(a->args, "apiversion", JOIN_API_VERSION_HA) >= JOIN_API_VERSION_HA)
-                return 0;
-        return error_set(err, -EBUSY,
-                         MSG(NODE_RUNS_OLDER_RELEASE_HA, "node '%s' runs an older release, which could start a second "
-                                                         "copy of an HA guest: upgrade storaged on it first"),
-                         a->name);
-}
-
-/*
- * Refuses a node that is older than all members. Once the last member is upgraded, the cluster begins to use what the
- * older release can't handle, such as larger clusters in thin disks.
+ * Refuses a node that is too old, or older than all members. Once the last member is upgraded, the cluster begins to
+ * use what the previous release can't handle.
  *
  * A joining node always sends `staged`, and from 0.6.0 on also its release. `pvecm addnode` sends neither.
  */
 static int check_release(const Core *c, const Admission *a, struct storaged_error *err)
 {
         const char *release = json_get_string(a->args, "release");
-        const bool is_older = release ? strverscmp(release, STORAGED_VERSION) < 0 : member_get_flag(a->args, "staged");
 
-        if (!is_older || releases_find_before(c, STORAGED_VERSION))
+        if (!release && !member_get_flag(a->args, "staged"))
+                return 0;
+        if (!release || release_is_too_old(release))
+                return release_refuse(a->name, release ?: "0.5.0 or older", err);
+        if (strverscmp(release, STORAGED_VERSION) >= 0 || releases_find_before(c, STORAGED_VERSION))
                 return 0;
         return error_set(err, -EBUSY,
                          MSG(NODE_OLDER_THAN_MEMBERS,
@@ -277,7 +266,6 @@ static int admit(Job *j, json_object *args, json_object **ret, struct storaged_e
                         .votes = member_get_flag(args, "staged") ? 0 : coroconf_get_number(args, "votes", 1) };
         if (secret) /* checked first, so that a caller without a valid token can't take the lock */
                 TRY(job_token_check(j, secret, err));
-        TRY(check_follows_ha(job_get_core(j), &a, err));
         TRY(check_release(job_get_core(j), &a, err));
         TRY(link_set_parse(args, &a.links, err));
         TRY(member_check_storages(job_get_core(j), a.name, json_get_string(args, "storages") ?: "", err));

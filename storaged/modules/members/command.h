@@ -7,7 +7,7 @@
 #include "core/nodes/everywhere.h"
 
 #define JOIN_API_VERSION 1
-/* The version that a joining node sends if it follows HA's rules. Members of every release accept this version. */
+/* The version that a joining node sends. A member of 0.6.0 that uses HA requires it. */
 #define JOIN_API_VERSION_HA 2
 
 typedef struct MemberCommand {

@@ -13,6 +13,7 @@
 #include "cluster/membership.h"
 #include "cluster/pinned-call.h"
 #include "core/job/thread.h"
+#include "core/nodes/releases.h"
 #include "modules/members/address.h"
 #include "modules/members/bootstrap.h"
 #include "modules/members/command.h"
@@ -92,7 +93,6 @@ static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
         return 0;
 }
 
-/* Returns -EPROTONOSUPPORT if the member refuses the parameter `release`. */
 static int post(Job *j, const PinnedCall *member, const char *path, const char *headers, const StrBuf *form,
                 json_object **ret, struct storaged_error *err)
 {
@@ -115,14 +115,11 @@ static int post(Job *j, const PinnedCall *member, const char *path, const char *
         if (r >= 0 && call.body.len > 0)
                 (void) json_parse(call.body.data, call.body.len, &answer); /* the callers check what they need */
         strbuf_deinit(&call.body);
-        if (r >= 0 && json_get(json_get(answer, "errors"), "storages"))
-                return error_set(err, -EBUSY,
-                                 MSG(CANNOT_TELL_WHETHER_CLUSTER, "%s can't tell whether the cluster has the storages "
-                                                                  "with this node's disks: upgrade it, or use --force"),
-                                 call.host);
+        /* A member before 0.6.0 does not know this parameter. */
+        if (r >= 0 && json_get(json_get(answer, "errors"), "release"))
+                return release_refuse(call.host, "0.5.0 or older", err);
         if (r >= 0 && call.status != 200)
-                return error_set(err, json_get(json_get(answer, "errors"), "release") ? -EPROTONOSUPPORT : -EPERM,
-                                 MSG(REFUSES_STATUS, "%s refuses (status %d): %s"), call.host, call.status,
+                return error_set(err, -EPERM, MSG(REFUSES_STATUS, "%s refuses (status %d): %s"), call.host, call.status,
                                  everywhere_get_reason(answer) ?: MSG(NO_REASON_GIVEN, "no reason given"));
         *ret = json_object_get(json_get(answer, "data"));
         return r;
@@ -166,6 +163,7 @@ static int describe_node(Job *j, json_object *args, StrBuf *form, struct storage
         if (r >= 0 && !member_get_flag(args, "force"))
                 r = job_member_list_storages(j, &storages, err);
         strbuf_addf(form, "apiversion=%d&staged=1&force=%d", JOIN_API_VERSION_HA, member_get_flag(args, "force"));
+        everywhere_add_param(form, "release", STORAGED_VERSION);
         if (storages.len > 0)
                 everywhere_add_param(form, "storages", storages.data);
         if (json_get(args, "nodeid"))
@@ -175,25 +173,6 @@ static int describe_node(Job *j, json_object *args, StrBuf *form, struct storage
                         everywhere_add_param(form, links.n > 0 ? link_params[i] : "new_node_ip",
                                              links.items[i].address);
         return r;
-}
-
-/* Posts the request for admission with this node's release, or without it to a member before 0.6.0, which refuses it.
- */
-static int post_with_release(Job *j, const PinnedCall *member, const char *path, const char *headers,
-                             const StrBuf *form, json_object **ret, struct storaged_error *err)
-{
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(strbuf_deinit) StrBuf longer = STRBUF_INIT;
-        int r;
-
-        if (strbuf_error(form) < 0)
-                return error_oom(err);
-        strbuf_adds(&longer, form->data);
-        everywhere_add_param(&longer, "release", STORAGED_VERSION);
-        r = post(j, member, path, headers, &longer, ret, &why);
-        if (r == -EPROTONOSUPPORT)
-                return post(j, member, path, headers, form, ret, err);
-        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
 /* Returns the command's parameter `param` if it was given, and otherwise the field `key` of the join token. */
@@ -225,7 +204,7 @@ static int ask_member(Job *j, json_object *args, json_object **ret, struct stora
                 everywhere_add_param(&form, "secret", json_get_string(token, "secret"));
         path = xasprintf("/cluster/config/%s/%s", token ? "admit" : "nodes", job_get_core(j)->node);
         job_log(j, "asking %s to add this node without a vote", member.host);
-        return post_with_release(j, &member, path, headers ?: "", &form, ret, err);
+        return post(j, &member, path, headers ?: "", &form, ret, err);
 }
 
 static int copy(json_object *to, json_object *from, const char *key)

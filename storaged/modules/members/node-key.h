@@ -3,10 +3,7 @@
 /* Replaces the cluster's certificate authority, this node's key, and the key of login tickets. */
 #include "core/job/job.h"
 
-/*
- * Replaces the cluster's certificate authority. Fails with -EBUSY while a member runs storaged's first release, because
- * the change would cut that member off.
- */
+/* Replaces the cluster's certificate authority. */
 int job_authority_renew(Job *j, struct storaged_error *err);
 /* Gives this node a new key and certificate. Requests between nodes continue meanwhile. */
 int job_node_key_renew(Job *j, struct storaged_error *err);

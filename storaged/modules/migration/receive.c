@@ -78,10 +78,7 @@ static int add_address(const Core *c, const char *network, json_object *answer, 
         return json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
 }
 
-/*
- * Checks that this node can take the guest. *ret is {"uid", "gid", "address"?, "warnings"?, "takes-disks"}. A source
- * that runs release 0.4.0 requires "takes-disks".
- */
+/* Checks that this node can take the guest. *ret is {"uid", "gid", "address"?, "warnings"?}. */
 static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -96,8 +93,6 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
                 r = job_domain_check_pools(j, json_get_string(json_get(v->args, "needs"), "xml"), &why);
         if (r >= 0)
                 r = job_local_disks_check(j, &v->source_journal, &why);
-        if (r >= 0 && json_add_bool01(*ret, "takes-disks", true) < 0)
-                return error_oom(err);
         if (r >= 0 && v->source_journal.is_online)
                 r = add_address(c, json_get_string(v->args, "network"), *ret, &why);
         return r < 0 ? error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), c->node, why.text) : 0;

@@ -44,7 +44,7 @@ static int make_directory(const Core *c, const Migration *m, const RelaySpec *sp
                 return -errno;
         if (spec->uid != 0 && chown(qemu, spec->uid, spec->gid) < 0)
                 return -errno;
-        return fs_write_atomic(running, m->uuid, strlen(m->uuid), 0600);
+        return fs_write_atomic(running, "", 0, 0600);
 }
 
 static int add_libvirt_socket(const Core *c, json_object *args)

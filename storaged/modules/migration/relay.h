@@ -4,8 +4,7 @@
  * Starts and stops storaged-relay, the process that carries a migration's data between the nodes.
  *
  * The relay works in RELAY_DIRECTORY/ID, which holds its sockets for libvirt and for the guest's memory. It runs as
- * long as the file `running` exists there. That file contains the guest's UUID, which the libvirt hook of release 0.3.0
- * reads.
+ * long as the file `running` exists there.
  */
 #include "modules/migration/journal.h"
 

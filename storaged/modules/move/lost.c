@@ -11,7 +11,6 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "cluster/membership.h"
-#include "core/nodes/releases.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
 #include "modules/guest/domain/definitions.h"
@@ -121,13 +120,11 @@ static int finish_move(Job *j, LostMove *l, struct storaged_error *err)
 /*
  * Whether a move that had begun to switch may be undone now. It is undone only for a guest that needs the source,
  * because the lost node may have changed a definition of its own. After a node's removal, the configuration may have
- * been restored or may belong to another guest, so the administrator has to choose. So it is with an
- * older release, which would not accept the choice when its node returns.
+ * been restored or may belong to another guest, so the administrator has to choose.
  */
 static bool may_undo_switch(const Core *c, const LostMove *l)
 {
-        return volid_is_same(l->settling->volid, l->disk.from) && membership_find(c->members, l->node) &&
-               release_is_current(c, l->node);
+        return volid_is_same(l->settling->volid, l->disk.from) && membership_find(c->members, l->node);
 }
 
 static int settle_source(Job *j, LostMove *l, const VolumeMoveState *source, struct storaged_error *err)

@@ -135,25 +135,17 @@ int pve_judge(json_object *state, const char *node, const char *type, struct sto
 
 /* --- requiring the plugin on all nodes */
 
-static int judge_answer(const NodeAnswer *a, const char *type, const char *too_old, struct storaged_error *err)
+static int judge_answer(const NodeAnswer *a, const char *type, struct storaged_error *err)
 {
-        if (too_old && str_eq(json_get_string(a->data, "plugin"), too_old))
-                return error_set(err, -EOPNOTSUPP, "node '%s' has storaged-pve %s: " MSG(UPGRADE_IT, "upgrade it"),
-                                 a->node, too_old);
         if (a->data)
                 return pve_judge(a->data, a->node, type, err);
-        if (a->err.code == -ENOENT && !a->is_local)
-                return error_set(err, -EOPNOTSUPP,
-                                 MSG(NODE_RUNS_OLDER_STORAGED,
-                                     "node '%s' runs an older storaged: upgrade it, and " PVE_INSTALL_ADVICE),
-                                 a->node);
         return error_set(err, -EHOSTUNREACH,
                          MSG(CANNOT_CHECK_STORAGED_PLUGIN_PVE,
                              "can't check storaged's plugin for Proxmox VE on node '%s': %.400s"),
                          a->node, a->err.text);
 }
 
-int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offline, struct storaged_error *err)
+int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_error *err)
 {
         EverywhereCall call = { .method = "GET", .path = "/pve" };
         AUTO(strlist_deinit) StrList online = STRLIST_INIT;
@@ -174,7 +166,7 @@ int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offl
         call.nodes = (const char *const *) online.items;
         r = job_ask(j, &call, &answers, err);
         for (size_t i = 0; r != -ECANCELED && i < answers.n; i++)
-                if (judge_answer(&answers.items[i], type, too_old, err) < 0)
+                if (judge_answer(&answers.items[i], type, err) < 0)
                         return err->code;
         return r;
 }
@@ -186,7 +178,7 @@ int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struc
 
         if (str_eq(locking, "none") || !pve_is_host(job_get_core(j)))
                 return 0;
-        r = job_pve_require(j, VOLUME_GROUP_PLUGIN, NULL, NULL, &why);
+        r = job_pve_require(j, VOLUME_GROUP_PLUGIN, NULL, &why);
         return r >= 0 ? 0
                       : error_set(err, r,
                                   "volume group \"%s\": " MSG(

@@ -25,9 +25,9 @@ int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err);
 /*
  * Fails unless storaged's plugin for Proxmox VE serves storages of that type on all nodes. The error says which node
  * lacks the plugin and what to do, but not why the plugin is needed. Offline nodes are appended to `offline`. If
- * `offline` is NULL, an offline node is an error too. `too_old` is a version of the plugin to reject, or NULL.
+ * `offline` is NULL, an offline node is an error too.
  */
-int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offline, struct storaged_error *err);
+int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_error *err);
 /*
  * Requires the plugin on all nodes, like job_pve_require(), for a new volume group with a lock manager. The error also
  * says why the plugin is needed. Does nothing without Proxmox VE.

@@ -66,8 +66,7 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
         bool is_needed = find_need(d, &need) < 0;
         /*
          * A storage of one of Proxmox VE's own types with iSCSI or NVMe sessions stays unmanaged: the plugin only
-         * preserves its properties in storage.cfg. Version 0.3.0 of the plugin does that only for storages of whole
-         * LUNs.
+         * preserves its properties in storage.cfg.
          */
         bool stays_unmanaged = storage_has_sessions(d->storage) && !storage_is_added_type(d->storage);
         AUTO_JSON *here = NULL;
@@ -86,7 +85,6 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
             !json_get(json_get(here, "types"), d->storage->type_name))
                 return 0;
         r = job_pve_require(j, stays_unmanaged ? NULL : d->storage->type_name,
-                            stays_unmanaged && !storage_has_whole_luns(d->storage) ? "0.3.0" : NULL,
                             is_needed && !d->is_forced ? NULL : &offline, &why);
         if (r < 0 && is_needed)
                 return error_set_param(err, r, need.param, "storage '%s': %.200s, and %.600s%s", d->id, need.text,

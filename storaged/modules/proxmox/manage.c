@@ -22,7 +22,6 @@
 #include "core/config/pve-ceph.h"
 #include "core/config/traits.h"
 #include "core/module.h"
-#include "core/nodes/releases.h"
 #include "core/storage/managed.h"
 #include "core/storage/sharing.h"
 #include "core/volume/unleased.h"
@@ -68,18 +67,6 @@ static const StorageConfig *find(const Core *c, const char *storage, struct stor
         return s;
 }
 
-/* Whether the node has failed to make its part of a dry run because its release has none. The plan then says so. */
-static bool lacks_dry_run(const Job *j, const NodeAnswer *a, json_object *plan)
-{
-        if (!plan || a->data || release_is_current(job_get_core(j), a->node))
-                return false;
-        add_to_plan(plan, "warnings",
-                    MSG(OLDER_NODE_CANNOT_TELL_CHANGES,
-                        "node '%s' runs an older release, which can't tell what it would change"),
-                    a->node);
-        return true;
-}
-
 static int prepare_hosts(Job *j, const StorageConfig *s, json_object *plan, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
@@ -89,7 +76,7 @@ static int prepare_hosts(Job *j, const StorageConfig *s, json_object *plan, stru
                 return 0;
         TRY(job_act_on_nodes_of(j, s, NULL, action, &answers, err));
         VEC_EACH (a, &answers) {
-                if (a->err.code < 0 && !lacks_dry_run(j, a, plan))
+                if (a->err.code < 0)
                         return error_set(err, a->err.code, MSG(CANNOT_PREPARE_NODE, "can't prepare node '%s': %.800s"),
                                          a->node, a->err.text);
                 if (plan && json_get_bool(a->data, "needed", false))
@@ -204,7 +191,7 @@ static int plan_leases(Job *j, const char *storage, json_object *plan, struct st
         if (r < 0 && (answers.n == 0 || r == -ECANCELED))
                 return r;
         VEC_EACH (a, &answers) {
-                if (!a->data && !lacks_dry_run(j, a, plan))
+                if (!a->data)
                         add_to_plan(plan, "warnings", PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), a->node,
                                     a->err.text);
                 add_rows_to_plan(plan, "changes", a, "done");
@@ -230,7 +217,7 @@ static int check_nodes(Job *j, const ManageCall *m, json_object *plan, struct st
                                  MSG(CANNOT_MANAGE_STORAGE_STORAGED,
                                      "can't manage storage '%s': storaged has no plugin for type '%s'"),
                                  s->id, s->type_name);
-        r = job_pve_require(j, s->type->name, NULL, m->is_forced ? &offline : NULL, &why);
+        r = job_pve_require(j, s->type->name, m->is_forced ? &offline : NULL, &why);
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_MANAGE_STORAGE, "can't manage storage '%s': %.700s%s"), m->storage,
                                  why.text, r == -EHOSTDOWN ? ", or pass over it with --force" : "");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The sources of a support report that are answers of the API. This node asks for each of them separately. So one that
- * hangs costs no other, and a node of an older release provides all that it has a route for.
+ * hangs costs no other.
  */
 #include <ctype.h>
 #include <time.h>
@@ -221,11 +221,6 @@ static void add_local_files(Job *j, const Folder *folder)
         AUTO_JSON *answer = NULL;
         int r = ask(j, folder->node, path, report->timeout_s + LOCAL_EXTRA_S, &answer, &why);
 
-        if (r == -EOPNOTSUPP || r == -ENOENT)
-                (void) error_set(&why, r,
-                                 MSG(REPORT_OLD_NODE, "the release on node '%s' can't send these files: run "
-                                                      "`journalctl -u storaged` there"),
-                                 folder->node);
         if (r < 0)
                 report_add(report, folder->name, "{journal-*,kernel.txt,packages.txt,records.json,storage.cfg}", NULL,
                            NULL, why.text);

@@ -28,11 +28,10 @@
 
 /*
  * Checks that LVM's activation-skip flag is safe to use on Proxmox VE. Proxmox VE's own code can't activate a disk with
- * the flag, and `unmanage` in storaged 0.4.0 would not clear the flag.
+ * the flag.
  */
 static int check_pve(Job *j, const char *storage, struct storaged_error *err)
 {
-        const char *older;
         int r;
 
         if (!pve_is_host(job_get_core(j)))
@@ -44,13 +43,7 @@ static int check_pve(Job *j, const char *storage, struct storaged_error *err)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(STORAGE_NOT_MANAGED, "storage '%s' is not managed: run `pvesm manage %s` first"),
                                  storage, storage);
-        older = releases_find_unannounced(job_get_core(j));
-        if (older)
-                return error_set(err, -EOPNOTSUPP,
-                                 MSG(NODE_NOT_RUN_RELEASE_STORAGED,
-                                     "node '%s' does not run this release of storaged: upgrade it first"),
-                                 older);
-        return 0;
+        return releases_check(job_get_core(j), err);
 }
 
 int job_vg_check_protectable(Job *j, const char *vg, struct storaged_error *err)

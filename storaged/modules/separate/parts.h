@@ -20,7 +20,7 @@ typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error
 /* --- separate.c: running commands, and asking other nodes for their part of a step */
 
 enum separate_work {
-        WORK_READY, /* fails unless the node can control its services; answers with {"revision"} */
+        WORK_READY, /* fails unless the node can control its services */
         /*
          * Replies with the node's part of the plan. Takes the target storage's {"storage", "definition"}, or nothing.
          */

@@ -18,8 +18,6 @@
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
 #define FILE_MAX (1u << 20)
-/* The protocol revision that the leaving node reports. A node that runs the command with release 0.4.0 requires it. */
-#define REVISION 1
 
 /* --- entries of Proxmox VE's HA and replication that name the node or one of its guests */
 
@@ -161,7 +159,6 @@ int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err
 {
         (void) args;
         *ret = json_object_new_object();
-        JSON_SET(*ret, J_UINT("revision", REVISION));
         return services_belong_to_pve(job_get_core(j)) ? 0 : services_check(job_get_core(j), err);
 }
 

@@ -159,15 +159,12 @@ typedef struct Extension {
         uint64_t bytes; /* the wanted size; after each node's extension, the size that it has reached */
 } Extension;
 
-/*
- * Returns the name of the plugin parameter that says how much of the free space a guest may take. "early" is used only
- * locally, because a node with release 0.4.0 does not know it.
- */
-static const char *get_purpose(const ThinCall *call, bool is_local)
+/* Returns the name of the plugin parameter that says how much of the free space a guest may take. */
+static const char *get_purpose(const ThinCall *call)
 {
         if (call->is_for_merge)
                 return "for-merge";
-        return call->is_early && is_local ? "early" : "for-guest";
+        return call->is_early ? "early" : "for-guest";
 }
 
 static int extend_on(Job *j, Extension *e, const char *node, struct storaged_error *err)
@@ -186,8 +183,7 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
                                              { "size", size },
                                              { "uuid", e->call->uuid },
                                              { "unlocked", e->lock ? NULL : "1" },
-                                             { get_purpose(e->call, str_eq(node, c->node)),
-                                               e->call->is_for_guest ? "1" : NULL },
+                                             { get_purpose(e->call), e->call->is_for_guest ? "1" : NULL },
                                              { "shared", e->is_shared ? "1" : NULL },
                                              { "outgrown", e->call->is_outgrown ? "1" : NULL },
                                              { "lead", has_lead ? lead : NULL },
@@ -396,10 +392,8 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
                 r = extend_on(j, e, volume_get_target(v), err);
         if (r < 0 && is_guest_staying(j, v, e->lock, &ignored) > 0)
                 r = 0;
-        if (r >= 0) {
-                (void) fault_point("thin.target-extended");
+        if (r >= 0)
                 r = extend_on(j, e, here, err);
-        }
         e->lock = NULL;
         return r;
 }

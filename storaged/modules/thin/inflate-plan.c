@@ -177,19 +177,11 @@ static int add_obstacles(Job *j, const char *storage, const char *volname, json_
 
 /* --- judging the plan as a whole */
 
-/* An older release does not know the tag of an unfinished inflation, and would shrink the disk again. */
 static int check_releases(const Core *c, const char *storage, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, storage);
-        const char *older = releases_find_before(c, "0.6.0");
 
-        if (!older || (s && !s->is_shared))
-                return 0;
-        return error_set(err, -EOPNOTSUPP,
-                         MSG(INFLATE_OLDER_RELEASE,
-                             "node '%s' runs an older release, which could shrink the disks of storage "
-                             "'%s' again: upgrade storaged on it"),
-                         older, storage);
+        return s && !s->is_shared ? 0 : releases_check(c, err);
 }
 
 static int check_obstacles(json_object *plan, struct storaged_error *err)

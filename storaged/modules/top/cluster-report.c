@@ -37,9 +37,6 @@ static json_object *report_of(const Member *m, const Gathered *answer)
 
         if (!m->is_online)
                 return missing_node(m, "offline", "the node is offline");
-        if (answer->err.code == -ENOENT || answer->err.code == -EOPNOTSUPP)
-                return missing_node(m, "unsupported",
-                                    "its storaged is too old to measure I/O: " MSG(UPGRADE_IT, "upgrade it"));
         if (is_recent && (answer->err.code == 0 || answer->err.code == -ETIMEDOUT))
                 return json_object_get(answer->data);
         return missing_node(m, "failed", answer->err.text);

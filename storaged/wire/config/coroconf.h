@@ -8,7 +8,6 @@
 
 #include "wire/json.h"
 
-#define COROCONF_SIZE_MAX (256u << 10)
 #define COROCONF_LINKS 8u
 
 int coroconf_parse(const char *text, json_object **ret, struct storaged_error *err);

@@ -111,7 +111,7 @@ int ha_resource_id_parse(const char *text, char **ret, struct storaged_error *er
 int ha_resource_id_resolve(const char *text, char **ret, const char **ret_domain, struct storaged_error *err);
 /*
  * Whether the key `domain` needs the name between slashes, which no name contains, because the name begins or ends with
- * a blank. Releases before 0.6.0 ignore such a resource.
+ * a blank.
  */
 static inline bool ha_domain_needs_quotes(const char *name)
 {

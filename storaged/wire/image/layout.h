@@ -6,7 +6,8 @@
  */
 #include <stdint.h>
 
-#define LAYOUT_CLUSTER_MIN (UINT64_C(128) << 10) /* also the only size that releases before 0.6.0 create */
+#define LAYOUT_CLUSTER_MIN \
+        (UINT64_C(128) << 10) /* also the size of all disks that releases before 0.6.0 have created */
 #define LAYOUT_CLUSTER_MAX (UINT64_C(1) << 20)
 #define LAYOUT_OPTIONS_SIZE 64
 

@@ -23,7 +23,7 @@ class Sanlock(FenceWords, LabCase):
         self.create_group("sanlock")
         self.assertIn("SANLOCK_NO_WATCHDOG", self.on(1, "pvesm doctor --output-format json", timeout=120)[1])
 
-    def test_2_node_of_the_previous_release_is_not_locked_out(self):
+    def test_2_node_that_cannot_register_is_not_locked_out(self):
         shutil.copytree(first_release(), f"{self.lab.share}/old", ignore=shutil.ignore_patterns("obj", "*.a", "tests"), dirs_exist_ok=True)
         self.must(2, "f=/run/storaged.pid; kill $(cat $f); pidwait -F $f; "
                      "setsid /share/old/storaged --node n2 >> /run/storaged.log 2>&1 < /dev/null & echo $! > $f", timeout=120)

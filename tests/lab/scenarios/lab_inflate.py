@@ -252,17 +252,9 @@ class Dlm(InflateCase):
 class Cluster(InflateCase):
     UP = ("--nodes", "3", "--luns", "1", "--size", "2048", "--lock", "none", "--cluster", "--storaged")
 
-    def test_an_older_node_is_refused_and_the_holder_does_the_work(self):
+    def test_the_holder_does_the_work(self):
         guest = self.filler(100, 64, size=f"{SIZE}M", burst=8)
         guest.start(1, "-S")
-        self.run_on(3, "pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")
-        self.run_on(1, "f=$(grep -rl '\"release\"' /etc/pve/priv/storaged | grep n3); r=$(sed -E 's/,? ?\"release\": ?\"[^\"]*\"//' $f);"
-                       'echo "$r" > $f')
-        wait_until(lambda: self.on(2, "pvesm inflate ibm --dry-run")[0] == 1, "n2 takes n3 for an older node", PATIENCE, 1)
-        self.refused(2, "pvesm inflate ibm", "node 'n3' runs an older release")
-        self.restart(3)
-        wait_until(lambda: self.on(2, "pvesm inflate ibm --dry-run")[0] == 0, "n3 is upgraded", PATIENCE, 1)
-
         self.run_on(2, "pvesm inflate ibm")
         self.assert_full_size(guest.volume, is_skipped=True)
         self.assertGreater(self.device_size(1, guest.volume), SIZE * MIB)

@@ -152,14 +152,6 @@ class Batch(ThinCase):
         self.assert_only_active([FIRST, *PLAIN[1:4]])
         self.refused(2, f"pvesm activate ibm:{PLAIN[2]}", "'n1'")
 
-    def test_5_the_plugin_of_the_previous_release_activates_each_volume_alone(self):
-        shutil.copytree(f"{self.lab.build}/plugins", f"{self.lab.share}/plugins")
-        shutil.copy(previous_release("plugins/lvm.so") + "/plugins/lvm.so", f"{self.lab.share}/plugins")
-        self.addCleanup(cluster.restart_storaged, self.lab, 1)
-        cluster.restart_storaged(self.lab, 1, "--plugin-dir /share/plugins")
-        self.assertEqual(self.count_commands(lambda: self.assertEqual(self.activate_together(PLAIN[:3]), {})), 4)
-        self.assert_only_active([FIRST, *PLAIN[:3]])
-
     def test_6_beside_a_fenced_node_a_map_makes_a_node_register_its_key_but_a_volume_does_not(self):
         def count():
             return int(self.run_on(1, "wc -l < /run/registrations"))

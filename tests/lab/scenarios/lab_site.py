@@ -15,7 +15,6 @@ from tests.lib.project.manual import Manual
 from tests.lib.releases import debs
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION = "091cdfc917649a9d7cc800a62b03c9e0d0c14984", "0.6.0"
-PREVIOUS_GUEST_PASSAGE = "guests.md", "pvesm alloc", "virsh start"  # where that release's manual creates a guest
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
 
 
@@ -245,12 +244,6 @@ class Upgrade(Steps):
         self.manual, self.packages = Manual(), "/share/current"
         self.play(self.upgrade_one_by_one, self.other_nodes_share_the_storage, self.doctor_finds_nothing, self.take_snapshot,
                   self.restart_guest, self.migrate_guest, self.configuration_is_still_debians)
-
-    def create_guest(self):
-        """That release's guests.md allocates a raw disk by hand, and says how a thin one differs."""
-        self.follow(1, "thin.md", "--thin 1")
-        commands = self.manual.passage(*PREVIOUS_GUEST_PASSAGE)
-        self.start_new_guest([command.replace("raw", "qcow2").replace("ibm:vm-100-disk-0", VOLUME) for command in commands])
 
     def version(self, n):
         return json.loads(self.sh(n, "pvesm version --output-format json"))["version"]

@@ -103,20 +103,10 @@ class Layout(ThinCase):
         report = json.loads(self.run_on(1, f"qemu-img check --output=json $(pvesm path {volume})"))
         self.assertEqual(report["image-end-offset"], (4 + 512) * 256 << 10)
 
-    def test_beside_an_older_node_a_disk_gets_the_old_layout_and_keeps_it(self):
-        for vmid in 105, 104, 103:
+    def test_an_enlarged_disk_keeps_its_layout(self):
+        for vmid in 105, 104:
             self.free_at_the_end(vmid)
-        enlarged = self.alloc(1, 104, "1T")  # without a thin disk, `inflate` would not name the older node
-        self.run_on(2, "pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")
-        self.run_on(1, "f=$(grep -rl '\"release\"' /etc/pve/priv/storaged | grep n2); r=$(sed -E 's/,? ?\"release\": ?\"[^\"]*\"//' $f);"
-                       'echo "$r" > $f')
-        wait_until(lambda: "older release" in self.on(1, "pvesm inflate ibm --dry-run 2>&1")[1], "n1 takes n2 for an older node", PATIENCE, 1)
-        old = self.alloc(1, 103, "16T")
-        self.restart(2)
-        wait_until(lambda: self.on(1, "pvesm inflate ibm --dry-run 2>&1")[1].count("older release") == 0, "n2 is upgraded", PATIENCE, 1)
-        self.run_on(1, f"pvesm snapshot add {old} first; pvesm snapshot rollback {old} first")
-        self.assertEqual(self.stopped_clusters(old), [128] * 2)
-
+        enlarged = self.alloc(1, 104, "1T")
         self.run_on(1, f"pvesm resize {enlarged} 3T; pvesm template {enlarged}")
         clone = self.run_on(1, "pvesm clone ibm:base-104-disk-0.qcow2 105 | grep -o 'ibm:[^ ]*105-disk-0.qcow2'")
         self.addCleanup(self.on, 1, f"pvesm free {clone}")

@@ -546,7 +546,7 @@ class OldRelease(RoomCase):
         wait_until(lambda: self.on(1, f"{old} status")[0] == 0, "the old release answers", PATIENCE, 0.5)
         self.sh(f"{old} set ibm --snapshot-as-volume-chain 1; grep -q 'thin 1' /run/old/etc/pve/storage.cfg")
         self.sh(f"{old} activate ibm:vm-998-raw; {old} deactivate ibm:vm-998-raw")
-        for words in ("activate {}", "snapshot add {} second", "snapshot rollback {} first", "snapshot remove {} first", "resize {} 2G", "free {}"):
+        for words in ("activate {}", "snapshot {} second", "rollback {} first", "delsnapshot {} first", "resize {} 2G", "free {}"):
             self.refused(1, f"{old} {words.format(self.thin)}", "does not exist")
         self.refused(1, f"{old} alloc ibm {self.vmid} {self.name}.qcow2 8M", "exist")
         self.assertEqual(self.sh(metadata), before)

@@ -1,11 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Nodes of a cluster that run the programs of an older release, and are upgraded while the others go on."""
 import os
+import pathlib
+import re
 import subprocess
 import unittest
 
 from tests.lib.base.harness import BUILD, DEADLINE, REPO, Daemon, die_with_parent, wait_until
 from tests.lib.cluster.clusterfs import FsNode
+
+# The versions of this release and of the one before it.
+CURRENT, PREVIOUS = re.findall(r"^storaged \((.*?)\)", pathlib.Path(REPO, "debian/changelog").read_text(encoding="utf-8"), re.M)[:2]
 
 
 def first_release(*more):
@@ -41,7 +46,7 @@ class ReleaseNode(FsNode):
         if self.build == BUILD:
             super().start_fs()
             return
-        # The options of the first release, whatever today's clusterfs is started with.
+        # The options that every release knows, whatever today's clusterfs is started with.
         argv = [os.path.join(self.build, "clusterfs"), "-f", "--mount", self.pve, "--state", os.path.join(self.root, "var/lib/clusterfs"),
                 "--run", os.path.join(self.root, self.run_dir), "--node", self.name, "--corosync-conf", self.handed]
         with open(os.path.join(self.root, "clusterfs.log"), "ab") as log:

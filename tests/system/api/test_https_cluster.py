@@ -10,7 +10,6 @@ import unittest
 from tests.lib.api.https import FORM_TYPE, Https, add_token, form_around
 from tests.lib.base.harness import MiB, main, run, tmpfs, wait_until
 from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
-from tests.lib.releases.release import first_release
 
 # A slow handshake and an endless header for the port between nodes. Ends when the daemon has closed both.
 UNRULY = r"""
@@ -91,12 +90,6 @@ class TwoNodes(ClusterTest):
         c = self.begin()
         run("ip", "netns", "exec", self.nodes[0].netns, sys.executable, "-c", UNRULY, self.nodes[1].ip)
         self.assertEqual(c.volids("mine"), [])
-
-    def test_a_node_of_the_first_release_never_takes_a_user_for_root(self):
-        c = self.begin(first_release())
-        for r in (c.request("GET", "/nodes/n2/storage"), c.request("POST", c.at("mine", "/content"), {"vmid": 100, "filename": "", "size": 4})):
-            self.refused(r, 403)
-        self.assertEqual(self.nodes[1].d.volids("mine"), [])
 
 
 if __name__ == "__main__":

@@ -14,7 +14,6 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 from tests.lib.api.https import FORM_TYPE, HTTPS_ARGS, Https, HttpsTest, add_token, form_around
 from tests.lib.base.harness import IS_ASAN, GiB, KiB, MiB, main, wait_until
-from tests.lib.releases.release import first_release
 
 ISO = {"content": "iso"}
 DATA = os.urandom(MiB)
@@ -110,14 +109,6 @@ class Uploads(HttpsTest):
         self.refused(self.upload(DATA * 8, client=auditor), 403)
         self.refused(self.upload(DATA * 8, name="a.exe"), 400, "filename")
         self.assertEqual(self.d.get("/nodes/n1/tasks", source="all", typefilter="imgupload"), [])
-
-    def test_a_plugin_of_the_first_release_gets_a_complete_file(self):
-        plugins = first_release() + "/plugins"
-        self.d.stop()
-        self.c = Https(self.start_daemon(args=[*HTTPS_ARGS, "--plugin-dir", plugins]), self.token)
-        self.c.done(self.upload(DATA).data)
-        self.assertTrue(self.file.read_bytes() == DATA)
-        self.assertEqual(os.listdir(self.root + "/var/lib/storaged/upload"), [])
 
     def test_a_local_client_may_close_its_direction_while_the_storage_is_busy(self):
         for size in range(192 * KiB, 352 * KiB, 8 * KiB):  # around what fits into the worker's socket

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The API keeps what each release has described in its OpenAPI document: the routes, their parameters, and the fields of their answers."""
+"""The API keeps what the previous release has described in its OpenAPI document: the routes, their parameters, and the fields of their answers."""
 import copy
 import json
 import lzma
@@ -9,16 +9,8 @@ import unittest
 
 from tests.lib.api import openapi
 from tests.lib.base.harness import main
+from tests.lib.releases.release import PREVIOUS
 from tests.lib.releases.samples import DATA
-
-# The document of 0.2.0 called this field a boolean, but its daemon sent 0 or 1, as today's does.
-MISTAKES = {"0.2.0": [f"{route}: answer.data[].repairable has another type"
-                      for route in ("GET /nodes/{node}/storage/{storage}/health", "POST /nodes/{node}/storage/{storage}/repair")]}
-# These give another answer only if the request has the parameter dry-run or warn, which no client of an earlier release sends.
-ON_REQUEST = {f"{route}: answer.data has another type" for route in (
-    "DELETE /cluster/config/nodes/{member}", "DELETE /cluster/config/qdevice", "POST /cluster/ha/groups", "PUT /cluster/ha/groups/{group}",
-    "POST /cluster/ha/resources", "PUT /cluster/ha/resources/{sid}", "POST /cluster/ha/rules", "PUT /cluster/ha/rules/{rule}",
-    "PUT /cluster/ha/nodes/{member}", "PUT /storage/{storage}/managed")}
 
 
 def alternatives(document, schema, outer=()):
@@ -117,12 +109,9 @@ class OldRoutes(unittest.TestCase):
     def setUp(self):
         self.today = json.loads(pathlib.Path(openapi.DOCUMENT).read_text(encoding="utf-8"))
 
-    def test_clients_of_each_release_keep_working(self):
-        for folder in sorted(set(DATA.iterdir()) - {DATA / "0.1.0"}):  # that release had no OpenAPI document
-            with self.subTest(folder.name):
-                released = json.loads(lzma.decompress((folder / "openapi.json.xz").read_bytes()))
-                found = [sentence for sentence in breaks(released, self.today) if sentence not in ON_REQUEST]
-                self.assertEqual(found, MISTAKES.get(folder.name, []))
+    def test_clients_of_the_previous_release_keep_working(self):
+        released = json.loads(lzma.decompress((DATA / PREVIOUS / "openapi.json.xz").read_bytes()))
+        self.assertEqual(breaks(released, self.today), [])
 
     def test_each_kind_of_break_is_noticed(self):
         changed, content = copy.deepcopy(self.today), "/nodes/{node}/storage/{storage}/content"

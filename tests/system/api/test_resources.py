@@ -12,7 +12,7 @@ from tests.lib.api.accounts import account
 from tests.lib.api.https import FORM_TYPE, HTTPS_ARGS, Https, form_around
 from tests.lib.base.harness import DaemonTest, MiB, main, run, wait_until
 from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
-from tests.lib.releases.release import first_release, previous_release
+from tests.lib.releases.release import previous_release, too_old_release
 
 
 def resources(client, **params):
@@ -206,11 +206,11 @@ class MixedReleases(ClusterTest):
         wait_until(lambda: [t["upid"] for t in new.get("/cluster/tasks")] == [upid], "n1 lists the task of n2")
         self.assertEqual(resources(new)["node/n2"]["status"], "online")
 
-    def test_node_of_the_first_release_is_in_the_way_of_a_thin_storage(self):
-        self.nodes[1].start(build=first_release())
+    def test_node_that_is_too_old_is_in_the_way_of_a_thin_storage(self):
+        self.nodes[1].start(build=too_old_release())
         new = self.nodes[0].start()
         wait_until(lambda: "NODE_TOO_OLD" in [row["code"] for row in new.get("/nodes/n1/problems")], "n1 reports n2", 60)
-        add, text = ("add", "lvm", "ibm", "--vgname", "ibm", "--thin", 1, "--disable", 1), "node 'n2' runs storaged 0.1.0"
+        add, text = ("add", "lvm", "ibm", "--vgname", "ibm", "--thin", 1, "--disable", 1), "node 'n2' runs storaged 0.5.0"
         self.assertIn(text, new.pvesm(*add, check=False).err)
         new.pvesm(*add, "--nodes", "n1")
         self.assertIn(text, new.pvesm("set", "ibm", "--nodes", "n1,n2", "--force").err)

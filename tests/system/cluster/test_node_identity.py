@@ -12,7 +12,6 @@ import unittest
 
 from tests.lib.base.harness import IS_ASAN, main, run, wait_until
 from tests.lib.cluster.cluster import CONF, NODE, ClusterTest, cluster_is_possible, timed
-from tests.lib.releases.release import first_release
 
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 
@@ -273,54 +272,6 @@ class Clock(Identity):
                     self.wrong_clock(0)
                     time.sleep(1)
                 self.assertEqual(n3.d.log.count("created a certificate"), made)
-
-
-@needs_corosync
-class Upgrade(Identity):
-    def shared_keys(self):
-        return sorted(n for n in os.listdir(os.path.join(self.keys, "nodes")) if n.endswith(".key"))
-
-    def test_one_node_after_the_other_and_back(self):
-        old = first_release()
-        n1, n2, n3 = self.nodes
-        for n in self.nodes:
-            n.start(build=old)
-        self.all_reach_all()
-        kept = os.path.join(self.tmp, "kept")  # what anybody may have who was a member once
-        shutil.copytree(self.keys, kept)
-        old_pair = [os.path.join(kept, "nodes/n2." + end) for end in ("crt", "key")]
-        for upgraded, others, left in ((n1, (n2, n3), ["n2.key", "n3.key"]), (n2, (n1, n3), ["n3.key"])):
-            with self.subTest(f"{upgraded.name} is upgraded"), self.nobody_fails(*others):
-                upgraded.d.stop()
-                upgraded.start()
-                self.all_reach_all()
-                wait_until(lambda left=left: self.shared_keys() == left, "its key has left the shared directory")
-                self.all_reach_all()
-                self.assertEqual(self.read("ca.crt"), open(kept + "/ca.crt", encoding="ascii").read())
-        with self.subTest("n2 goes back to the release before, and comes again"):
-            for build, left in ((old, ["n2.key", "n3.key"]), (None, ["n3.key"])):
-                n2.d.stop()
-                n2.start(build=build)
-                self.all_reach_all()
-                wait_until(lambda left=left: self.shared_keys() == left, "the keys are where this release has them")
-        self.assertEqual(self.ask(n3, n1, old_pair), "403", "n2 has a key of its own")
-        self.assertRegex(n1.d.log, "keep their private keys in the cluster file system: n2, n3")
-        with self.subTest("the last one: what was in the shared directory is worthless"), self.nobody_fails(n1, n2):
-            n3.d.stop()
-            n3.start()
-            self.all_reach_all()
-            wait_until(lambda: self.shared_keys() == [], "no key is left there")
-            self.assertNotEqual(self.read("ca.crt"), open(kept + "/ca.crt", encoding="ascii").read())
-            for name in ("n1", "n2", "n3"):
-                self.assertEqual(self.ask(n2, n1, [os.path.join(kept, f"nodes/{name}.{end}") for end in ("crt", "key")]), "403")
-                self.assertEqual(self.ask(n2, n1, self.forge(kept, name)), "403")
-            self.all_reach_all()
-        with self.subTest("n1 goes back after all were upgraded"):
-            for n in self.nodes:
-                wait_until(lambda n=n: self.is_signed(n), f"{n.name} has a certificate of the new authority")
-            n1.d.stop()
-            n1.start(build=old)
-            self.all_reach_all()
 
 
 if __name__ == "__main__":

@@ -8,11 +8,11 @@ import unittest
 
 from tests.lib.base.harness import BUILD, main, wait_until
 from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.releases.release import ReleaseNode, previous_release, release
+from tests.lib.releases.release import ReleaseNode, previous_release, too_old_release
 
 NAME = "100/vm-100-disk-0.qcow2"
 VOLUME = "pool:" + NAME
-TOO_OLD = "node 'n3' runs storaged 0.4.0, which is too old for this cluster: upgrade it to 0.5.0 or newer"
+TOO_OLD = "node 'n3' runs storaged 0.5.0, which is too old for this cluster: upgrade it to 0.6.0 or newer"
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
@@ -80,11 +80,11 @@ class OldNodes(ClusterfsTest):
         d.pvesm("free", d.alloc("pool", 101))
         self.assertEqual(self.reported(), [])
 
-    def test_a_node_of_0_4_0_is_reported_until_it_is_upgraded(self):
+    def test_an_old_node_is_reported_until_it_is_upgraded(self):
         self.begin(BUILD)
         n1, n3 = self.n1, self.n3
         self.add("twin")
-        self.run_on_n3(release("0.4.0"))
+        self.run_on_n3(too_old_release())
         self.wait_reported(TOO_OLD)
         self.assertIn(TOO_OLD, self.reported("/cluster/doctor"))
         self.assertIn(TOO_OLD, n1.d.pvesm("cluster", "upgrade-check", check=False).out)
@@ -107,21 +107,13 @@ class OldNodes(ClusterfsTest):
             self.denied(n1, "is active on node 'n3'", "activate", VOLUME)
             n3.d.pvesm("deactivate", "twin:" + NAME)
 
-        with self.subTest("two holders that 0.3.0 has made"):
-            self.run_on_n3(release("0.3.0"))
-            n1.d.pvesm("activate", VOLUME)
-            n3.d.pvesm("activate", "twin:" + NAME)
-            self.denied(n1, "on both node 'n1' and node 'n3'", "activate", VOLUME)
-            n1.d.pvesm("deactivate", VOLUME)
-            n3.d.pvesm("deactivate", "twin:" + NAME)
-
         self.run_on_n3(previous_release())
         self.wait_reported()
         self.assert_all_works()
 
-    def test_an_offline_node_of_0_4_0_is_in_nobodys_way(self):
+    def test_an_offline_old_node_is_in_nobodys_way(self):
         self.begin(BUILD)
-        self.run_on_n3(release("0.4.0"))
+        self.run_on_n3(too_old_release())
         self.wait_reported(TOO_OLD)
         self.n3.d.stop()
         self.n3.kill_corosync()
@@ -129,11 +121,11 @@ class OldNodes(ClusterfsTest):
         self.assert_all_works()
         self.assert_takes_the_storages_lock()
 
-    def test_a_node_that_only_votes_is_in_nobodys_way_until_0_4_0_starts_there(self):
+    def test_a_node_that_only_votes_is_in_nobodys_way_until_an_old_release_starts_there(self):
         self.begin(None)
         self.assert_all_works()
         self.assert_takes_the_storages_lock()
-        self.n3.build = release("0.4.0")
+        self.n3.build = too_old_release()
         self.n3.start()
         self.wait_reported(TOO_OLD)
         self.n3.d.stop()

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A plugin that was compiled for an earlier release works in today's daemon. Each release's own `dir` plugin is the example."""
+"""A plugin that was compiled for the previous release works in today's daemon. That release's own plugins are the examples."""
 import json
 import os
 from pathlib import Path
 
-from tests.lib.base.harness import DaemonTest, MiB, main, qemu_img_info, run
-from tests.lib.releases.release import release
+from tests.lib.base.harness import BUILD, REPO, DaemonTest, MiB, main, qemu_img_info, run
+from tests.lib.releases.release import previous_release, too_old_release
 
 VOLUME = "old:100/vm-100-disk-0.qcow2"
 
@@ -14,8 +14,8 @@ VOLUME = "old:100/vm-100-disk-0.qcow2"
 class OldPlugins(DaemonTest):
     wants_daemon = False
 
-    def check_life_of_a_volume(self, name):
-        plugins = release(name) + "/plugins"
+    def test_life_of_a_volume(self):
+        plugins = previous_release() + "/plugins"
         pvesm = self.start_daemon(args=["--plugin-dir", plugins]).pvesm
         self.d.add_dir("old", content="images")
 
@@ -43,20 +43,19 @@ class OldPlugins(DaemonTest):
     def files_mapped_by_workers(self):
         return "".join(Path(f"/proc/{pid}/maps").read_text(encoding="utf-8") for pid in self.d.workers())
 
-    def test_plugin_of_0_1_0(self):
-        self.check_life_of_a_volume("0.1.0")
+    def test_contract(self):
+        for contract in sorted(Path(REPO).glob("plugins/*/contract.json")):
+            with self.subTest(contract.parent.name):
+                plugin = f"plugins/{contract.parent.name}.so"
+                r = run("env", f"STORAGED_WORKER={BUILD}/storaged-worker", f"PLUGIN={previous_release(plugin)}/{plugin}", f"CONTRACT={contract}",
+                        f"{BUILD}/tests/contract/test-contract", check=False, timeout=300)
+                self.assertEqual(r.rc, 0, r.out + r.err)
+                self.assertIn("PASSED", r.out + r.err)
 
-    def test_plugin_of_0_2_0(self):
-        self.check_life_of_a_volume("0.2.0")
-
-    def test_plugin_of_0_3_0(self):
-        self.check_life_of_a_volume("0.3.0")
-
-    def test_plugin_of_0_4_0(self):
-        self.check_life_of_a_volume("0.4.0")
-
-    def test_plugin_of_0_5_0(self):
-        self.check_life_of_a_volume("0.5.0")
+    def test_an_older_plugin_is_told_to_rebuild(self):
+        r = run(f"{BUILD}/storaged-worker", "--describe", too_old_release() + "/plugins/dir.so", check=False)
+        self.assertNotEqual(r.rc, 0)
+        self.assertIn("rebuild it with this release's headers", r.err)
 
 
 if __name__ == "__main__":

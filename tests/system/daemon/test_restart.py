@@ -13,7 +13,7 @@ import unittest
 
 from tests.lib.base.harness import BUILD, DEADLINE, REPO, Daemon, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, tree, wait_until
 from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
-from tests.lib.releases.release import first_release
+from tests.lib.releases.release import previous_release
 
 PATIENT = ("--stop-timeout", "600")
 QUIESCED = "no longer accepting local connections"
@@ -226,8 +226,8 @@ class ReplacedFiles(DaemonTest):
     def test_daemon_keeps_using_its_own_files(self):
         self.check(BUILD, None)
 
-    def test_first_release_works_with_the_new_files(self):
-        self.check(first_release(), BUILD)
+    def test_previous_release_works_with_the_new_files(self):
+        self.check(previous_release(), BUILD)
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

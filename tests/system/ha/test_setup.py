@@ -8,7 +8,7 @@ from tests.lab.labkit import ceph
 from tests.lib.api import openapi
 from tests.lib.base.harness import main, needs_program, run, wait_until
 from tests.lib.cluster.cluster import ClusterTest, Witness, cluster_is_possible
-from tests.lib.releases.release import release
+from tests.lib.releases.release import too_old_release
 from tests.lib.storage.ceph import MONITOR, start_beside_nodes
 
 
@@ -66,7 +66,7 @@ class ThreeNodes(SetupCase):
         self.assert_refused("node 'n3' does not answer", ("HA_NODE_UNKNOWN", "n3"))
 
     def test_an_older_release_is_refused(self):
-        old = release("0.3.0")
+        old = too_old_release()
         self.write("cluster.cfg", "fencing: auto\n")
         for n in self.nodes:
             touch(n, "dev/watchdog")

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.lib.base.harness import DaemonTest, main, wait_until
 from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
-from tests.lib.releases.release import previous_release
+from tests.lib.releases.release import too_old_release
 
 WWID = "36000000000000000000000000ab00001"
 
@@ -22,11 +22,11 @@ class Nodes(ClusterTest):
     def test_old_and_missing_nodes_are_refused(self):
         n1, n2, n3 = self.nodes
         for n in self.nodes:
-            n.start(build=previous_release() if n is n2 else None)
+            n.start(build=too_old_release() if n is n2 else None)
         for n in self.nodes:
             wait_until(lambda n=n: n1.d.request("GET", f"/nodes/{n.name}/version").status == 200, f"n1 reaches {n.name}")
         test = ("lun", "test", WWID, "--confirm", WWID)
-        self.assertIn("node 'n2' runs storaged 0.5.0, which lacks the test", refusal(n1.d, *test))
+        self.assertIn("node 'n2' runs storaged 0.5.0, which is too old", refusal(n1.d, *test))
         self.assertIn("no node sees it", refusal(n1.d, *test, "--nodes", "n1,n3"))
         n3.kill_corosync()
         wait_until(lambda: "node 'n3' is offline" in refusal(n1.d, *test, "--nodes", "n1,n3"), "n3 is offline", 60)

@@ -11,7 +11,7 @@ from tests.lib.api.logins import SANDBOX
 from tests.lib.base.harness import BUILD, DaemonTest, main, run, wait_until
 from tests.lib.cluster.clusterfs import clusterfs_is_possible
 from tests.lib.cluster.machines import DEBIAN_CONF, MachinesTest, writing
-from tests.lib.releases.release import previous_release
+from tests.lib.releases.release import previous_release, too_old_release
 
 # As Proxmox VE writes it.
 CREATED = """logging {
@@ -172,17 +172,6 @@ class Growing(MachinesTest):
         self.pvecm_refused(n1, f"addnode n3 --link0 {n2.ip}", "both use the address", rc=2)
         self.pvecm_refused(n1, "addnode n2 --force", "is online")
 
-    def test_with_ha_an_older_release_cannot_join(self):
-        n1, n2, _ = self.nodes
-        n1.pvecm("create", "depot")
-        n1.path("etc/pve/ha").mkdir(exist_ok=True)
-        n1.path("etc/pve/ha/resources.cfg").write_text("vm: web\n\tstate ignored\n")
-        wait_until(n1.path("etc/pve/priv/storaged/ha/beats/n1.json").exists, "HA is in use")
-        old = {"apiversion": 1, "staged": 1, "new_node_ip": n2.ip}
-        self.assertIn("node 'n2' runs an older release", n1.d.request("POST", "/cluster/config/nodes/n2", old).message)
-        self.assertEqual(n1.path("etc/pve/corosync.conf").read_text(), CREATED)
-        n2.pvecm("add", "--token", n1.token())
-
     def test_removed_and_reinstalled_nodes_join_again(self):
         n1, n2, n3 = self.nodes
         n1.pvecm("create", "depot", "--link0", n1.ip, "--link1", f"{n1.ip2},priority=5")
@@ -234,13 +223,22 @@ class TwoReleases(MachinesTest):
         n1.pvecm("create", "depot")
         token = n1.token()
         self.pvecm_refused(n2, f"add --token {token}", "node 'n2' runs an older release than all members: upgrade storaged")
-        named = {"release": "0.5.9", "staged": 1, "new_node_ip": n2.ip}
-        self.assertIn("an older release than all members", n1.d.request("POST", "/cluster/config/nodes/n2", named).message)
         self.assertEqual(n1.path("etc/pve/corosync.conf").read_text(), CREATED)
         n2.d.stop()
         n2.start()
         n2.pvecm("add", "--token", token)
         self.wait_cluster([n1, n2])
+
+    def test_a_node_that_is_too_old_neither_joins_nor_is_joined(self):
+        n1, n2, n3 = self.nodes
+        n1.boot()
+        n2.boot(build=too_old_release())
+        n3.boot()
+        refusal = "runs storaged 0.5.0 or older, which is too old for this cluster: upgrade it to 0.6.0 or newer"
+        n1.pvecm("create", "depot")
+        self.pvecm_refused(n2, f"add --token {n1.token()}", refusal)
+        n2.pvecm("create", "old")
+        self.pvecm_refused(n3, f"add --token {n2.token()}", refusal)
 
     def test_both_releases_join_while_a_member_has_the_older_one(self):
         n1, n2, n3 = self.nodes

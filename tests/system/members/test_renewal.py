@@ -5,9 +5,8 @@ import re
 import shutil
 
 from tests.lib.api.logins import attempt, write_users
-from tests.lib.base.harness import Daemon, main, run, wait_until
+from tests.lib.base.harness import main, run, wait_until
 from tests.lib.cluster.leaving import OURS, LeavingTest, kill_at
-from tests.lib.releases.release import first_release
 
 
 def remove(at, node):
@@ -94,17 +93,6 @@ class Interrupted(LeavingTest):
         self.assertFalse(n1.is_writable())
         for n in n1, n2:
             n.start()
-        self.wait_renewed([n1, n2])
-
-    def test_it_waits_for_a_member_of_the_first_release(self):
-        n1, n2, _ = self.begin()
-        n2.d.stop()
-        n2.d = Daemon(n2.root, wrapper=n2.in_network(), node="n2", build=first_release())
-        self.wait_cluster([n1, n2])
-        self.assertIn("'n2' runs release 0.1.0", n1.pvecm("delnode", "n3").out)
-        wait_until(lambda: "KEYS_NOT_RENEWED" in [row["code"] for row in n1.d.get("/nodes/n1/doctor")], "doctor reports it", pause=0.5)
-        self.wait_cluster([n1, n2])
-        self.restart(n2)
         self.wait_renewed([n1, n2])
 
 

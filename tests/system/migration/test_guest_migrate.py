@@ -13,7 +13,7 @@ from tests.lib.base.harness import MiB, die_with_parent, main, run, trace_idle, 
 from tests.lib.cluster.cluster import timed
 from tests.lib.guests.libvirtd import PATIENCE
 from tests.lib.guests.migrating import Migrating
-from tests.lib.releases.release import first_release
+from tests.lib.releases.release import too_old_release
 
 USB = "<hostdev mode='subsystem' type='usb'><source><address bus='9' device='9'/></source></hostdev>"
 
@@ -304,8 +304,8 @@ class GuestMigrate(Migrating):
 
     def test_a_target_of_an_older_release_is_refused(self):
         self.start_guest()
-        self.restart(self.n2, build=first_release())
-        self.assert_refused("runs storaged 0.1.0, which is too old", "web", "n2", "--online", "--node", "n1")
+        self.restart(self.n2, build=too_old_release())
+        self.assert_refused("runs storaged 0.5.0, which is too old", "web", "n2", "--online", "--node", "n1")
         self.assertEqual(self.states(), ["running", ""])
 
 

@@ -58,14 +58,6 @@ class Imports(unittest.TestCase):
             for env in {}, {"PYTHONPATH": other}:
                 self.assertIn("usage:", run(sys.executable, "-B", TESTS / "lab/lab", "--help", cwd=other, env=env).out)
 
-    def test_scripts_outside_the_project_keep_their_names(self):
-        for name, subject in {"harness": "base", "hacase": "ha", "halibvirt": "ha", "libvirtd": "guests", "ceph": "storage"}.items():
-            script = (f"import sys; sys.path.insert(0, '{TESTS}/lib'); import {name}, tests.lib.{subject}.{name} as module; "
-                      f"print({name} is module)")
-            self.assertEqual(run(sys.executable, "-I", "-c", script).lines, ["True"], name)
-        for path in "lib/watchdog.c", "pve/call", "pve/lib/PVE/Storage.pm", "system/ceph":
-            self.assertTrue((TESTS / path).exists(), path)
-
 
 if __name__ == "__main__":
     main()

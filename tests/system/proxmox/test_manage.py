@@ -87,8 +87,6 @@ class Definitions(Pve):
         words = ("add", "zfs", "nas", "--portal", "127.0.0.1", "--target", "iqn.x", "--pool", "tank", "--blocksize", "16k",
                  "--iscsiprovider", "LIO", "--lio_tpg", "tpg1", "--disable", 1, "--portals", "127.0.0.2")
         self.fails_with("deletes the property 'portals'", *words)
-        install_plugin(self.root, plugin="0.3.0")
-        self.fails_with("has storaged-pve 0.3.0: upgrade it", *words)
         install_plugin(self.root)
         self.d.pvesm(*words)
         self.assertEqual(self.d.get("/storage/nas")["portals"], "127.0.0.2")

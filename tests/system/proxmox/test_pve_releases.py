@@ -11,7 +11,6 @@ import tempfile
 import threading
 import unittest
 from http.server import BaseHTTPRequestHandler
-from unittest import mock
 from urllib.parse import parse_qsl, urlsplit
 
 from tests.lib.base.harness import REPO, main, needs_program, run, seed
@@ -56,7 +55,7 @@ def qemu_server_sources(**changes):
 class ThinGroup(BaseHTTPRequestHandler):
     """Answers for a thin disk with two snapshots, which a real storaged could only have in the lab. Records the changes."""
     ANSWERS = {
-        "version": {"storaged": "0.5.0"},
+        "version": {"storaged": "0.7.0"},
         "storage": [{"storage": "ibm", "state": "active", "active": 1}],
         "vm-100-disk-0.qcow2": {"size": 1 << 30, "format": "qcow2", "space": {"used": 1}},
         "snapshot": [{"name": name, "space": {"used": 1}} for name in ("monday", "tuesday")],
@@ -188,15 +187,12 @@ class ChangedInternals(Release):
         self.install_qemu_server(vm_start_nolock=None)
         self.assertIn("has werror=report", self.call("activate_volumes", [THIN]).error)
 
-    def test_storaged_is_told_which_guest_starts_unless_it_is_too_old(self):
-        for version, guests in ("0.5.0", ["101", "102", "103", None]), ("0.4.0", [None] * 4):
-            self.server.changes.clear()
-            with mock.patch.dict(ThinGroup.ANSWERS, version={"storaged": version}):
-                self.call("vm_start_nolock", 101, {"scsi0": THIN})
-                self.call("vmconfig_update_disk", {}, 1, 102, "scsi1", THIN)
-                self.call("activate_volumes", [THIN], PVE_PROGRAM="task UPID:n1:1:2:3:vzstart:103:root@pam:")
-                self.call("activate_volumes", [THIN])
-            self.assertEqual([params.get("guest") for _, params in self.server.changes], guests)
+    def test_storaged_is_told_which_guest_starts(self):
+        self.call("vm_start_nolock", 101, {"scsi0": THIN})
+        self.call("vmconfig_update_disk", {}, 1, 102, "scsi1", THIN)
+        self.call("activate_volumes", [THIN], PVE_PROGRAM="task UPID:n1:1:2:3:vzstart:103:root@pam:")
+        self.call("activate_volumes", [THIN])
+        self.assertEqual([params.get("guest") for _, params in self.server.changes], ["101", "102", "103", None])
 
     def test_storaged_is_told_which_container_gets_a_mount_point(self):
         for arguments, guest in ("$vmid, $conf", "104"), ("$conf, $vmid", None):
@@ -205,18 +201,14 @@ class ChangedInternals(Release):
             verb, params = self.server.changes.pop()
             self.assertEqual((verb, params.get("guest")), ("activate", guest))
 
-    def test_a_deactivation_names_its_process_unless_storaged_is_too_old(self):
-        for version, is_named in ("0.5.0", True), ("0.4.0", False):
-            with mock.patch.dict(ThinGroup.ANSWERS, version={"storaged": version}):
-                self.call("deactivate_volumes", [THIN])
-            verb, params = self.server.changes.pop()
-            self.assertEqual((verb, "pid" in params), ("deactivate", is_named))
+    def test_a_deactivation_names_its_process(self):
+        self.call("deactivate_volumes", [THIN])
+        verb, params = self.server.changes.pop()
+        self.assertEqual((verb, "pid" in params), ("deactivate", True))
 
     def test_every_activation_names_its_process(self):
-        for version, program, names in (("0.5.0", "qm", {"pid"}), ("0.5.0", "pvedaemon worker", {"pid", "daemon"}),
-                                        ("0.4.0", "qm", {"pid"}), ("0.4.0", "pvedaemon worker", set())):
-            with mock.patch.dict(ThinGroup.ANSWERS, version={"storaged": version}):
-                self.call("vdisk_alloc", "ibm", 100, "raw", None, 1024, PVE_PROGRAM=program)
+        for program, names in ("qm", {"pid"}), ("pvedaemon worker", {"pid", "daemon"}):
+            self.call("vdisk_alloc", "ibm", 100, "raw", None, 1024, PVE_PROGRAM=program)
             verb, params = self.server.changes.pop()
             self.assertEqual((verb, params.keys() & {"pid", "daemon"}), ("activate", names))
 

@@ -10,7 +10,7 @@ from tests.lib.api.report import Report, journal_stand_in
 from tests.lib.base.harness import main, wait_until
 from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 from tests.lib.cluster.clusterfs import ClusterfsTest
-from tests.lib.releases.release import previous_release
+from tests.lib.releases.release import PREVIOUS, previous_release
 
 NOT_HERE = {"cluster/links.json"}  # this cluster has no /etc/pve/corosync.conf
 
@@ -38,7 +38,7 @@ class Nodes(ClusterTest):
             for n in self.nodes[:2]:
                 self.assertEqual(report.files[f"nodes/{n.name}/journal-storaged.txt"], f"log of {n.root}\n")
 
-    def test_the_previous_release_gives_all_that_it_has_routes_for(self):
+    def test_the_previous_release_is_reported_in_full(self):
         for n in self.nodes:
             n.start(build=previous_release() if n.name == "n2" else None, env=journal_stand_in(self.tmp, "true"))
         self.wait_for_links()
@@ -47,10 +47,8 @@ class Nodes(ClusterTest):
         old.pvesm("free", old.alloc("st"))
         report = Report(self.nodes[0].d)
         of_san = {"nodes/n2/luns.json", "nodes/n2/ports.json", "nodes/n2/lun-facts.json"}  # it is built without the SAN's plugin
-        name, = report.gaps.keys() - NOT_HERE - of_san
-        self.assertRegex(name, r"^nodes/n2/\{journal-")
-        self.assertIn("the release on node 'n2' can't send these files", report.gaps[name])
-        self.assertEqual(json.loads(report.files["nodes/n2/version.json"])["storaged"], "0.5.0")
+        self.assertEqual(report.gaps.keys() - NOT_HERE - of_san, set())
+        self.assertEqual(json.loads(report.files["nodes/n2/version.json"])["storaged"], PREVIOUS)
         self.assertTrue([name for name in report.files if name.startswith("nodes/n2/tasks/")])
 
 

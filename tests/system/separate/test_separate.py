@@ -15,7 +15,7 @@ from tests.lib.cluster.clusterfs import clusterfs_is_possible
 from tests.lib.cluster.separating import PATIENCE, TARGET, SeparateTest, options
 from tests.lib.guests.qemuguest import QemuGuest
 from tests.lib.ha.fencecase import SERVER
-from tests.lib.releases.release import previous_release, release
+from tests.lib.releases.release import previous_release, too_old_release
 from tests.lib.storage.hangfs import HangFs
 
 ISO, BACKUP = "sh:iso/setup.iso", "sh:backup/vzdump-qemu-101-2026_01_01-10_00_00.vma"
@@ -489,13 +489,13 @@ class MixedReleases(SeparateTest):
     n_nodes = 2
 
     def test_a_node_of_the_previous_release_may_stay_but_an_older_one_blocks(self):
-        old = release("0.4.0")
+        old = too_old_release()
         self.begin()
         self.add_guest(101)
         self.first.d.stop()
         self.first.start(build=old)
         self.wait_cluster(self.nodes)
-        self.assertIn("node 'n1' runs storaged 0.4.0", self.node.d.pvesm("separate", "plan", "n1", *options(TARGET), check=False).out)
+        self.assertIn("node 'n1' runs storaged 0.5.0", self.node.d.pvesm("separate", "plan", "n1", *options(TARGET), check=False).out)
         self.first.d.stop()
         self.first.start(build=previous_release())
         self.wait_cluster(self.nodes)

@@ -18,7 +18,7 @@ from tests.lib.base.harness import BUILD, DaemonTest, main, needs_program, needs
 from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
 from tests.lib.guests.migrating import Migrating
 from tests.lib.guests.qemuguest import QEMU, QemuGuest, write_conf
-from tests.lib.releases.release import ReleaseNode, release
+from tests.lib.releases.release import ReleaseNode, previous_release
 from tests.lib.storage.diskstats import Traffic
 from tests.lib.storage.recorded import FIRST
 
@@ -202,15 +202,14 @@ class Cluster(ClusterfsTest):
             n.start_fs()
         for n in self.nodes:
             wait_until(n.is_writable, f"{n.name}: clusterfs is quorate", 60)
-        n3.build = release("0.4.0")
+        n3.build = previous_release()
         for n in self.nodes:
             Traffic(self, n.root, {"dm-0": 10 * n.id})
             n.start()
         for n in n1, n2:
             RecordedSan(n.d)
-        answer = wait_for_states(n1.d, "ok", "ok", "unsupported")
+        answer = wait_for_states(n1.d, "ok", "ok", "ok")
         self.assertEqual([(row["node"], row["latency"]) for row in answer["luns"][:2]], [("n2", 0.02), ("n1", 0.01)])
-        self.assertIn("node 'n3' are missing: its storaged is too old", n1.d.pvesm("top", "--node", "n3").err)
         self.assertEqual({row["node"] for row in n1.d.get("/cluster/io", node="n2")["paths"]}, {"n2"})
 
         n3.d.kill()

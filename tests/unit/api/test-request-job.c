@@ -282,17 +282,15 @@ void __wrap_background_task_schedule(Core *c, const BackgroundTask *d, uint64_t 
 
 static void a_refused_hook_still_updates_the_leases(void **state)
 {
-        AUTO(request_unrefp) Request *hook = NULL, *old_hook = NULL;
+        AUTO(request_unrefp) Request *hook = NULL;
 
         (void) state;
         n_lease_updates = 0;
         play->core.n_jobs = JOBS_MAX;
         hook = dispatch_to("POST", "/nodes/localhost/guests/hook", "event=%7B%7D");
-        old_hook = dispatch_to("POST", "/nodes/localhost/ha-gate", "domain=web");
         play->core.n_jobs = 0;
         assert_answer(hook, 503, "has reached its limit");
-        assert_answer(old_hook, 503, "has reached its limit");
-        assert_int_equal(n_lease_updates, 2);
+        assert_int_equal(n_lease_updates, 1);
 }
 
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, play_setup, play_teardown)

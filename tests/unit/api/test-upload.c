@@ -88,7 +88,6 @@ static void pieces_become_a_file_and_parameters(void **state)
         assert_string_equal(text, "abc");
         assert_int_equal(stat(upload_get_path(u), &st), 0);
         assert_int_equal(st.st_mode & 07777, 0600);
-        assert_int_equal(upload_get_size(u), 3);
 }
 
 static void the_head_of_a_part_may_arrive_alone(void **state)
@@ -102,7 +101,6 @@ static void the_head_of_a_part_may_arrive_alone(void **state)
         upload_take(u, "filename", "a.iso", "", 0, 0);
         upload_take(u, "filename", "a.iso", "abc", 0, 3);
         assert_int_equal(upload_finish(u, &params, &err), 0);
-        assert_int_equal(upload_get_size(u), 3);
         assert_int_equal(upload_verify(u, "sha1", SHA1_OF_ABC, &err), 0);
 }
 

@@ -21,36 +21,43 @@ static const char table[] = "21 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 
                             "36 21 0:46 / /short - \n"
                             "37 21 - fuse\n";
 
+static bool is_on_fuse(const char *text, const char *path)
+{
+        Mount m;
+
+        return mounts_text_find(text, path, &m) > 0 && str_skip(m.type, "fuse");
+}
+
 static void longest_mount_point_wins(void **state)
 {
         (void) state;
-        assert_int_equal(mounts_text_is_fuse(table, "/etc/pve"), 1);
-        assert_int_equal(mounts_text_is_fuse(table, "/etc/pve/priv/lock"), 1);
-        assert_int_equal(mounts_text_is_fuse(table, "/etc/pve/inner/x"), 0);
-        assert_int_equal(mounts_text_is_fuse(table, "/etc/pvex"), 0);
-        assert_int_equal(mounts_text_is_fuse(table, "/etc"), 0);
-        assert_int_equal(mounts_text_is_fuse(table, "/"), 0);
-        assert_int_equal(mounts_text_is_fuse(table, "/ntfs/a"), 1);
+        assert_true(is_on_fuse(table, "/etc/pve"));
+        assert_true(is_on_fuse(table, "/etc/pve/priv/lock"));
+        assert_false(is_on_fuse(table, "/etc/pve/inner/x"));
+        assert_false(is_on_fuse(table, "/etc/pvex"));
+        assert_false(is_on_fuse(table, "/etc"));
+        assert_false(is_on_fuse(table, "/"));
+        assert_true(is_on_fuse(table, "/ntfs/a"));
 }
 
 static void topmost_mount_wins(void **state)
 {
         (void) state;
-        assert_int_equal(mounts_text_is_fuse(table, "/srv/a"), 0);
+        assert_false(is_on_fuse(table, "/srv/a"));
 }
 
 static void escaped_names(void **state)
 {
         (void) state;
-        assert_int_equal(mounts_text_is_fuse(table, "/mnt/with space"), 1);
-        assert_int_equal(mounts_text_is_fuse(table, "/mnt/with\\040space"), 0);
+        assert_true(is_on_fuse(table, "/mnt/with space"));
+        assert_false(is_on_fuse(table, "/mnt/with\\040space"));
 }
 
 static void root_on_fuse(void **state)
 {
         (void) state;
-        assert_int_equal(mounts_text_is_fuse("1 0 0:1 / / rw - fuse.fuse-overlayfs x rw\n", "/etc/pve"), 1);
-        assert_int_equal(mounts_text_is_fuse("", "/etc/pve"), 0);
+        assert_true(is_on_fuse("1 0 0:1 / / rw - fuse.fuse-overlayfs x rw\n", "/etc/pve"));
+        assert_false(is_on_fuse("", "/etc/pve"));
 }
 
 static void type_and_source(void **state)

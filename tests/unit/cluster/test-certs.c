@@ -304,7 +304,7 @@ static void unreadable_certificate_of_another_node_stops_nobody(void **state)
         (void) certs_free(c);
 }
 
-static void put_previous(const char *dir, const char *node)
+static void put_shared_key(const char *dir, const char *node)
 {
         AUTO(certs_freep) Certs *c = made(dir, node);
         CertsPlace p = place(dir, node, NULL);
@@ -315,47 +315,24 @@ static void put_previous(const char *dir, const char *node)
         assert_int_equal(unlink(p.key), 0);
 }
 
-static void key_of_the_previous_release_is_used_until_the_others_know_the_new_one(void **state)
+static void key_that_the_first_release_has_shared_is_replaced(void **state)
 {
         AUTO(strlist_deinit) StrList all = members_of("n1 n2");
-        AUTO(freep) char *ca = NULL, *shared = NULL, *now = NULL;
+        AUTO(freep) char *shared = NULL;
         AUTO(certs_freep) Certs *c = NULL;
 
-        put_previous(*state, "n1");
-        put_previous(*state, "n2");
-        ca = content(*state, "ca.crt");
+        put_shared_key(*state, "n1");
+        put_shared_key(*state, "n2");
+        put_shared_key(*state, "n3"); /* removed */
         shared = content(*state, "nodes/n1.key");
+        assert_int_equal(load(&c, *state, "n1"), CERTS_E_MISSING);
+        assert_int_equal(make(*state, "n1", &all), CERTS_E_NEW_CA);
         assert_int_equal(load(&c, *state, "n1"), 0);
-        assert_true(c->is_due);
-        assert_string_equal(c->key, shared);
-        assert_int_equal(make(*state, "n1", &all), 0); /* the first step: the certificate */
-        assert_true(is_there(*state, "nodes/n1.key"));
-        c = certs_free(c);
-        assert_int_equal(load(&c, *state, "n1"), 0);
-        assert_true(c->is_due);
-        assert_string_not_equal(c->key, shared);
-        assert_int_equal(make(*state, "n1", &all), 0); /* the second: the old key goes */
-        assert_false(is_there(*state, "nodes/n1.key"));
-        now = content(*state, "ca.crt");
-        assert_string_equal(ca, now); /* n2 would refuse another authority */
-}
-
-static void authority_is_kept_while_the_previous_release_is_there(void **state)
-{
-        AUTO(strlist_deinit) StrList rest = members_of("n1 n2");
-        AUTO(certs_freep) Certs *old = made(*state, "n1"), *c = NULL;
-        CertsPlace p = place(*state, "n1", &rest);
-
-        put_previous(*state, "n2");
-        put_previous(*state, "n3"); /* removed */
-        assert_int_equal(certs_load(&c, &p, NULL), 0);
         assert_false(c->is_due);
-        assert_string_equal(c->previous, "n2");
-        assert_int_equal(make(*state, "n1", &rest), 0);
-        assert_true(is_there(*state, "nodes/n3.key")); /* by that it is known that something is due */
-        assert_int_equal(make(*state, "n2", &rest), 0);
-        assert_int_equal(make(*state, "n2", &rest), CERTS_E_NEW_CA);
-        assert_false(is_there(*state, "nodes/n2.key") || is_there(*state, "nodes/n3.key"));
+        assert_string_not_equal(c->key, shared);
+        assert_false(is_there(*state, "nodes/n1.key") || is_there(*state, "nodes/n3.key"));
+        assert_int_equal(make(*state, "n2", &all), 0);
+        assert_false(is_there(*state, "nodes/n2.key"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -374,8 +351,7 @@ int main(void)
                 TEST(removed_node_costs_a_new_authority),
                 TEST(copied_key_is_replaced_on_one_node),
                 TEST(unreadable_certificate_of_another_node_stops_nobody),
-                TEST(key_of_the_previous_release_is_used_until_the_others_know_the_new_one),
-                TEST(authority_is_kept_while_the_previous_release_is_there),
+                TEST(key_that_the_first_release_has_shared_is_replaced),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

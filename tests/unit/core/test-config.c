@@ -88,6 +88,15 @@ static Config *parse(const char *text)
 
 /* --- reading and writing */
 
+static json_object *check_to_json(const Config *c)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        json_object *o = NULL;
+
+        config_write_check(c, &b);
+        return strbuf_error(&b) < 0 || json_parse(b.data, b.len, &o) < 0 ? NULL : o;
+}
+
 static void compare_golden(const Schema *s, const char *path)
 {
         AUTO(freep) char *text = NULL, *wanted_text = NULL, *json_path = NULL;
@@ -99,7 +108,7 @@ static void compare_golden(const Schema *s, const char *path)
         assert_int_equal(str_printf(&json_path, "%.*s.json", (int) (strlen(path) - 4), path), 0);
         assert_int_equal(fs_read_file(json_path, 1 << 20, &wanted_text, &wanted_len), 0);
         c = parse_with(s, text, len);
-        got = config_check_to_json(c);
+        got = check_to_json(c);
         assert_non_null(got);
         assert_int_equal(json_parse(wanted_text, wanted_len, &wanted), 0);
         if (!json_object_equal(got, wanted))
@@ -107,7 +116,7 @@ static void compare_golden(const Schema *s, const char *path)
 
         /* The text that the next change starts from defines the same storages. */
         again = parse_with(s, c->text, strlen(c->text));
-        got_again = config_check_to_json(again);
+        got_again = check_to_json(again);
         json_object_object_del(got, "digest");
         json_object_object_del(got_again, "digest");
         if (!c->foreign && !json_object_equal(got, got_again))

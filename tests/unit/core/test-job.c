@@ -24,6 +24,7 @@
 #include "core/job/each.h"
 #include "core/job/aside.h"
 #include "tests/unit/core/play.h"
+#include "tests/unit/core/task-log.h"
 
 #define LONG_USEC (3600 * USEC_PER_SEC)
 
@@ -420,7 +421,7 @@ static void change_is_followed(void **state)
         job_call_done(seen.call, NULL, NULL);
         loop_until(1);
         assert_status("exitstatus", "OK");
-        assert_int_equal(task_store_log(play->core.tasks, play->upid, 0, 0, &lines, &n, &err), 0);
+        assert_int_equal(read_task_log(play->core.tasks, play->upid, 0, 0, &lines, &n, &err), 0);
         assert_non_null(strstr(json_text(lines), "half of it"));
         assert_null(strstr(json_text(lines), "a detail"));
 }

@@ -16,6 +16,7 @@
 #include "modules/separate/parts.h"
 #include "tests/unit/core/play.h"
 #include "wire/json-rows.h"
+#include "tests/unit/core/task-log.h"
 
 #define SCRIPT(...) (script = (const char *const[]) { __VA_ARGS__, NULL })
 #define RUNNING(seq, done) "{'status':'running','seq':" #seq ",'progress':{'done':" #done ",'total':100}}"
@@ -228,7 +229,7 @@ static void log_is_copied_without_its_last_line(void **state)
         SCRIPT(ENDED("no space"), "[{'t':'copying'},{'t':'TASK ERROR: no space'}]");
         how.copies_log = true;
         assert_string_equal(follow(), STATUS(0) "root@pam GET /tasks/U%3A1/log?limit=200\n");
-        assert_int_equal(task_store_log(play->core.tasks, play->upid, 0, 9, &lines, &n, &err), 0);
+        assert_int_equal(read_task_log(play->core.tasks, play->upid, 0, 9, &lines, &n, &err), 0);
         assert_int_equal(n, 2);
         assert_string_equal(json_get_string(json_get_row(lines, 0), "t"), "    copying");
         assert_string_equal(play->text, "node 'n2': no space");

@@ -20,6 +20,7 @@
 #include "core/job/upid.h"
 #include "tests/unit/scratch.h"
 #include "wire/json.h"
+#include "tests/unit/core/task-log.h"
 
 typedef struct Fixture {
         char root[SCRATCH_MAX];
@@ -137,7 +138,7 @@ static json_object *lines(Fixture *f, const char *upid, uint64_t start, uint64_t
         struct storaged_error err = STORAGED_ERROR_INIT;
         json_object *o = NULL;
 
-        assert_int_equal(task_store_log(f->store, upid, start, limit, &o, ret_total, &err), 0);
+        assert_int_equal(read_task_log(f->store, upid, start, limit, &o, ret_total, &err), 0);
         return o;
 }
 
@@ -504,7 +505,7 @@ static void unknown_upid_is_enoent(void **state)
         uint64_t total;
 
         assert_int_equal(task_store_status(f->store, "UPID:../../etc/passwd", &o, &err), -ENOENT);
-        assert_int_equal(task_store_log(f->store, "", 0, 0, &o, &total, &err), -ENOENT);
+        assert_int_equal(read_task_log(f->store, "", 0, 0, &o, &total, &err), -ENOENT);
         assert_int_equal(task_store_stop(f->store, "x", &err), -ENOENT);
         assert_int_equal(task_store_wait(f->store, "x", 0, 0, NULL, NULL, &err), -ENOENT);
 }

@@ -92,12 +92,9 @@ static void a_profile_shows_what_was_added_after_the_check(void **state)
 {
         DiskRef disk = { DISK_REF_DISK, "vdb", .path = "/srv/a", .is_drive = true, .is_configured = true };
         Portable p = { { .xml = "<os firmware='efi'>" } };
-        AUTO(ha_profile_deinit) HaProfile beside_older = { 0 }, tied = { 0 };
+        AUTO(ha_profile_deinit) HaProfile tied = { 0 };
 
         (void) state;
-        assert_int_equal(portable_make_profile(&p, &beside_older), 0);
-        assert_true(strlist_has(&beside_older.storages, HA_FIRMWARE_STORAGE) && !beside_older.tie);
-        p.carries_firmware = true;
         p.guest = (Guest) { .disk_refs = { &disk, 1 } };
         assert_int_equal(portable_make_profile(&p, &tied), 0);
         assert_true(tied.storages.n == 0 && strstr(tied.tie, "/srv/a"));

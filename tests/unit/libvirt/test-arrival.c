@@ -44,7 +44,6 @@ static void a_post_copy_migration_keeps_its_source(void **state)
 static void a_running_source_stays_if_it_cannot_be_ended_or_has_newer_memory(void **state)
 {
         (void) state;
-        assert_int_equal(NEXT(SOURCE_RUNNING, .has_run = true, .is_source_old = true), ARRIVAL_END);
         assert_int_equal(NEXT(SOURCE_RUNNING, .has_run = true, .is_aborted = true), ARRIVAL_END);
         assert_int_equal(NEXT(SOURCE_RUNNING, .has_run = true, .is_held = true), ARRIVAL_END);
         assert_int_equal(NEXT(SOURCE_ABANDONED, .has_run = true, .is_aborted = true), ARRIVAL_WAIT);

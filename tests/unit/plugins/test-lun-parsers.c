@@ -95,7 +95,7 @@ static void naa_of_16_bytes_wins(void **state)
         VpdIdentity id;
 
         (void) state;
-        assert_int_equal(vpd_parse_identity(page, sizeof(page), &id), 0);
+        assert_int_equal(vpd_parse_page(page, sizeof(page), NULL, NULL, &id), 0);
         assert_string_equal(id.wwid, "3600507680c800102030405060708090a");
         assert_int_equal(id.port, 2);
         assert_int_equal(id.port_group, 7);
@@ -108,7 +108,7 @@ static void text_names_are_cleaned(void **state)
         VpdIdentity id;
 
         (void) state;
-        assert_int_equal(vpd_parse_identity(page, sizeof(page), &id), 0);
+        assert_int_equal(vpd_parse_page(page, sizeof(page), NULL, NULL, &id), 0);
         assert_string_equal(id.wwid, "1A_B\\x2f.C");
 }
 
@@ -213,10 +213,10 @@ static void cut_pages_are_read_as_far_as_they_go(void **state)
 
         (void) state;
         for (size_t n = 0; n < 4; n++)
-                assert_int_equal(vpd_parse_identity(page, n, &id), -EINVAL);
-        assert_int_equal(vpd_parse_identity(page, sizeof(page), &id), 0);
+                assert_int_equal(vpd_parse_page(page, n, NULL, NULL, &id), -EINVAL);
+        assert_int_equal(vpd_parse_page(page, sizeof(page), NULL, NULL, &id), 0);
         assert_string_equal(id.wwid, "30102030405060708");
-        assert_int_equal(vpd_parse_identity((const uint8_t *) "\0\200\0\0", 4, &id), -EINVAL);
+        assert_int_equal(vpd_parse_page((const uint8_t *) "\0\200\0\0", 4, NULL, NULL, &id), -EINVAL);
 }
 
 static void serial_is_trimmed_and_bounded(void **state)

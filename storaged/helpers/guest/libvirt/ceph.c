@@ -137,7 +137,7 @@ int ceph_renew_storage(virConnect *connection, json_object *args, json_object **
         r = secrets_renew(connection, login.storage, keyring, login.user, err);
         if (r <= 0)
                 return r;
-        login.secret = usage = secret_choose_name(login.storage, login.user);
+        login.secret = usage = secret_name_make(login.storage, login.user);
         r = usage ? secret_store_ceph_key(connection, usage, keyring, login.user, err) : -ENOMEM;
         if (r < 0)
                 return r;

@@ -13,6 +13,7 @@
 #include "wire/image/l2-cache.h"
 #include "wire/json-literal.h"
 #include "wire/qemu-args.h"
+#include "wire/secret-name.h"
 #include "wire/traits.h"
 
 DEFINE_CLEANUP(xmlBuffer *, xmlBufferFree)
@@ -193,7 +194,7 @@ static int set_rbd(virConnect *connection, xmlNode *source, json_object *target,
                 return 0;
         auth = xml_add(source, "auth");
         secret = xml_add(auth, "secret");
-        usage = storage ? secret_choose_name(storage, user) : NULL;
+        usage = storage ? secret_name_make(storage, user) : NULL;
         alloc_check(usage);
         if (!xml_set(auth, "username", user) || !xml_set(secret, "type", "ceph") || !xml_set(secret, "usage", usage))
                 return -ENOMEM;

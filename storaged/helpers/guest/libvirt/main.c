@@ -225,7 +225,6 @@ static int connect_and_run(const char *op, json_object *call, json_object **ret,
         if (!connection)
                 return error_set(err, -ECONNREFUSED, MSG(CANNOT_CONNECT_LIBVIRT, "can't connect to libvirt: %s"),
                                  virGetLastErrorMessage());
-        secrets_share_names(json_get_bool(call, "has-older-nodes", false));
         r = run_connected(connection, op, call, ret, err);
         /* Querying a job changes nothing, so a lost connection is reported as if the request was never sent. */
         if (r < 0 && str_eq(op, "job") && virConnectIsAlive(connection) != 1)

@@ -42,18 +42,6 @@ static int read_key(const char *keyring, const char *user, uint8_t ret[static KE
         return -ENOKEY;
 }
 
-static bool are_names_shared;
-
-void secrets_share_names(bool is_shared)
-{
-        are_names_shared = is_shared;
-}
-
-char *secret_choose_name(const char *storage, const char *user)
-{
-        return secret_name_make(storage, are_names_shared ? NULL : user);
-}
-
 /* Defines the secret, or replaces the description of `old`. */
 static virSecret *define_secret(virConnect *connection, virSecret *old, const char *usage, const char *user)
 {
@@ -122,7 +110,7 @@ static int list_secrets_of(virConnect *connection, const char *storage, Secrets 
 
 /*
  * Returns whether the secret holds the key of the Ceph user `user`. A secret that storaged 0.4.0 created names no user.
- * It is assigned to the user that the storage has when 0.5.0 first starts.
+ * It is assigned to the user that the storage has when a later release first starts.
  */
 static bool belongs_to(virSecret *secret, const char *user)
 {

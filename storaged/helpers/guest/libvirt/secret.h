@@ -6,13 +6,6 @@
 #include <stdbool.h>
 #include <storaged/error.h>
 
-/*
- * Sets, for the current request, whether all Ceph users of a storage share one libvirt secret name, as nodes with
- * storaged 0.4.0 expect.
- */
-void secrets_share_names(bool is_shared);
-/* Returns the name of the secret for this storage and user, which the caller frees, or NULL if memory is short. */
-char *secret_choose_name(const char *storage, const char *user);
 /* Stores the current key in the storage's secrets that belong to `user`. Returns how many secrets the storage has. */
 int secrets_renew(virConnect *connection, const char *storage, const char *keyring, const char *user,
                   struct storaged_error *err);

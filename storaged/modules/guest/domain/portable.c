@@ -15,7 +15,6 @@
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
-#include "core/nodes/releases.h"
 #include "core/storage/storage.h"
 #include "core/volume/operation-lock.h"
 #include "modules/guest/domain/outdated.h"
@@ -51,7 +50,7 @@ static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (c->config->storages[i]->is_shared)
                         strlist_append(&ret->shared, c->config->storages[i]->id);
-        ret->carries_firmware = releases_are_announced(c);
+        ret->carries_firmware = true;
         GUEST_EACH_DISK_REF (n, &ret->guest)
                 if (n->is_unresolved && n->is_drive && !n->is_cdrom)
                         return error_set(err, -ETIMEDOUT,
@@ -260,8 +259,6 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
                 ret->tie = xasprintf(MSG(NOT_SHARED_STORAGE, "'%s' is not on a shared storage: move it to one"), local);
         else if (has_host_device(p->domain.xml ?: ""))
                 str_assign(&ret->tie, MSG(USES_DEVICE_HOST, "it uses a device of its host: detach that"));
-        if (!p->carries_firmware && (has_local_nvram(p) || has_local_tpm(p)))
-                strlist_append(&ret->storages, HA_FIRMWARE_STORAGE);
         n_required = ret->storages.n;
         TRY(add_storages(p, true, &ret->storages));
         ret->n_optional = ret->storages.n - n_required;
@@ -309,9 +306,9 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
  * Tells whether the disk list that storaged-guard sent from the guest's last node is newer than what storaged has
  * published from that node.
  */
-static bool is_news(const Core *c, const GuardNote *note, const HaLastRun *last)
+static bool is_news(const GuardNote *note, const HaLastRun *last)
 {
-        return note->status_ns > last->status_ns && (last->status_ns > 0 || releases_are_announced(c));
+        return note->status_ns > last->status_ns;
 }
 
 /* Returns 1 if the guest's last run had changes that were not published, although its node was not lost. */
@@ -324,7 +321,7 @@ static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLas
 
         domain_xml_read_uuid(xml, uuid);
         r = guard_note_read(job_get_core(j)->paths.root, uuid, &note, err);
-        if (r >= 0 && is_news(job_get_core(j), &note, last))
+        if (r >= 0 && is_news(&note, last))
                 r = job_ha_store_load_one(j, id, &s, &i, err);
         if (r < 0)
                 return r;
@@ -569,7 +566,7 @@ static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct s
         const Core *c = job_get_core(j);
 
         TRY(guard_note_read(c->paths.root, p->domain.uuid, &note, err));
-        if (!is_news(c, &note, last))
+        if (!is_news(&note, last))
                 return 0;
         if (domain_xml_read_disks(p->domain.xml, &defined) < 0)
                 return error_oom(err);

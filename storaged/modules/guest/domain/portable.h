@@ -13,7 +13,7 @@ typedef struct Portable {
         Domain domain;
         Guest guest;
         StrList shared;        /* the ids of the shared storages */
-        bool carries_firmware; /* all nodes can take its UEFI variables and TPM state over */
+        bool carries_firmware; /* its UEFI variables and TPM state come along to another node */
 } Portable;
 
 void portable_deinit(Portable *p);

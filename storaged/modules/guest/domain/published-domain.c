@@ -15,7 +15,6 @@
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
-#include "core/nodes/releases.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/lineage.h"
@@ -338,12 +337,6 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
          */
         if (!is_ours(j, record))
                 note_outdated(j, d.uuid, record);
-        /*
-         * Skip the history if it may be stale. A node of an old release publishes only the definition, so the record
-         * may date from before the guest ran on that node.
-         */
-        if (!str_eq(json_get_string(record, "xml"), xml) && !releases_are_announced(job_get_core(j)))
-                return 0;
         r = job_domain_call(j, d.is_active ? "domain-add-snapshots" : "domain-set-history", name, record, NULL, err);
         if (r != -EIO)
                 return r;

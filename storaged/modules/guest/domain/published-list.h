@@ -3,7 +3,7 @@
 /*
  * Stores a node's list of libvirt guests in the cluster directory, where a file may have only 1 MiB.
  *
- * A longer list is split into parts. The first part is the record NODE, and is the only one that 0.5.0 reads. The
+ * A longer list is split into parts. The first part is the record NODE. The
  * others are NODE@1, NODE@2 and so on. Each part is {"guests": […]}, and the further ones also have "node".
  *
  * The parts are not written at one instant. So a guest only ever moves to a later part, and the last part is written

@@ -49,12 +49,8 @@
 
 /* If an event is older than this, the leases may no longer be those that the guest had when it was saved. */
 #define FRESH_USEC (30 * USEC_PER_SEC)
-/*
- * The longest time from libvirt's announcement of an incoming guest to the guest's start. The shorter limit applies if
- * the source node runs release 0.3.0, which can't confirm that it is migrating the guest.
- */
+/* The longest time from libvirt's announcement of an incoming guest to the guest's start. */
 #define ANNOUNCED_USEC (600 * USEC_PER_SEC)
-#define UNCONFIRMED_USEC (30 * USEC_PER_SEC)
 
 typedef struct Hook {
         Core *core;
@@ -145,10 +141,6 @@ static int ask_for_ticket(Job *j, Hook *h, const GuestVolume *v, const VolumeRec
                                     { "target", h->core->node } } };
         int r = call.node && membership_is_cluster(h->core->members) ? job_node_call(j, &call, NULL, err) : 0;
 
-        if (r == -EINVAL && get_usec_since_announcement(h) < UNCONFIRMED_USEC) {
-                call.form[0].value = NULL;
-                r = job_node_call(j, &call, NULL, err);
-        }
         /*
          * Ignore the failure if a migration ticket to this node already exists, because the administrator may have
          * prepared it.
