@@ -143,6 +143,24 @@ static void warn_about(json_object *row)
         (void) fprintf(stderr, "%s\n", b.data ? b.data : "");
 }
 
+/* Tells a user at a terminal of the open alarms. It says nothing if the user may not list them. */
+static void mention_alarms(Cli *c)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf params = STRBUF_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        const Request rq = { .method = "GET", .path = "/cluster/alarms", .params = &params };
+        size_t n;
+
+        client_add_param(&params, "cached", "1");
+        if (cli_try_call(c, &rq, &a, &err) < 0)
+                return;
+        n = json_count_rows(a.data);
+        if (n > 0)
+                (void) printf("\n%zu %s open; see `%s alarm list`.\n", n, n == 1 ? "alarm is" : "alarms are",
+                              verb_main_program());
+}
+
 void show_status(Cli *c, json_object *data)
 {
         static const Column columns[] = {
@@ -182,7 +200,6 @@ void show_status(Cli *c, json_object *data)
         AUTO(freep) json_object **rows = NULL;
         size_t n = 0;
 
-        (void) c;
         if (output_rows(data, &rows, &n) < 0) {
                 (void) cli_oom();
                 return;
@@ -192,6 +209,8 @@ void show_status(Cli *c, json_object *data)
                 warn_about(rows[i]);
         if (output_table(stdout, columns, N(columns) - (shows_space(data) ? 0 : 2), rows, n, false) < 0)
                 (void) cli_oom();
+        if (output_get_terminal_width(stdout) > 0)
+                mention_alarms(c);
 }
 
 /* --- scan */

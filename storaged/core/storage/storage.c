@@ -619,6 +619,16 @@ const StorageStatus *storage_get_status(Core *c, const StorageConfig *s)
         return rt ? &rt->status : &nothing;
 }
 
+bool storage_is_busy(Core *c, const char *id)
+{
+        const StorageRuntime *rt = runtime_find(c->storages, id);
+
+        for (const Queued *q = rt ? rt->queue.head : NULL; q; q = q->next)
+                if (q->call.done != on_status)
+                        return true;
+        return false;
+}
+
 void storage_touch(Core *c, const char *id)
 {
         StorageRuntime *rt = runtime_find(c->storages, id);

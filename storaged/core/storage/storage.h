@@ -94,6 +94,8 @@ int job_storage_await(Job *j, const char *id, struct storaged_error *err);
 void storage_refresh(Core *c, const StorageConfig *s, void (*fn)(void *userdata), void *userdata);
 /* The last known state; never NULL. */
 const StorageStatus *storage_get_status(Core *c, const StorageConfig *s);
+/* Whether the storage's worker runs a call other than a refresh of the state, or such a call waits for it. */
+bool storage_is_busy(Core *c, const char *id);
 /* The stored data has changed, so the figures are out of date. */
 void storage_touch(Core *c, const char *id);
 /* A worker that was killed has ended at last: activates the storage, which cleans up what the worker has left. */

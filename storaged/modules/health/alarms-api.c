@@ -28,7 +28,8 @@ static int list_alarms(Job *j, Request *r, json_object **ret, struct storaged_er
         json_object *rows;
 
         TRY(monitor_check(r->core, err));
-        job_alarms_read(j);
+        if (!params_get_bool(&r->params, "cached", false))
+                job_alarms_read(j);
         rows = alarms_to_json(health_module_state(r->core)->monitor);
         for (size_t i = rows ? json_object_array_length(rows) : 0; i-- > 0;)
                 if (!may_see(r, json_object_array_get_idx(rows, i)))
@@ -55,7 +56,7 @@ static json_object *settings_to_json(const Monitor *m)
 {
         const NotifyConfig *c = &m->config;
         AUTO(freep) char *networks = strlist_join(&c->metrics_from, ",");
-        return JSON_OBJECT(J_BOOL01("active", rounds_are_wanted(m)), J_BOOL01("always", c->is_always),
+        return JSON_OBJECT(J_BOOL01("active", true), J_BOOL01("always", c->is_always),
                            J_UINT("interval", c->interval_s), J_UINT("delay", c->delay_s),
                            J_UINT("repeat", c->repeat_s), J_UINT("full", c->full_percent),
                            J_TEXT("metrics-from", networks));
@@ -159,6 +160,14 @@ static const char *const types[] = { "webhook", "smtp", "script", NULL };
           .description = "script: the program; it runs as root." }
 /* clang-format on */
 
+static const ParamSpec list_params[] = {
+        { .name = "cached",
+          .type = PARAM_BOOLEAN,
+          .description = "Answer from memory, without waiting for the cluster directory. On Proxmox VE, the alarms of "
+                         "other nodes may then be one round old." },
+        { 0 },
+};
+
 static const ParamSpec add_params[] = {
         { .name = "type",
           .type = PARAM_ENUM,
@@ -173,9 +182,7 @@ static const ParamSpec add_params[] = {
 static const ParamSpec set_params[] = { P_TARGET, P_DELETE, { 0 } };
 
 static const ParamSpec settings_params[] = {
-        { .name = "always",
-          .type = PARAM_BOOLEAN,
-          .description = "Monitor even without targets, listeners or scrapes." },
+        { .name = "always", .type = PARAM_BOOLEAN, .description = "Has no effect, because checks always run." },
         { .name = "interval",
           .type = PARAM_INTEGER,
           .description = "Seconds between two rounds of checks; default 60." },
@@ -199,7 +206,7 @@ static const ParamSpec settings_params[] = {
 #define MODIFY .permission = PERMIT("/", PRIV_SYS_MODIFY)
 
 const Route alarms_routes[] = {
-        { "GET", "/cluster/alarms", AUDIT,
+        { "GET", "/cluster/alarms", list_params, AUDIT,
           .description = "Open alarms, without those of storages that the caller may not audit.",
           .job = { "list", "alarms", list_alarms } },
         { "POST", "/cluster/alarms/{alarm}/acknowledge", MODIFY,

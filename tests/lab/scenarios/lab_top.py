@@ -97,8 +97,7 @@ class Top(LabCase):
         def alarms():
             return [row for row in json.loads(self.run_on(1, "pvesm alarm list --output-format json")) if row["code"] == "path-slow"]
 
-        self.run_on(1, "pvesm monitor set --always 1 --delay 0")
-        self.addCleanup(self.run_on, 1, "pvesm monitor set --always 0")
+        self.run_on(1, "pvesm monitor set --delay 0")
         self.keep_reading(san.device(2))
         self.addCleanup(self.delay, [], 0)
         self.delay(["10.77.3.202"], 150)

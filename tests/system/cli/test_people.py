@@ -13,6 +13,7 @@ import time
 import unicodedata
 
 from tests.lib.api.logins import totp
+from tests.lib.api.monitoring import replace, run_round
 from tests.lib.base.harness import BUILD, REPO, DaemonTest, main, run
 
 DISK = "st:100/vm-100-disk-0.qcow2"
@@ -51,6 +52,18 @@ class People(DaemonTest):
 
     def pveum(self, line):
         return run(f"{BUILD}/pveum", *line.split(), env=self.d.env)
+
+    def test_status_mentions_open_alarms_only_on_a_terminal(self):
+        self.d.pvesm("set", "local", "--disable", "1")  # the disk of this machine may be full
+        self.d.pvesm("monitor", "set", "--delay", "0", "--full", "100")
+        self.assertNotIn("alarm", " ".join(self.terminal("status")))
+        replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")
+        self.d.alloc("st", 101)  # makes the health checks due
+        run_round(self.d)
+        self.assertEqual(self.terminal("status")[-1], "1 alarm is open; see `pvesm alarm list`.")
+        for options in (), ("--human", "1"):
+            piped = self.d.pvesm("status", *options)
+            self.assertNotIn("alarm", piped.out + piped.err)
 
     def test_a_refused_value_is_answered_with_the_accepted_form(self):
         self.assertIn("as Unix time", " ".join(self.refused_with("user add ann@pve --expire 2027-12-31")))
@@ -139,7 +152,7 @@ class People(DaemonTest):
 
     def test_a_sentence_instead_of_an_empty_table(self):
         for line, sentence, title in (("health st", "The storage has no problems.", "Severity"),
-                                      ("alarm list", "No alarm is open. Alarms are raised only while monitoring is active.", "Alarm"),
+                                      ("alarm list", "No alarm is open.", "Alarm"),
                                       ("task list", "No tasks were found.", "Start"), ("list st", "No volumes were found.", "Volid"),
                                       ("repair st", "There is nothing to repair.", "Severity")):
             self.assertEqual(self.terminal(*line.split()), [sentence])

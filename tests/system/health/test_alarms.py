@@ -6,13 +6,14 @@ import contextlib
 import glob
 import os
 import shutil
+import signal
 import time
 import unittest
 
 from tests.lib.api import openapi
 from tests.lib.api.https import HTTPS_ARGS, Https
 from tests.lib.api.monitoring import Clock, Inbox, RecordedSan, fill, grant, replace, run_round
-from tests.lib.base.harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from tests.lib.base.harness import DaemonTest, MiB, is_stopped, main, needs_root, run, tmpfs, wait_until
 from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
 from tests.lib.storage.hangfs import HangFs
 from tests.lib.storage.recorded import FIRST
@@ -240,13 +241,64 @@ class OneNode(DaemonTest):
             run_round(self.d)
             self.assertEqual(self.inbox.events(), ["raised"])
 
-    def test_without_a_target_monitoring_stops_after_the_last_alarm(self):
-        self.d.add_dir("st", self.path)
-        self.use(90)
-        self.d.pvesm("notify", "remove", "inbox")
-        self.assertEqual(self.d.get("/cluster/monitor")["active"], 1)
-        self.use(10)
-        self.assertEqual((self.d.get("/cluster/alarms"), self.d.get("/cluster/monitor")["active"]), ([], 0))
+
+@needs_root()
+class WithoutTarget(DaemonTest):
+    wants_daemon = False
+
+    def start(self, settings, **kwargs):
+        """Starts a daemon that has a full storage, and that nobody asks for a round."""
+        self.path = self.enterContext(tmpfs(self.tmp + "/fs", "10M"))
+        run("fallocate", "-l", "9M", self.path + "/filler")
+        self.write_config(f"{NO_LOCAL}dir: st\n\tpath {self.path}\n\tcontent images\n")
+        replace(self.root + "/etc/pve/priv/storaged/notifications.cfg", f"settings: monitor\n\tdelay 0\n{settings}")
+        self.start_daemon(**kwargs)
+
+    def alarms(self):
+        return [alarm["id"] for alarm in self.d.get("/cluster/alarms")]
+
+    def jobs(self):
+        return [job["name"].split()[0] for job in self.d.get("/nodes/n1/workers")["jobs"]]
+
+    def test_alarms_are_raised_logged_and_ended(self):
+        self.start("\tinterval 1\n")
+        wait_until(lambda: self.alarms() == ["storage-full:st@n1"], "the alarm is raised")
+        self.assertIn("alarm storage-full:st@n1 raised: storage 'st' is 90% full", self.d.log)
+        os.unlink(self.path + "/filler")
+        wait_until(lambda: not self.alarms(), "the alarm ends")
+
+    def test_the_first_round_leaves_the_start_to_the_guests(self):
+        self.start("\tinterval 3600\n")
+        wait_until(lambda: "monitor" not in self.jobs(), "the settings are read")
+        self.assertEqual(self.alarms(), [])
+        run_round(self.d)
+        self.assertEqual(self.alarms(), ["storage-full:st@n1"])
+
+    def test_a_round_postpones_the_health_checks_of_a_busy_storage(self):
+        self.start("\tinterval 3600\n", env={"STORAGED_FAULTS": "dir.alloc.created=stop@1"})
+        replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            allocation = pool.submit(self.d.alloc, "st", 101, size="4")
+            worker = wait_until(lambda: next(filter(is_stopped, self.d.workers()), None), "the allocation is held")
+            try:
+                run_round(self.d)
+                self.assertNotIn("inspect", self.jobs())
+            finally:
+                os.kill(worker, signal.SIGCONT)
+            allocation.result()
+        run_round(self.d)
+        self.assertIn("health-check:st:IMAGE_HEADER_INVALID@n1", self.alarms())
+
+    def test_the_doctor_says_that_alarms_reach_nobody(self):
+        def says_so():
+            return "ALARMS_REACH_NOBODY" in [row["code"] for row in self.d.get("/cluster/doctor")]
+
+        self.start("")
+        self.assertTrue(says_so())
+        Inbox(self.d, self.tmp)
+        self.assertFalse(says_so())
+        self.d.pvesm("notify", "set", "inbox", "--disable", "1")
+        self.assertTrue(says_so())
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")

@@ -63,7 +63,7 @@ class OneNode(DaemonTest):
         self.assertEqual(views(self.d, "st"), everywhere(("STORAGE_FULL", "error")))
         row = checked(self.d, "/cluster/storages")[-1]
         self.assertEqual((row["state"], row["active"], row["reason_msg"]), ("degraded", 1, {"code": "STORAGE_FULL", "values": {"percent": "100"}}))
-        self.d.put("/cluster/monitor", delay=0, always=1)
+        self.d.put("/cluster/monitor", delay=0)
         run_round(self.d)
         self.assertEqual([alarm["id"] for alarm in self.d.get("/cluster/alarms")], [row["problems"][0]["alarm"]])
         os.unlink(self.path + "/filler")
@@ -165,7 +165,6 @@ class OneNode(DaemonTest):
     def test_a_health_check_names_no_volume_in_the_status(self):
         replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")
         self.d.add_dir("st", self.path)
-        self.d.put("/cluster/monitor", always=1)
         run_round(self.d)
         self.assertEqual(views(self.d, "st"), everywhere(("IMAGE_HEADER_INVALID", "error")))
         self.assertNotIn("vm-100", str(self.d.status("st")))
@@ -274,7 +273,7 @@ class Cluster(ClusterTest):
         n1, n2, _ = self.start()
         n2.d.post("/storage", type="dir", storage="own", path=own, nodes="n2")
         fill(n2.d, "own", own, 9 * MiB)
-        n2.d.put("/cluster/monitor", delay=0, always=1)
+        n2.d.put("/cluster/monitor", delay=0)
         wait_until(lambda: run_round(n2.d) or "storage-full:own@n2" in str(n1.d.get("/cluster/alarms")), "the alarm is open")
 
         def about_own(path):
@@ -282,6 +281,9 @@ class Cluster(ClusterTest):
         self.assertEqual(about_own("/nodes/n1/doctor"), [("n1", "ALARM_OPEN", "warning")])
         self.assertEqual(about_own("/cluster/doctor"), [("n2", "STORAGE_FULL", "warning")])
         wait_until(lambda: about_own("/cluster/problems") == [("n2", "STORAGE_FULL", "warning")], "the list has it")
+        wait_until(lambda: [row["id"] for row in n1.d.get("/cluster/alarms", cached=1)] == ["storage-full:own@n2"], "n1 has it in memory")
+        fill(n2.d, "own", own, MiB)
+        self.assertNotIn("warning", [severity for _, _, severity in about_own("/cluster/doctor")], "n2 knows that the problem is gone")
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@
 #include "core/storage/managed.h"
 #include "core/storage/storage.h"
 #include "core/volume/unleased.h"
+#include "modules/health/monitor/delivery.h"
 #include "modules/members/renewal.h"
 #include "wire/json-rows.h"
 
@@ -266,5 +267,6 @@ const DoctorCheck health_doctor_checks[] = {
         { "plugins", check_plugins, .order = 160 },
         { "LUNs", check_luns, .order = 170 },
         { "guests", check_guests, .order = 190 },
+        { "notifications", check_targets, .order = 250 },
         { 0 },
 };

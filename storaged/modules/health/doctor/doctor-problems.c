@@ -92,6 +92,18 @@ void doctor_examine_own(Doctor *d)
         doctor_examine(d);
 }
 
+/*
+ * Chooses the row that stands for an open alarm. A node that has raised the alarm knows best, and its row has the
+ * severity "info" if the problem is gone.
+ */
+static json_object *choose_alarm_row(json_object *rows, const char *id)
+{
+        JSON_EACH (row, rows)
+                if (str_eq(json_get_string(row, "object"), id) && !doctor_is_problem(row))
+                        return row;
+        return json_find_row(rows, "object", id);
+}
+
 void doctor_drop_repeated_alarms(Doctor *d)
 {
         for (size_t i = json_count_rows(d->rows); i-- > 0;) {
@@ -99,7 +111,7 @@ void doctor_drop_repeated_alarms(Doctor *d)
                 const char *id = json_get_string(row, "object");
 
                 if (str_eq(json_get_string(row, "code"), "ALARM_OPEN") &&
-                    (json_find_row(d->rows, "alarm", id) || json_find_row(d->rows, "object", id) != row))
+                    (json_find_row(d->rows, "alarm", id) || choose_alarm_row(d->rows, id) != row))
                         (void) json_object_array_del_idx(d->rows, i, 1);
         }
 }

@@ -38,16 +38,14 @@ static void refresh_status(Job *j, const char *storage, bool is_patient)
 }
 
 /*
- * Returns whether the storage, or any storage if `storage` is NULL, is on a volume group. If so, all LUNs are relevant,
- * because any of them may hold a copy of that group.
+ * Returns whether the storage is on a volume group. If so, all LUNs are relevant, because any of them may hold a copy
+ * of that group.
  */
 static bool has_group(const Core *c, const char *storage)
 {
-        for (size_t i = 0; i < c->config->n_storages; i++)
-                if (storage_get_volume_group(c->config->storages[i]) &&
-                    (!storage || str_eq(c->config->storages[i]->id, storage)))
-                        return true;
-        return false;
+        const StorageConfig *s = config_find(c->config, storage);
+
+        return s && storage_get_volume_group(s);
 }
 
 void job_problems_refresh(Job *j, const char *storage)
@@ -57,8 +55,7 @@ void job_problems_refresh(Job *j, const char *storage)
         if (!health_module_state(c)->monitor)
                 return;
         refresh_status(j, storage, true);
-        if (has_group(c, storage) || (storage ? storage_watch_get_luns(c, storage) != NULL
-                                              : lun_watch_is_following(health_module_state(c)->monitor)))
+        if (!storage || has_group(c, storage) || storage_watch_get_luns(c, storage))
                 job_lun_watch_read(j);
         if (health_module_state(c)->monitor->holders->found.n > 0 ||
             dead_holders_are_unknown(health_module_state(c)->monitor))

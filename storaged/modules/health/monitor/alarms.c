@@ -13,6 +13,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/delivery.h"
@@ -52,16 +53,6 @@ void alarms_deinit(Alarms *a)
         json_object_put(TAKE(a->shared));
         json_object_put(TAKE(a->local));
         json_object_put(TAKE(a->suspects));
-}
-
-bool alarms_are_open(const Monitor *m)
-{
-        return json_object_object_length(m->alarms->local) > 0 || ledger_names_node(m->alarms->shared, m->core->node);
-}
-
-void alarms_forget_suspects(Monitor *m)
-{
-        json_object_put(TAKE(m->alarms->suspects));
 }
 
 json_object *alarms_to_json(const Monitor *m)
@@ -196,6 +187,19 @@ void job_alarms_read(Job *j)
 
         (void) read_shared(j, &err);
         health_module_state(job_get_core(j))->monitor->alarms->read_error = err;
+}
+
+static int reread(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data;
+        return read_shared(j, err);
+}
+
+void alarms_request_reading(Monitor *m)
+{
+        static const BackgroundTask reading_background_task = { "read", "alarms", .run = reread, .is_paced = true };
+
+        background_task_schedule(m->core, &reading_background_task, 0);
 }
 
 static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, void *data, struct storaged_error *err)
@@ -342,7 +346,7 @@ static int run_checks(Job *j, Findings *f, struct storaged_error *err)
         TRY(problems_find(&list, m->checks, err));
         if (make_report(f, &list) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        alarms_forget_suspects(m);
+        json_object_put(m->alarms->suspects);
         m->alarms->suspects = TAKE(f->suspects);
         return 0;
 }

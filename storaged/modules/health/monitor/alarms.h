@@ -26,10 +26,8 @@ typedef struct Alarms {
 int alarms_init(Monitor *m);
 /* Frees the lists of alarms without saving them. */
 void alarms_deinit(Alarms *a);
-/* Whether this node reports an open alarm, and so has to go on checking until the alarm ends. */
-bool alarms_are_open(const Monitor *m);
-/* Forgets since when each problem was seen. While monitoring is paused, it is unknown whether a problem persists. */
-void alarms_forget_suspects(Monitor *m);
+/* Schedules reading the cluster's alarms into memory, after their file has changed. */
+void alarms_request_reading(Monitor *m);
 /*
  * Builds the reply of GET /cluster/alarms from the alarms in memory. Returns a new reference, or NULL if out of memory.
  */

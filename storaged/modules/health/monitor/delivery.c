@@ -18,6 +18,7 @@
 #include "core/config/options.h"
 #include "core/job/thread.h"
 #include "modules/health/module-state.h"
+#include "modules/health/monitor/notify-file.h"
 #include "modules/health/monitor/state.h"
 #include "wire/command-name.h"
 #include "wire/json-literal.h"
@@ -228,4 +229,19 @@ void problems_of_targets(Problems *list)
                                     PUBLIC_MSG(TARGET_FAILED, "node '%s' could not notify target '%s'", node, name),
                                     list->core->node, name);
         }
+}
+
+void check_targets(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const Monitor *m = health_module_state(d->core)->monitor;
+
+        if (!m || d->skips_shared)
+                return;
+        if (job_notify_file_read(d->job, &err) < 0 || m->config.n_usable > 0)
+                return;
+        doctor_row(d, "info", "ALARMS_REACH_NOBODY", NULL,
+                   MSG(DO_ADD_TARGET, "add a mail server, a webhook or a script with `pvesm notify add`"),
+                   MSG(ALARMS_REACH_NOBODY, "alarms are sent to nobody, because no notification target is in use; they "
+                                            "show only in the journal, the web interface and `pvesm alarm list`"));
 }

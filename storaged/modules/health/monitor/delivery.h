@@ -2,6 +2,7 @@
 #pragma once
 /* Sends a notification to a mail server, webhook or script. Each delivery runs in a separate process. */
 #include "core/job/job.h"
+#include "core/problem/doctor.h"
 #include "core/problem/problem.h"
 
 typedef struct Delivery {
@@ -25,3 +26,5 @@ int job_deliver(Job *j, json_object *target, const char *event, json_object *ala
 int job_deliver_test(Job *j, json_object *target, struct storaged_error *err);
 /* Adds the notification targets that this node has failed to reach to the list of problems (problem/problem.h). */
 void problems_of_targets(Problems *list);
+/* The doctor's check that alarms are sent to somebody. */
+void check_targets(Doctor *d);

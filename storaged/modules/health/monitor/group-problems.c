@@ -189,7 +189,7 @@ static void check_lookalikes(Problems *list, const StorageConfig *s, const Watch
         const Monitor *m = health_module_state(list->core)->monitor;
         json_object *row;
 
-        if (!m->luns->inventory || json_get(m->luns->inventory, "stale") || !lun_watch_is_following(m)) {
+        if (!m->luns->inventory || json_get(m->luns->inventory, "stale")) {
                 leave_undecided(list, s, "VG_COPY");
                 leave_undecided(list, s, "VG_NAMESAKE");
         }

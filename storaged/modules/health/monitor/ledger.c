@@ -48,17 +48,6 @@ bool ledger_is_open(json_object *ledger, const char *id)
         return is_open(json_get(ledger, id));
 }
 
-bool ledger_names_node(json_object *ledger, const char *node)
-{
-        json_object_iter i;
-
-        json_object_object_foreachC (ledger, i) {
-                if (json_get(json_get(i.val, "nodes"), node))
-                        return true;
-        }
-        return false;
-}
-
 /* Adds the members of `from` that `keys` lists to `to`, by reference. `keys` ends with NULL. */
 static int copy_members(json_object *to, json_object *from, const char *const *keys)
 {

@@ -116,7 +116,7 @@ void problems_of_luns(Problems *list)
         Problem p = { "MULTIPATHD_DOWN", SEVERITY_ERROR,
                       .remedy = PUBLIC_MSG(DO_START_MULTIPATHD, "install multipath-tools and start multipathd"),
                       .alarm.name = "multipathd-down" };
-        bool is_known = luns && !json_get(inventory, "stale") && lun_watch_is_following(m), has_map = false;
+        bool is_known = luns && !json_get(inventory, "stale"), has_map = false;
 
         /*
          * Neither raise nor end the alarms without current data, because only multipathd knows its path checkers'

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Tracks the state of this node's LUNs. After each kernel event, the LUNs are listed again and compared with the
- * previous list. This is done only while the node is monitored, or while a storage is on a LUN.
+ * previous list.
  */
 #include "modules/health/monitor/lun-watch.h"
 
@@ -11,7 +11,6 @@
 #include "core/job/record.h"
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/fingerprint.h"
-#include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 #include "modules/health/record-kinds.h"
@@ -158,11 +157,6 @@ static int on_settled(sd_event_source *source, uint64_t usec, void *userdata)
         return 0;
 }
 
-bool lun_watch_is_following(const Monitor *m)
-{
-        return !m->core->is_stopping && (m->luns->is_used || rounds_are_wanted(m));
-}
-
 void lun_watch_request(Monitor *m)
 {
         if (!m->core->is_stopping)
@@ -186,7 +180,7 @@ void lun_watch_update(Monitor *m, json_object *inventory)
         json_object *luns = json_get(inventory, "luns");
 
         if (!luns) {
-                if (lun_watch_is_following(m))
+                if (!m->core->is_stopping)
                         timer_arm(m->core->event, &m->luns->timer, SETTLE_USEC, on_settled, m);
                 return;
         }

@@ -25,7 +25,6 @@ typedef struct LunWatch {
         StrMap by_wwid;
         sd_event_source *timer;
         json_object *inventory; /* the last inventory of LUNs; or NULL */
-        bool is_used;           /* a storage is on a LUN */
         json_object *losses;    /* as saved for the next daemon: {wwid: {paths, since, timeout}}; or NULL */
 } LunWatch;
 
@@ -38,8 +37,6 @@ void lun_watch_deinit(LunWatch *w);
  * changed.
  */
 void lun_watch_update(Monitor *m, json_object *inventory);
-/* Returns whether the inventory of LUNs is read again after each change. If not, the last inventory may be outdated. */
-bool lun_watch_is_following(const Monitor *m);
 /* Schedules a new inventory of the LUNs, unless the last one is still current. */
 void lun_watch_request(Monitor *m);
 /* Waits until the inventory of LUNs is current. */

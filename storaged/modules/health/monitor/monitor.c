@@ -10,6 +10,8 @@
 #include "modules/health/monitor/notify-file.h"
 #include "modules/health/monitor/problems.h"
 
+#define ALARMS_FILE "priv/storaged/alarms.json"
+
 static const StorageFacts storage_facts = { problems_of_storage, storage_watch_get_luns };
 
 /* Allocates the Monitor and its parts in one block, which begins with the Monitor. */
@@ -63,7 +65,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, d
         storage_watch_sync(m);
         relay_resume(m);
         dead_holders_request(m);
-        rounds_request(m);
+        rounds_wake(m);
         return 0;
 }
 
@@ -98,8 +100,7 @@ static void on_members(Monitor *m)
         events_report_members(m);
         relay_advance(m);
         dead_holders_request(m);
-        if (rounds_are_wanted(m))
-                rounds_request(m);
+        rounds_wake(m);
 }
 
 static void on_file(Monitor *m, const char *name)
@@ -117,12 +118,14 @@ static void on_file(Monitor *m, const char *name)
         const bool is_ha_file = name && (str_eq(name, "ha/resources.cfg") || str_skip(name, "priv/storaged/ha/nodes/"));
         if (is_ha_file && ha_is_used(m->core))
                 rounds_request(m);
-        /*
-         * `name` is NULL with pmxcfs, which does not say which file has changed. Then read notifications.cfg only if
-         * the node is not monitored, because a monitored node reads it in its next periodic check anyway.
-         */
-        if (name ? str_eq(name, NOTIFY_FILE) : !rounds_are_wanted(m))
+        if (str_eq(name, NOTIFY_FILE))
                 rounds_request(m);
+        if (str_eq(name, ALARMS_FILE))
+                alarms_request_reading(m);
+        /* `name` is NULL if any file may have changed, as with pmxcfs. Once rounds run, the next one reads both files.
+         */
+        if (!name && rounds_are_held_back(m))
+                rounds_wake(m);
 }
 
 static void on_volume(Monitor *m, const BackgroundEvent *e)
@@ -167,7 +170,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
 
 const BackgroundTask monitor_background_task = {
         .wake_on = WAKE_ON_CONFIG | WAKE_ON_MEMBERS | WAKE_ON_STATUS | WAKE_ON_VOLUME | WAKE_ON_LUNS,
-        .files = WATCHED_FILES("user.cfg", NOTIFY_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
+        .files = WATCHED_FILES("user.cfg", NOTIFY_FILE, ALARMS_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
                                "priv/storaged/leases/*"),
         .on_event = on_event,
 };

@@ -13,7 +13,6 @@
 #include "modules/health/monitor/alarms.h"
 #include "modules/health/monitor/ledger.h"
 #include "modules/health/monitor/problems.h"
-#include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 
 #define DAY_S 86400
@@ -115,7 +114,7 @@ void problems_of_cluster_directory(Problems *list)
                             .alarm = { "cluster-directory", .is_isolated = true } };
         const struct storaged_error *failure;
 
-        if (!m || !is_quorate(list->core) || !rounds_are_wanted(m)) {
+        if (!m || !is_quorate(list->core)) {
                 problem_undecided(list, p.alarm.name, NULL);
                 return;
         }

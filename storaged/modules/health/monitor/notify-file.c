@@ -8,7 +8,6 @@
 #include "core/config/foreign.h"
 #include "core/nodes/everywhere.h"
 #include "modules/health/module-state.h"
-#include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 
 #define PROXMOX_TARGET "proxmox-ve"
@@ -28,7 +27,6 @@ static char *find_proxmox_script(const Core *c)
 
 static int take_text(Monitor *m, const char *text, size_t len, struct storaged_error *err)
 {
-        bool was_wanted = rounds_are_wanted(m);
         AUTO(freep) char *script = find_proxmox_script(m->core);
         NotifyConfig config;
         int r = notify_config_parse(text, len, &config);
@@ -44,8 +42,6 @@ static int take_text(Monitor *m, const char *text, size_t len, struct storaged_e
         notify_config_deinit(&m->config);
         m->config = config;
         m->is_config_known = true;
-        if (!was_wanted && rounds_are_wanted(m))
-                rounds_request(m);
         return 0;
 }
 

@@ -1,22 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Polls the storages of a monitored node, because a disk that fills up sends no event. Each pass, called a round,
- * refreshes every storage's status, requests an inspection of the storages, and evaluates the alarms.
+ * Polls the storages, because a disk that fills up sends no event. Each pass, called a round, refreshes every storage's
+ * status, requests the inspections that are due, and evaluates the alarms. The first round comes one interval after the
+ * daemon's start, unless somebody asks for it earlier, so that it does not delay the guests that start after a boot.
  *
  * An inspection makes the expensive queries: it runs a storage's health checks, and counts its volumes. It queries one
  * storage at a time, so that a thousand storages need only one worker process. It runs as a separate background task,
  * so that a slow storage delays no alarm about the others. Only active storages are inspected, and no storage is
- * activated for an inspection.
+ * activated for an inspection. An inspection occupies the storage's worker, so a round postpones it while that is busy.
  */
 #include "modules/health/monitor/rounds.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/timer.h"
 #include "base/try.h"
 #include "core/config/foreign.h"
 #include "core/job/background-task.h"
 #include "core/storage/storage.h"
-#include "modules/ha-state/store.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/alarms.h"
 #include "modules/health/monitor/events.h"
@@ -37,26 +38,13 @@
  */
 #define TIMEOUT_USEC (60 * USEC_PER_SEC)
 #define INTERVALS_WHEN_HEALTHY 10
+#define POSTPONEMENTS_MAX 10
 #define CHECKS_MAX 32u
 
 /* Whether somebody has read the metrics lately. */
 static bool is_scraped(const Monitor *m)
 {
         return now_usec() < m->rounds->scraped_usec;
-}
-
-bool rounds_are_wanted(const Monitor *m)
-{
-        /*
-         * On Proxmox VE, always assume a notification target. The package with the built-in target may be installed at
-         * any time, and the periodic check is what detects it.
-         */
-        bool has_targets = m->config.n_usable > 0 || schema_is_beside_pve(m->core->schema);
-        bool has_readers = m->events->log || is_scraped(m);
-
-        if (m->core->is_stopping)
-                return false;
-        return m->config.is_always || has_targets || has_readers || alarms_are_open(m) || ha_is_used(m->core);
 }
 
 static const BackgroundTask round_background_task, inspection_background_task;
@@ -278,37 +266,46 @@ static void inspect_volumes(Job *j, Monitor *m, const char *id)
 }
 
 /*
- * Returns whether the storage's health checks run even if the node is not monitored. That applies to shared RBD and
- * file storages that hold disks. Their periodic status probes trigger the health checks, because a probe alone can't
- * show whether guests have access.
+ * Returns whether the storage's state depends on its health checks. That applies to shared RBD and file storages that
+ * hold disks, because a status probe alone can't show whether guests have access.
  *
  * File storages are skipped on Proxmox VE. Nothing can deny QEMU access there, and the checks would read every image
  * while guests wait to start.
  */
-bool rounds_always_inspect(const Core *c, const StorageConfig *s)
+static bool may_lock_guests_out(const Core *c, const StorageConfig *s)
 {
-        return s->type && s->type->is_probed && s->is_shared && (s->contents & STORAGED_CONTENT_IMAGES) &&
-               (s->type->naming == STORAGED_NAMING_RBD ||
-                (s->type->naming == STORAGED_NAMING_FILE && !schema_is_beside_pve(c->schema)));
+        const bool has_shared_disks = s->is_shared && (s->contents & STORAGED_CONTENT_IMAGES);
+
+        if (!s->type || !s->type->is_probed || !has_shared_disks)
+                return false;
+        return s->type->naming == STORAGED_NAMING_RBD ||
+               (s->type->naming == STORAGED_NAMING_FILE && !schema_is_beside_pve(c->schema));
 }
 
 static bool is_due(const Monitor *m, const WatchedStorage *w)
 {
-        const StorageConfig *s = find_active(m->core, w->id);
         uint64_t interval = m->config.interval_s * USEC_PER_SEC;
 
-        if (!s)
+        if (!find_active(m->core, w->id))
                 return false;
-        if (!rounds_are_wanted(m))
-                return rounds_always_inspect(m->core, s) &&
-                       (w->asked_usec == 0 ||
-                        now_usec() - w->asked_usec >= (w->locks_guests_out ? 1 : INTERVALS_WHEN_HEALTHY) * interval);
-        /*
-         * After a failed health check, inspect the storage in every periodic check, so that its alarm is based on more
-         * than one result.
-         */
-        return w->inspected_usec == 0 || now_usec() - w->inspected_usec >= INTERVALS_WHEN_HEALTHY * interval ||
-               (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds->begun_usec);
+        if (w->inspected_usec == 0 || now_usec() - w->inspected_usec >= INTERVALS_WHEN_HEALTHY * interval)
+                return true;
+        /* After a failed health check, each round inspects, so that the alarm is based on more than one result. */
+        return !str_eq(w->health, "[]") && w->inspected_usec < m->rounds->begun_usec;
+}
+
+static void request_due_inspections(Monitor *m)
+{
+        WatchedStorage *w;
+
+        LIST_FOREACH (w, &m->storages->items, entry) {
+                if (!is_due(m, w))
+                        continue;
+                if (storage_is_busy(m->core, w->id) && w->n_postponements < POSTPONEMENTS_MAX)
+                        w->n_postponements++;
+                else
+                        w->is_inspection_requested = true;
+        }
 }
 
 static int inspect_all(Job *j, void *data, struct storaged_error *err)
@@ -318,14 +315,18 @@ static int inspect_all(Job *j, void *data, struct storaged_error *err)
         WatchedStorage *w;
 
         (void) data, (void) err;
-        LIST_FOREACH (w, &m->storages->items, entry)
-                if (is_due(m, w) && strlist_adds(&due, w->id) >= 0)
-                        w->inspected_usec = w->asked_usec = now_usec();
+        LIST_FOREACH (w, &m->storages->items, entry) {
+                if (w->is_inspection_requested && is_due(m, w)) {
+                        strlist_append(&due, w->id);
+                        w->inspected_usec = now_usec();
+                        w->n_postponements = 0;
+                }
+                w->is_inspection_requested = false;
+        }
         for (size_t i = 0; i < due.n && !m->core->is_stopping; i++)
                 if (inspect_health(j, m, due.items[i]))
                         inspect_volumes(j, m, due.items[i]);
-        if (rounds_are_wanted(m))
-                job_open_volumes_read(j, NULL);
+        job_open_volumes_read(j, NULL);
         return 0;
 }
 
@@ -334,22 +335,38 @@ static const BackgroundTask inspection_background_task = { "inspect", "storages"
 
 void rounds_request_inspection(Monitor *m, const char *id)
 {
-        const WatchedStorage *w = storage_watch_find(m, id);
+        WatchedStorage *w = storage_watch_find(m, id);
 
-        const bool is_storage_due = w && !m->core->is_stopping && is_due(m, w);
+        if (!w)
+                return;
+        w->inspected_usec = 0;
+        w->is_inspection_requested = true;
+        background_task_schedule(m->core, &inspection_background_task, DELAY_USEC);
+}
 
-        if (rounds_are_wanted(m) || is_storage_due)
-                background_task_schedule(m->core, &inspection_background_task, DELAY_USEC);
+void rounds_note_new_state(Monitor *m, const char *id)
+{
+        const StorageConfig *s = find_active(m->core, id);
+        WatchedStorage *w = storage_watch_find(m, id);
+
+        if (!w)
+                return;
+        w->inspected_usec = 0;
+        if (!s)
+                return;
+
+        const bool is_access_in_doubt = may_lock_guests_out(m->core, s) && (!w->health || w->locks_guests_out);
+
+        if (is_access_in_doubt || m->events->log)
+                rounds_request_inspection(m, id);
 }
 
 void rounds_note_findings(Monitor *m, const char *id, json_object *findings)
 {
-        WatchedStorage *w = m ? storage_watch_find(m, id) : NULL;
+        const WatchedStorage *w = m ? storage_watch_find(m, id) : NULL;
 
-        if (!w || w->locks_guests_out == locks_guests_out(findings))
-                return;
-        w->inspected_usec = w->asked_usec = 0;
-        rounds_request_inspection(m, id);
+        if (w && w->locks_guests_out != locks_guests_out(findings))
+                rounds_request_inspection(m, id);
 }
 
 /* --- running and scheduling the periodic rounds of monitoring */
@@ -377,6 +394,11 @@ static void refresh_storages(Monitor *m)
         }
 }
 
+bool rounds_are_held_back(const Monitor *m)
+{
+        return !m->rounds->were_requested && now_usec() - m->start_usec < m->config.interval_s * USEC_PER_SEC;
+}
+
 static int round_run(Job *j, void *data, struct storaged_error *err)
 {
         Monitor *m = health_module_state(job_get_core(j))->monitor;
@@ -384,13 +406,12 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         (void) data;
         (void) job_notify_file_read(j, err); /* after a failure, the last configuration stays in force */
         job_alarms_read(j);
-        if (!rounds_are_wanted(m)) {
-                alarms_forget_suspects(m);
+        if (rounds_are_held_back(m))
                 return 0;
-        }
         m->rounds->begun_usec = now_usec();
         refresh_storages(m);
         TRY(wait_for_answers(j, m, err));
+        request_due_inspections(m);
         background_task_begin(m->core, &inspection_background_task);
         TRY(wait_for_answers(j, m, err));
         return job_alarms_update(j, err);
@@ -401,22 +422,29 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
  */
 static void plan_next_round(Core *c)
 {
-        uint64_t interval = health_module_state(c)->monitor->config.interval_s * USEC_PER_SEC;
+        const Monitor *m = health_module_state(c)->monitor;
+        uint64_t interval = m->config.interval_s * USEC_PER_SEC;
 
-        if (rounds_are_wanted(health_module_state(c)->monitor))
-                background_task_schedule(c, &round_background_task, interval - now_usec() % interval);
+        background_task_schedule(c, &round_background_task, interval - (now_usec() - m->start_usec) % interval);
 }
 
 static const BackgroundTask round_background_task = { "monitor", .run = round_run, .on_done = plan_next_round };
 
-void rounds_begin(Monitor *m)
+void rounds_wake(Monitor *m)
 {
-        background_task_begin(m->core, &round_background_task);
+        background_task_schedule(m->core, &round_background_task, 0);
 }
 
 void rounds_request(Monitor *m)
 {
-        background_task_schedule(m->core, &round_background_task, 0);
+        m->rounds->were_requested = true;
+        rounds_wake(m);
+}
+
+void rounds_begin(Monitor *m)
+{
+        m->rounds->were_requested = true;
+        background_task_begin(m->core, &round_background_task);
 }
 
 void rounds_note_scrape(Monitor *m)

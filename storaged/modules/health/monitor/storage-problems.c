@@ -9,7 +9,6 @@
 #include "modules/health/monitor/initiators.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/reason.h"
-#include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 #include "wire/command-name.h"
@@ -142,12 +141,11 @@ static void add_check(Problems *list, const StorageConfig *s, json_object *check
  */
 static void add_inspected(Problems *list, const StorageConfig *s, const WatchedStorage *w, json_object *current)
 {
-        bool is_monitored = rounds_are_wanted(health_module_state(list->core)->monitor);
         AUTO_JSON *inspected = NULL;
 
-        if (w->health && (is_monitored || rounds_always_inspect(list->core, s)))
+        if (w->health)
                 (void) json_parse(w->health, strlen(w->health), &inspected);
-        if (!inspected || !is_monitored)
+        if (!inspected)
                 problem_undecided(list, "health-check", s->id);
         JSON_EACH (check, inspected) {
                 const char *code = json_get_string(check, "code");
@@ -158,7 +156,7 @@ static void add_inspected(Problems *list, const StorageConfig *s, const WatchedS
 
                 if (reason_locks_guests_out(code) && (s->contents & STORAGED_CONTENT_IMAGES))
                         p.reason = problem_text(list, "%s: %s", code, json_get_string(check, "summary"));
-                if ((is_monitored || p.reason) && !json_find_row(current, "code", code))
+                if (!json_find_row(current, "code", code))
                         add_check(list, s, check, p);
         }
 }

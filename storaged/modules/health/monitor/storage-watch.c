@@ -158,25 +158,22 @@ static void add_troubled_maps(const Monitor *m, json_object *to)
         }
 }
 
-/*
- * Records for each storage the LUNs that have a copy of its volume group, or another group of the same name. Returns
- * whether there are any.
- */
-static bool take_lookalikes(Monitor *m, json_object *luns)
+/* Records for each storage the LUNs that have a copy of its volume group, or another group of the same name. */
+static void take_lookalikes(Monitor *m, json_object *luns)
 {
         AUTO_JSON *by_storage = json_object_new_object();
         json_object *lun, *of, *row;
         WatchedStorage *w;
 
         if (!by_storage)
-                return false;
+                return;
         for (size_t i = 0; (lun = json_get_row(luns, i)); i++)
                 for (size_t k = 0; (of = json_get_row(json_get(lun, "lookalike_of"), k)); k++) {
                         row = json_push_object(
                                 json_ensure(by_storage, json_get_string(of, "storage"), json_object_new_array));
                         if (json_add_string(row, "wwid", json_get_string(lun, "wwid")) < 0 ||
                             json_add_string(row, "kind", json_get_string(of, "kind")) < 0)
-                                return true;
+                                return;
                 }
         LIST_FOREACH (w, &m->storages->items, entry) {
                 if (json_object_equal(w->lookalikes, json_get(by_storage, w->id)))
@@ -185,7 +182,6 @@ static bool take_lookalikes(Monitor *m, json_object *luns)
                 w->lookalikes = json_object_get(json_get(by_storage, w->id));
                 storage_watch_announce(m, w->id);
         }
-        return json_object_object_length(by_storage) > 0;
 }
 
 void storage_watch_take_luns(Monitor *m)
@@ -213,7 +209,7 @@ void storage_watch_take_luns(Monitor *m)
                 w->luns = json_object_get(json_get(by_storage, w->id));
                 storage_watch_announce(m, w->id);
         }
-        m->luns->is_used = take_lookalikes(m, luns) || json_object_object_length(by_storage) > 0;
+        take_lookalikes(m, luns);
 }
 
 json_object *storage_watch_get_luns(const Core *c, const char *id)
@@ -313,11 +309,7 @@ void storage_watch_take_status(Monitor *m, const char *id)
         state = fingerprint_add(FINGERPRINT_INIT + now->state, now->reason);
         /* Inspect again when the state or its reason changes, because Ceph names its health checks in the reason. */
         if (state != w->state)
-                w->inspected_usec = 0;
-        if (state != w->state && (w->state == 0 || w->locks_guests_out))
-                w->asked_usec = 0;
-        if (state != w->state || !rounds_are_wanted(m))
-                rounds_request_inspection(m, id);
+                rounds_note_new_state(m, id);
         if (state == w->state && !has_usage_changed(w, now))
                 return;
         if (state != w->state && (storage_get_volume_group(s) || offers_luns(m->core, s)))

@@ -27,11 +27,9 @@ typedef struct WatchedStorage {
 
         uint64_t inspected_usec; /* when the health checks and volume count last ran, or 0 if they are due */
         char *health;            /* JSON array of the checks that warn or fail; NULL: unknown */
-        /*
-         * The time of the last inspection, or 0 if an inspection is due. A change of volumes does not reset this time.
-         */
-        uint64_t asked_usec;
-        bool locks_guests_out; /* a health check says that guests can't write their disks */
+        bool is_inspection_requested;
+        unsigned n_postponements; /* rounds that have left out its due inspection, because it was busy */
+        bool locks_guests_out;    /* a health check says that guests can't write their disks */
         unsigned n_warnings, n_errors;
         bool are_volumes_known;
         uint64_t n_volumes, volume_bytes;

@@ -48,6 +48,5 @@ export const settingsFields = (): Field[] => [
     label: t(name),
     kind: 'number',
   })),
-  { name: 'always', label: t('always'), kind: 'flag' },
   { name: 'metrics-from', label: t('metricsFrom'), help: m('withCommas'), isAdvanced: true },
 ];

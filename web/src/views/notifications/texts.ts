@@ -95,12 +95,6 @@ export const t = catalogue({
     '检查间隔（秒）',
     'Перевіряти кожні (секунд)',
   ],
-  always: [
-    'Also check while there is no target and nobody is watching',
-    'Auch prüfen, wenn es kein Ziel gibt und niemand zusieht',
-    '没有目标且无人查看时也进行检查',
-    'Перевіряти й тоді, коли немає отримувачів і ніхто не стежить',
-  ],
   metricsFrom: [
     'Addresses that may read the metrics without a token',
     'Adressen, die Metriken ohne Token lesen dürfen',
