@@ -13,6 +13,7 @@
 #include "base/fs.h"
 #include "base/parse.h"
 #include "base/textfile.h"
+#include "cli/export-target.h"
 #include "cli/follow.h"
 #include "cli/help.h"
 #include "cli/progress.h"
@@ -656,38 +657,29 @@ static int run_stream(Cli *c, Stream *taken, const char *param, FILE *log, json_
         return r2 < 0 ? cli_error("%s", err.text) : r;
 }
 
-/* Removes an incomplete export, but never a device or a pipe. */
-static void remove_partial(const char *file)
-{
-        struct stat st;
-
-        if (stat(file, &st) == 0 && S_ISREG(st.st_mode))
-                (void) unlink(file);
-}
-
 int run_export(Cli *c)
 {
         const char *file = args_get(&c->args, "filename");
         bool to_stdout = str_eq(file, "-");
         struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(export_target_deinit) ExportTarget target = EXPORT_TARGET_INIT;
         AUTO_JSON *result = NULL;
         char id[STORAGE_ID_MAX];
+        enum stream_kind kind;
         Stream *s = NULL;
-        int fd, r;
+        int r;
 
-        r = cli_volume_storage(c, id); /* before the file is created */
+        r = cli_volume_storage(c, id); /* before a pipe is opened, which waits for its reader */
+        if (r == 0)
+                r = export_target_open(c, file, &target);
         if (r != 0)
                 return r;
-        fd = to_stdout ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)
-                       : open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOCTTY, 0666);
-        if (fd < 0)
-                return cli_param_error(c, "filename", "can't open '%s' for writing: %s", file, strerror(errno));
-        if (stream_new(&s, &c->paths, fd, true, !args_get(&c->args, "node"), &err) < 0)
-                r = cli_error("%s", err.text);
-        else
-                r = run_stream(c, s, "to", to_stdout || c->format != OUTPUT_TEXT ? stderr : stdout, &result);
-        if (r != 0 && !to_stdout)
-                remove_partial(file);
+        kind = target.is_overwritten ? STREAM_EXPORT_OVERWRITE : STREAM_EXPORT;
+        if (stream_new(&s, &c->paths, TAKE_FD(target.fd), kind, !args_get(&c->args, "node"), &err) < 0)
+                return cli_error("%s", err.text);
+        r = run_stream(c, s, "to", to_stdout || c->format != OUTPUT_TEXT ? stderr : stdout, &result);
+        if (r == 0)
+                r = export_target_commit(&target);
         if (r == 0 && c->format != OUTPUT_TEXT && !to_stdout)
                 r = cli_show(c, result);
         return r;
@@ -709,7 +701,7 @@ int run_import(Cli *c)
         if (r < 0)
                 return *err.param || r == -ENOENT ? cli_param_error(c, "filename", "%s", err.text)
                                                   : cli_error("%s", err.text);
-        if (stream_new(&s, &c->paths, fd, false, !args_get(&c->args, "node"), &err) < 0)
+        if (stream_new(&s, &c->paths, fd, STREAM_IMPORT, !args_get(&c->args, "node"), &err) < 0)
                 return cli_error("%s", err.text);
         r = run_stream(c, s, "from", follow_log_file(c), &result);
         if (r != 0 || c->format != OUTPUT_TEXT)

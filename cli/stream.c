@@ -27,6 +27,7 @@
 
 #include "base/parse.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "wire/file-offer.h"
 #include "wire/protocol/frame.h"
 
@@ -46,7 +47,7 @@ struct Stream {
         char *url;
         Listener plain, offer; /* the latter only for a file: see wire/file-offer.h */
         int fd;
-        bool is_export;
+        bool is_export, overwrites;
         pthread_t thread;
         bool has_thread;
         /* Events for the thread: no new connection will come; stop at once; on_failure is set. */
@@ -287,6 +288,18 @@ static int offer_file(const Stream *s, int connection)
         return -ECANCELED;
 }
 
+/* Empties the target once the worker has sent something, so that an export that is refused leaves it as it was. */
+static int empty_target(const Stream *s, int peer, bool *ret_out_failed)
+{
+        char byte;
+
+        TRY(wait_for(s, peer, POLLIN));
+        if (recv(peer, &byte, sizeof(byte), MSG_PEEK) <= 0)
+                return -ECANCELED;
+        *ret_out_failed = ftruncate(s->fd, 0) < 0;
+        return *ret_out_failed ? -errno : 0;
+}
+
 static void *stream_thread(void *userdata)
 {
         Stream *s = userdata;
@@ -298,7 +311,9 @@ static void *stream_thread(void *userdata)
                 peer = offer_file(s, TAKE_FD(peer));
         if (peer < 0)
                 return NULL;
-        r = s->is_export ? copy(s, peer, s->fd, &out_failed) : copy(s, s->fd, peer, &out_failed);
+        r = s->overwrites ? empty_target(s, peer, &out_failed) : 0;
+        if (r == 0)
+                r = s->is_export ? copy(s, peer, s->fd, &out_failed) : copy(s, s->fd, peer, &out_failed);
         if (r < 0 && r != -ECANCELED && out_failed == s->is_export) {
                 s->error = r; /* the task reports errors of the worker's end */
                 if (wait_for(s, s->ready_fd, POLLIN) == 0)
@@ -380,8 +395,10 @@ static bool has_content(int fd)
         return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0;
 }
 
-int stream_new(Stream **ret, const Paths *paths, int fd, bool is_export, bool is_local, struct storaged_error *err)
+int stream_new(Stream **ret, const Paths *paths, int fd, enum stream_kind kind, bool is_local,
+               struct storaged_error *err)
 {
+        const bool is_export = kind != STREAM_IMPORT;
         const char *tmp = getenv("TMPDIR");
         AUTO(stream_freep) Stream *s = calloc(1, sizeof(*s));
         /* The worker would write with root's quota. */
@@ -395,6 +412,7 @@ int stream_new(Stream **ret, const Paths *paths, int fd, bool is_export, bool is
         s->fd = fd;
         s->plain.fd = s->offer.fd = -EBADF;
         s->is_export = is_export;
+        s->overwrites = kind == STREAM_EXPORT_OVERWRITE;
         s->late_fd = eventfd(0, EFD_CLOEXEC);
         s->stop_fd = eventfd(0, EFD_CLOEXEC);
         s->ready_fd = eventfd(0, EFD_CLOEXEC);

@@ -14,12 +14,19 @@
 
 typedef struct Stream Stream;
 
+enum stream_kind {
+        STREAM_IMPORT,
+        STREAM_EXPORT,
+        STREAM_EXPORT_OVERWRITE, /* an export to a regular file, which is emptied when the first data arrives */
+};
+
 /*
  * Listens on a new socket with mode 0600, in <root>/run/storaged or, if that is not writable, in $TMPDIR. An export
  * copies from the worker to `fd`, an import from `fd` to the worker. Takes `fd`, also on failure. `is_local`: the
  * worker runs on this node, so it can be handed a file.
  */
-int stream_new(Stream **ret, const Paths *paths, int fd, bool is_export, bool is_local, struct storaged_error *err);
+int stream_new(Stream **ret, const Paths *paths, int fd, enum stream_kind kind, bool is_local,
+               struct storaged_error *err);
 /* Stops the copy. */
 Stream *stream_free(Stream *s);
 DEFINE_CLEANUP(Stream *, stream_free)

@@ -11,12 +11,14 @@
 
 #include "base/fs.h"
 #include "base/shell.h"
+#include "cli/output-file.h"
 #include "cli/run.h"
 #include "cli/secret.h"
 #include "wire/config/coroconf.h"
 
 #define SSH_OUTPUT_MAX (1u << 20)
 #define KEY_SIZE 256
+#define KEY_MODE 0400 /* as corosync-keygen sets it */
 
 static int set(Cli *c, const char *name, const char *value)
 {
@@ -208,13 +210,12 @@ int run_keygen(Cli *c)
 {
         const char *path = args_get(&c->args, "filename");
         AUTO(freep) char *copy = strdup(path);
-        AUTO(closep) int fd = -EBADF;
         uint8_t key[KEY_SIZE];
         int r = copy ? fs_mkdir_p(dirname(copy), 0755) : -ENOMEM;
 
-        if (r >= 0) {
-                fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
-                r = fd < 0 || getentropy(key, sizeof(key)) < 0 ? -errno : fs_write_all(fd, key, sizeof(key));
-        }
+        if (r >= 0 && getentropy(key, sizeof(key)) < 0)
+                r = -errno;
+        if (r >= 0)
+                r = output_file_write(path, key, sizeof(key), KEY_MODE, OUTPUT_FILE_CREATE);
         return r < 0 ? cli_error("can't create %s: %s", path, strerror(-r)) : CLI_OK;
 }

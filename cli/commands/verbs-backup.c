@@ -3,8 +3,10 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "cli/output-file.h"
 #include "cli/run.h"
 #include "cli/verbs.h"
 #include "wire/json-rows.h"
@@ -78,6 +80,14 @@ static void show_work(Cli *c, json_object *rows)
 
 /* --- backing up and restoring the configuration */
 
+static bool exists_in_cluster_directory(const Cli *c, const char *file)
+{
+        AUTO(freep) char *real = realpath(file, NULL), *top = real ? realpath(c->paths.cluster, NULL) : NULL;
+        const char *rest = top ? str_skip(real, top) : NULL;
+
+        return rest && rest[0] == '/';
+}
+
 static int run_backup(Cli *c)
 {
         const char *file = args_get(&c->args, "file");
@@ -91,10 +101,13 @@ static int run_backup(Cli *c)
          */
         if (lstat(file, &st) == 0 && !S_ISREG(st.st_mode))
                 return cli_param_error(c, "file", "'%s' is not a regular file", file);
+        if (exists_in_cluster_directory(c, file))
+                return cli_param_error(c, "file", "'%s' is a part of the configuration: write the backup outside %s",
+                                       file, c->paths.cluster);
         r = cli_request(c, &(Request) { .method = "GET", .path = c->verb->path, .wants_text = true }, &a);
         if (r != 0)
                 return r;
-        r = fs_write_atomic(file, a.text, a.text_len, 0600);
+        r = output_file_write(file, a.text, a.text_len, OUTPUT_FILE_MODE, OUTPUT_FILE_REPLACE);
         return r < 0 ? cli_error("can't write %s: %s", file, strerror(-r)) : CLI_OK;
 }
 

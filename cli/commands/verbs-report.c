@@ -1,19 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* pvesm report, which packs the files that storaged collects into an archive. */
-#include <fcntl.h>
 #include <libgen.h>
-#include <signal.h>
 #include <sys/stat.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/fs.h"
 #include "base/parse.h"
 #include "base/try.h"
 #include "cli/cli.h"
 #include "cli/once.h"
+#include "cli/output-file.h"
 #include "cli/verbs.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -190,34 +188,6 @@ static int pack(json_object *report, StrBuf *ret)
 
 /* --- writing the archive */
 
-static int create_file(const char *path, const StrBuf *content)
-{
-        AUTO(closep) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        int r;
-
-        if (fd < 0)
-                return -errno;
-        r = fs_write_all(fd, content->data, content->len);
-        if (r >= 0 && fsync(fd) < 0)
-                r = -errno;
-        if (r < 0)
-                (void) unlink(path);
-        return r;
-}
-
-/* Signals wait until the file is complete or removed. */
-static int create_file_undisturbed(const char *path, const StrBuf *content)
-{
-        sigset_t all, before;
-        int r;
-
-        (void) sigfillset(&all);
-        (void) sigprocmask(SIG_BLOCK, &all, &before);
-        r = create_file(path, content);
-        (void) sigprocmask(SIG_SETMASK, &before, NULL);
-        return r;
-}
-
 /* Collecting can take minutes, so a file that can't be created is refused first. */
 static int check_file(Cli *c, const char *path)
 {
@@ -260,7 +230,7 @@ static int run_report(Cli *c)
                 return r;
         if (pack(a.data, &archive) < 0)
                 return cli_oom();
-        r = create_file_undisturbed(path, &archive);
+        r = output_file_write(path, archive.data, archive.len, OUTPUT_FILE_MODE, OUTPUT_FILE_CREATE);
         if (r < 0)
                 return cli_error("can't write %s: %s", path, strerror(-r));
         print_summary(path, a.data);

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "helpers/guest/block-job.h"
 #include "helpers/guest/control.h"
+#include "helpers/guest/export-target.h"
 #include "helpers/guest/fill.h"
 #include "helpers/guest/image-file.h"
 #include "helpers/guest/layers.h"
@@ -177,6 +178,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return locate(args, ret);
         if (str_eq(op, "compare"))
                 return compare_places(args, ret);
+        if (str_eq(op, "export-target"))
+                return export_target_describe(args, ret);
         if (str_eq(op, "layers"))
                 return layers_find(json_get(args, "places"), json_get(args, "disks"), ret);
         if (str_eq(op, "newer-overlay"))

@@ -162,15 +162,20 @@ class Data(Case):
             self.wait_settled()
             self.assertEqual(self.d.volids("bb"), [])
 
-    def test_export_stops_with_its_command_and_does_not_look_complete(self):
+    def test_export_stops_with_its_command_and_keeps_the_earlier_file(self):
+        def exports():
+            return [t["upid"] for t in self.d.get("/nodes/localhost/tasks", source="all") if "export" in t["type"]]
         volume = self.filled("aa", 40)
+        pathlib.Path(self.stream).write_text("last night")
+        before = os.listdir(self.tmp)
         with subprocess.Popen([self.d.build + "/pvesm", "export", volume, "raw+size", self.stream, "--bwlimit", "1"], env=self.d.env,
                               stdout=subprocess.DEVNULL) as cli:
-            wait_until(lambda: os.path.exists(self.stream) and os.path.getsize(self.stream) > 8, "data arrives", PATIENCE, 0.05)
+            [upid] = wait_until(exports, "the task begins", PATIENCE)
+            wait_until(lambda: any(os.path.isfile(fd) and os.path.getsize(fd) > 8 for fd in pathlib.Path(f"/proc/{cli.pid}/fd").iterdir()
+                                   if int(fd.name) > 2), "data arrives", PATIENCE, 0.05)
             cli.kill()
-        [task] = [t for t in self.d.get("/nodes/localhost/tasks", source="all") if "export" in t["type"]]
-        self.assertIn("stopped after", self.failure(task["upid"]))
-        self.assertLess(os.path.getsize(self.stream), 40 * MiB)
+        self.assertIn("stopped after", self.failure(upid))
+        self.assertEqual((os.listdir(self.tmp), pathlib.Path(self.stream).read_text()), (before, "last night"))
 
 
 @needs_root()
