@@ -27,7 +27,7 @@ WITHOUT_A_PAGE = {
         "POST /cluster/config/reload", "POST /nodes/{}/config/check", "POST /nodes/{}/monitor/check"],
     "it overrides a safeguard or repairs a disaster, with docs/operate.md at hand": [
         "PUT /cluster/config/quorum", "POST /cluster/config-backup", "POST /cluster/config/certificates", "POST /cluster/vgs/{}/accept",
-        "DELETE /nodes/{}/moves", "POST /cluster/separate/{}/release", f"POST {STORAGE}/share", f"POST {STORAGE}/unshare",
+        "POST /cluster/separate/{}/release", f"POST {STORAGE}/share", f"POST {STORAGE}/unshare",
         f"POST {STORAGE}/finish-merge"],
     "it belongs to installing packages on the nodes": [
         "DELETE /cluster/config/qdevice", "POST /cluster/vgs/{}/protect"],

@@ -28,6 +28,7 @@ static const JsonField fields[] = {
         JSON_UINT(VolumeMoveState, since, "since", JSON_LENIENT),
         JSON_BOOL(VolumeMoveState, is_guarded, "guarded", JSON_LENIENT),
         JSON_BOOL(VolumeMoveState, is_abandoned, "abandoned", JSON_LENIENT),
+        JSON_BOOL(VolumeMoveState, has_lost_copy, "lost_copy", JSON_LENIENT),
         JSON_INT(VolumeMoveState, identity, "identity", JSON_IF(VolumeMoveState, has_identity)),
         JSON_INT(VolumeMoveState, copy_identity, "copy_identity", JSON_LENIENT),
         { 0 },

@@ -32,6 +32,7 @@ typedef struct VolumeMoveState {
         /* MOVE_PHASE_SWITCHING: the guest can't write to the target before its <vmid>.conf names the target. */
         bool is_guarded;
         bool is_abandoned; /* MOVE_PHASE_INCOMPLETE: another node has undone the move, so the volume is to be dropped */
+        bool has_lost_copy; /* MOVE_PHASE_MOVED: `to` was freed or renamed, so that name may be another volume's now */
         bool has_identity;
         int64_t identity;      /* the ctime of a volume that has moved */
         int64_t copy_identity; /* the ctime of a template's copy; 0: unknown */

@@ -230,6 +230,12 @@ static int check_plan(const Job *j, const Drain *d, const DrainPlan *plan, struc
          * Refuse to start while the storage has old copies that earlier moves have kept. The drain would later mistake
          * them for leftovers of its own moves, and delete them.
          */
+        if (drain_find_obstacle(plan, CAUSE_ONLY_COPY))
+                return error_set(err, -EBUSY,
+                                 MSG(OLD_VOLUMES_WITHOUT_COPY,
+                                     "storage '%s' has old volumes of earlier moves that may be the only copies: run "
+                                     "`pvesm unmark` to move them, too; nothing was changed"),
+                                 d->storage);
         if (drain_find_obstacle(plan, CAUSE_MOVED))
                 return error_set(err, -EBUSY,
                                  MSG(OLD_VOLUMES_EARLIER_MOVES_KEPT,

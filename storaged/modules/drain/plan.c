@@ -8,19 +8,13 @@
 #include "wire/json-literal.h"
 
 static const char *const causes[] = {
-        [CAUSE_BACKING] = "backing",
-        [CAUSE_CONTENT] = "content",
-        [CAUSE_ELSEWHERE] = "elsewhere",
-        [CAUSE_LINK] = "link",
-        [CAUSE_MOVED] = "moved",
-        [CAUSE_MOVING] = "moving",
-        [CAUSE_REFERENCED] = "referenced",
-        [CAUSE_SNAPSHOTS] = "snapshots",
-        [CAUSE_SPACE] = "space",
-        [CAUSE_UNLISTED] = "unlisted",
-        [CAUSE_UNREACHABLE] = "unreachable",
-        [CAUSE_UNREADABLE] = "unreadable",
-        [CAUSE_UNSUPPORTED] = "unsupported",
+        [CAUSE_BACKING] = "backing",       [CAUSE_CONTENT] = "content",
+        [CAUSE_ELSEWHERE] = "elsewhere",   [CAUSE_LINK] = "link",
+        [CAUSE_MOVED] = "moved",           [CAUSE_MOVING] = "moving",
+        [CAUSE_ONLY_COPY] = "only-copy",   [CAUSE_REFERENCED] = "referenced",
+        [CAUSE_SNAPSHOTS] = "snapshots",   [CAUSE_SPACE] = "space",
+        [CAUSE_UNLISTED] = "unlisted",     [CAUSE_UNREACHABLE] = "unreachable",
+        [CAUSE_UNREADABLE] = "unreadable", [CAUSE_UNSUPPORTED] = "unsupported",
         [CAUSE_UNUSABLE] = "unusable",
 };
 static const char *const fates[] = { [SNAPSHOTS_MOVED] = "moved", [SNAPSHOTS_LOST] = "lost" };

@@ -23,6 +23,7 @@ enum drain_cause {
         CAUSE_LINK,
         CAUSE_MOVED,
         CAUSE_MOVING,
+        CAUSE_ONLY_COPY,
         CAUSE_REFERENCED,
         CAUSE_SNAPSHOTS,
         CAUSE_SPACE,

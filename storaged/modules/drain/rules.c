@@ -133,7 +133,7 @@ static int score_refusal(const DrainRefusal *why)
 {
         if (why->cause == CAUSE_CONTENT)
                 return 1;
-        if (why->cause == CAUSE_MOVED || why->cause == CAUSE_MOVING)
+        if (why->cause == CAUSE_MOVED || why->cause == CAUSE_ONLY_COPY || why->cause == CAUSE_MOVING)
                 return 3;
         return 2;
 }

@@ -32,7 +32,7 @@ static const char *const obstacles[] = {
         [OBSTACLE_FORBIDDEN] = "forbidden",   [OBSTACLE_FORMAT] = "format",
         [OBSTACLE_ELSEWHERE] = "elsewhere",   [OBSTACLE_IN_USE] = "in-use",
         [OBSTACLE_SPACE] = "space",           [OBSTACLE_SNAPSHOTS] = "snapshots",
-        [OBSTACLE_EXISTS] = "exists",
+        [OBSTACLE_EXISTS] = "exists",         [OBSTACLE_ONLY_COPY] = "only-copy",
 };
 
 static const JsonField snapshot_fields[] = {

@@ -15,6 +15,7 @@
 #include "modules/guest/in-use.h"
 #include "modules/guest/unlisted.h"
 #include "modules/move/file.h"
+#include "modules/move/old-volume.h"
 #include "modules/move/outcome.h"
 #include "wire/json-literal.h"
 
@@ -120,6 +121,8 @@ int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side sid
                 return 0;
         move_state.has_identity = state == MOVE_PHASE_MOVED && r >= 0;
         move_state.identity = stat.ctime;
+        if (state == MOVE_PHASE_MOVED)
+                old_volume_note_new_copy(job_get_core(j), d->to);
         if (move_state.has_identity)
                 move_state.copy_identity = d->source.name.is_template ? move_read_identity(j, d->to) : d->to_identity;
         if (r == -ENOENT) /* if the old volume is already gone, remove its move state instead */
@@ -153,6 +156,21 @@ int move_states_abandon(Job *j, const Move *m, const char *target, struct storag
         if (f.move_state.state != MOVE_PHASE_INCOMPLETE || !str_eq(f.move_state.id, m->id))
                 return 0;
         f.move_state.is_abandoned = true;
+        o = volume_move_state_to_json(&f.move_state);
+        return job_record_write(j, f.kind, f.move_state.volume, o, f.lock, err);
+}
+
+int move_states_note_lost_copy(Job *j, const char *volid, const char *id, struct storaged_error *err)
+{
+        AUTO(file_deinit) StateFile f = { 0 };
+        AUTO_JSON *o = NULL;
+        const int r = file_open(j, volid, true, &f, err);
+
+        if (r < 0)
+                return r == -ENODEV ? 0 : r; /* the volume's storage has been removed */
+        if (f.move_state.state != MOVE_PHASE_MOVED || !str_eq(f.move_state.id, id))
+                return 0;
+        f.move_state.has_lost_copy = true;
         o = volume_move_state_to_json(&f.move_state);
         return job_record_write(j, f.kind, f.move_state.volume, o, f.lock, err);
 }
@@ -205,6 +223,11 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
                                  MSG(NOT_LEFT_BEHIND_MOVE_CHANGED,
                                      "volume '%s' was not left behind by a move, or has changed since"),
                                  volid);
+        if (job_old_volume_find_copy(j, &move_state) == COPY_GONE)
+                return error_set(err, -ESTALE,
+                                 MSG(OLD_VOLUME_MAY_BE_ONLY_COPY,
+                                     "volume '%s' has moved to '%s', which is gone, so it may be the only copy"),
+                                 volid, move_state.to);
         TRY(job_check_in_use(j, volid, NULL, IN_USE_DISCARD, err));
         TRY(job_check_unlisted_clones(j, volid, err));
         /* Lift the old volume's protection against deletion, because the copy has inherited that protection. */

@@ -87,19 +87,36 @@ static bool has_feature(const StorageConfig *s, const char *format, uint32_t fea
         return f && (f->current & feature) && has_format(s, format);
 }
 
+/* Advises to delete the old volume of a move only if its copy exists. */
+static bool refuse_old_volume(Plan *p)
+{
+        const char *to = p->source->move_state.to;
+
+        if (p->source->copy == COPY_PRESENT)
+                return refuse(p, OBSTACLE_MOVED, MSG(DELETE_FREE, "delete it with `pvesm free`"),
+                              MSG(IT_OLD_COPY, "it is the old copy of '%s'"), to);
+        if (p->source->copy == COPY_GONE)
+                return refuse(p, OBSTACLE_ONLY_COPY, MSG(UNMARK_TO_USE_IT, "run `pvesm unmark` to use it again"),
+                              MSG(MAY_BE_ONLY_COPY, "it has moved to '%s', which is gone, so it may be the only copy"),
+                              to);
+        return refuse(
+                p, OBSTACLE_ONLY_COPY,
+                MSG(MAKE_COPY_AVAILABLE, "make that storage available, or run `pvesm unmark` to use it again"),
+                MSG(COPY_NOT_FOUND, "it has moved to '%s', whose storage can't be asked, so it may be the only copy"),
+                to);
+}
+
 static bool check_move_state(Plan *p)
 {
         const VolumeMoveState *move_state = &p->source->move_state;
 
         if (volume_move_state_is_stale(move_state, p->stat->ctime))
                 return refuse(
-                        p, OBSTACLE_CHANGED,
-                        MSG(DELETE_FREE_KEEP_UNMARK, "delete it with `pvesm free`, or keep it with `pvesm unmark`"),
+                        p, OBSTACLE_CHANGED, MSG(UNMARK_TO_USE_IT, "run `pvesm unmark` to use it again"),
                         MSG(HAS_MOVED_BUT_CHANGED_REPLACED, "it has moved to '%s', but was changed or replaced since"),
                         move_state->to);
         if (move_state->state == MOVE_PHASE_MOVED)
-                return refuse(p, OBSTACLE_MOVED, MSG(DELETE_FREE, "delete it with `pvesm free`"),
-                              MSG(IT_OLD_COPY, "it is the old copy of '%s'"), move_state->to);
+                return refuse_old_volume(p);
         if (move_state->state != MOVE_PHASE_NONE)
                 return refuse(p, OBSTACLE_MOVING, MSG(WAIT_MOVE_STOP_TASK, "wait for that move, or stop its task"),
                               MSG(PART_UNFINISHED_MOVE_NODE, "it is part of an unfinished move on node '%s'"),

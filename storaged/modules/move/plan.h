@@ -12,6 +12,7 @@ enum move_obstacle {
         OBSTACLE_NONE,
         OBSTACLE_CHANGED, /* an earlier move has left the volume behind, and it was written to since */
         OBSTACLE_MOVED,
+        OBSTACLE_ONLY_COPY, /* an earlier move has left the volume behind, and its copy is not known to exist */
         OBSTACLE_MOVING,
         OBSTACLE_LINK,
         OBSTACLE_BACKING,

@@ -243,7 +243,9 @@ static int read_base(Job *j, Source *s, struct storaged_error *err)
         TRY(move_states_read(j, base, &move_state, err));
         s->has_base_used = move_stat(j, base, &stat, err) >= 0;
         s->base_used = stat.used;
-        if (move_state.to && move_state.state == MOVE_PHASE_MOVED && move_do(j, VOLUME_STAT, move_state.to, err) >= 0)
+        if (move_state.state != MOVE_PHASE_MOVED || move_state.has_lost_copy)
+                return 0;
+        if (move_state.to && move_do(j, VOLUME_STAT, move_state.to, err) >= 0)
                 str_assign(&s->base, move_state.to);
         return 0;
 }
@@ -294,6 +296,8 @@ int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret,
 
         TRY(move_stat(j, volid, &ret->stat, err));
         TRY(move_states_read(j, volid, &ret->move_state, err));
+        if (ret->move_state.state == MOVE_PHASE_MOVED)
+                ret->copy = job_old_volume_find_copy(j, &ret->move_state);
         TRY(read_snapshots(j, ret, &ret->snapshots, err));
         if (source_needs_lease(ret))
                 TRY(source_read_holder(j, ret, err));

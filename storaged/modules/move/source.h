@@ -7,6 +7,7 @@
  */
 #include "core/volume/move-state.h"
 #include "modules/guest/inventory.h"
+#include "modules/move/old-volume.h"
 
 /* The parts of a volume's name, from volume_info(). */
 typedef struct VolumeName {
@@ -51,10 +52,11 @@ typedef struct Source {
         VolumeName name;
         VolumeStat stat;
         VolumeMoveState move_state;
-        GuestUse use;  /* not read if the volume has a move state */
-        char *problem; /* why no guest can be switched to a copy, or NULL; if set, `use` is empty */
-        char *holder;  /* the node that has the volume's lease, or NULL */
-        char *overlay; /* the path of an image that has the volume as its backing file, or NULL */
+        enum copy_presence copy; /* if an earlier move has left the volume behind */
+        GuestUse use;            /* not read if the volume has a move state */
+        char *problem;           /* why no guest can be switched to a copy, or NULL; if set, `use` is empty */
+        char *holder;            /* the node that has the volume's lease, or NULL */
+        char *overlay;           /* the path of an image that has the volume as its backing file, or NULL */
         StrList snapshots;
         uint64_t largest_snapshot; /* the virtual size of the largest snapshot, or 0 if unknown */
         bool has_vmstate;          /* a snapshot contains the guest's memory */

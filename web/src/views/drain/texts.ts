@@ -149,6 +149,12 @@ export const causes = catalogue({
     '这是先前移动保留的旧副本，请先移除',
     'це стара копія з попереднього переміщення; спершу вилучіть її',
   ],
+  'only-copy': [
+    'may be the only copy of a moved volume; choose “Use again” in its menu',
+    'ist vielleicht die einzige Kopie eines verschobenen Volumes; wählen Sie „Wieder verwenden“ in seinem Menü',
+    '可能是已移动卷的唯一副本；请在其菜单中选择“重新使用”',
+    'може бути єдиною копією переміщеного тому; виберіть «Використати знову» в його меню',
+  ],
   moving: ['is being moved', 'wird gerade verschoben', '正在移动', 'переміщується'],
   referenced: [
     "a guest's configuration still refers to this storage",

@@ -110,6 +110,19 @@ export const t = catalogue({
     '旧副本：已移动到 {storage}',
     'Стара копія: переміщено до {storage}',
   ],
+  onlyCopy: [
+    'May be the only copy: the new one on {storage} is gone',
+    'Vielleicht die einzige Kopie: die neue auf {storage} ist nicht mehr da',
+    '可能是唯一副本：{storage} 上的新副本已不存在',
+    'Можливо, єдина копія: нової в {storage} вже немає',
+  ],
+  useAgain: ['Use again', 'Wieder verwenden', '重新使用', 'Використати знову'],
+  useAgainWarning: [
+    'This volume has the data from the time of its move, without what was written to the new copy since.',
+    'Dieses Volume hat die Daten vom Zeitpunkt des Verschiebens, ohne das, was seither auf die neue Kopie geschrieben wurde.',
+    '此卷保存的是移动时的数据，不包含此后写入新副本的内容。',
+    'Цей том містить дані на момент переміщення, без того, що відтоді записано в нову копію.',
+  ],
   unfinished: [
     'Part of an unfinished move',
     'Teil einer nicht abgeschlossenen Verschiebung',

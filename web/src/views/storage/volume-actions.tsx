@@ -4,7 +4,7 @@ import { urlOf } from '../../api/client';
 import type { Volume } from '../../api/types';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
-import { useMoveMarks } from '../move/marks';
+import { UseAgain, useMoveMarks } from '../move/marks';
 import { Move } from '../move/move';
 import { t as moveText } from '../move/texts';
 import { EditNotes, protect } from './backups';
@@ -61,7 +61,7 @@ function download({ route }: Site, { volid }: Volume) {
 export function useVolumeActions(site: Site, uses: Uses, volumes?: Volume[]) {
   const [open, setOpen] = useState<{ Form: ComponentType<DialogProps>; volume: Volume }>();
   const denied = site.obstacle('Datastore.Allocate');
-  const markOf = useMoveMarks(site);
+  const { markOf, whyOutdated } = useMoveMarks(site);
   useOnRemoval(site, open ? [open.volume] : [], () => setOpen(undefined));
   if (open && volumes?.every(({ volid }) => volid !== open.volume.volid)) setOpen(undefined);
 
@@ -72,10 +72,23 @@ export function useVolumeActions(site: Site, uses: Uses, volumes?: Volume[]) {
     { label: t(volume.protected ? 'unprotect' : 'protect'), obstacle, run: () => protection.mutate(volume) },
   ];
   const actionsOf = (volume: Volume): Action[] => [
+    ...(whyOutdated(volume)
+      ? [
+          {
+            label: `${moveText('useAgain')}…`,
+            obstacle: denied,
+            run: () => setOpen({ Form: UseAgain, volume }),
+          },
+        ]
+      : []),
     ...(volume.content === 'backup' ? backupActions(volume) : []),
     ...(isDiskContent(volume.content) ? DISK_ACTIONS : []).map(({ feature, Form }) => ({
       label: `${t(feature)}…`,
-      obstacle: denied ?? unsupported(site, volume, feature) ?? guestsObstacle(site, volume, uses, feature),
+      obstacle:
+        denied ??
+        (feature === 'rename' ? undefined : whyOutdated(volume)) ??
+        unsupported(site, volume, feature) ??
+        guestsObstacle(site, volume, uses, feature),
       run: () => setOpen({ Form, volume }),
     })),
     ...(volume.space
@@ -95,7 +108,7 @@ export function useVolumeActions(site: Site, uses: Uses, volumes?: Volume[]) {
     },
     {
       label: t('download'),
-      obstacle: site.obstacle('Datastore.Allocate', true),
+      obstacle: site.obstacle('Datastore.Allocate', true) ?? whyOutdated(volume),
       run: () => download(site, volume),
     },
     {
