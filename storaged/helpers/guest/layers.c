@@ -75,6 +75,15 @@ static int open_image(const char *path, const struct stat *st)
         return fd < 0 ? -errno : fd;
 }
 
+bool layers_has_qcow2_magic(const char *path)
+{
+        struct stat st;
+        AUTO(closep) int fd = stat(path, &st) < 0 ? -errno : open_image(path, &st);
+        char magic[4] = "";
+
+        return fd >= 0 && read(fd, magic, sizeof(magic)) > 0 && memcmp(magic, "QFI\xfb", sizeof(magic)) == 0;
+}
+
 bool layers_is_denied(const char *path, uid_t uid, gid_t gid, bool writes)
 {
         AUTO(closep)

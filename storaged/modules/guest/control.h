@@ -14,6 +14,7 @@ enum pause_reason {
         PAUSE_TEMP_EXTENSION,
         PAUSE_MIGRATION,
         PAUSE_FREEZE,
+        PAUSE_UNSAFE_DISK,
 };
 
 /* One pause of a guest. The caller sets the first three members. */

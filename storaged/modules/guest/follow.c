@@ -22,7 +22,9 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/saved.h"
+#include "modules/guest/domain/status.h"
 #include "modules/guest/domain/unsaved.h"
+#include "modules/guest/hot-plug/removal.h"
 #include "modules/guest/incidents.h"
 #include "modules/guest/inventory-index.h"
 #include "modules/guest/module-state.h"
@@ -161,18 +163,6 @@ static int release(Job *j, const Followed *f, const Guest *g, const GuestVolume 
         return reconcile_volume(j, f, g, v->volid, VOLUME_DEACTIVATE, err);
 }
 
-static int read_status(Job *j, const char *name, Guest *ret, struct storaged_error *err)
-{
-        AUTO_JSON *args = places_make_args(job_get_core(j)), *answer = NULL;
-
-        if (!args)
-                return error_oom(err);
-        TRY(job_domain_call(j, "read-status", name, args, &answer, err));
-        if (guest_from_json(answer, ret) < 0)
-                return error_oom(err);
-        return job_guest_choose_volumes(j, ret, err);
-}
-
 /*
  * Returns whether new leases may be taken for the guest in its present state. They may not during a migration, which
  * manages the leases itself. Nor may they after an I/O error, because a new lease would hide that another node has
@@ -180,15 +170,14 @@ static int read_status(Job *j, const char *name, Guest *ret, struct storaged_err
  */
 static bool may_take_leases(const Guest *g)
 {
-        return g->is_container || str_eq(g->state, "running") || str_eq(g->state, "paused") ||
-               str_eq(g->state, "prelaunch");
+        return g->is_container || status_is_settled(g);
 }
 
 int job_domain_may_take_leases(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(guest_deinit) Guest g = { 0 };
 
-        TRY(read_status(j, name, &g, err));
+        TRY(job_status_read(j, name, &g, err));
         return may_take_leases(&g);
 }
 
@@ -218,12 +207,20 @@ static void set_conflict(Followed *f, char *text)
         f->conflict = text;
 }
 
+static bool has_qcow2_name_as_raw(const Guest *g)
+{
+        GUEST_EACH_DISK_REF (n, g)
+                if (guest_has_qcow2_name_as_raw(n))
+                        return true;
+        return false;
+}
+
 static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(guest_volumes_deinit) GuestVolumes now = { 0 };
         AUTO(guest_deinit) Guest g = { 0 };
-        int r = read_status(j, f->name, &g, err);
+        int r = job_status_read(j, f->name, &g, err);
 
         if (r == 0)
                 r = job_guest_volumes(j, &g, &now, err);
@@ -237,6 +234,9 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
                      reconcile_volume(j, f, &g, v->volid, VOLUME_ACTIVATE, &why) < 0))
                         r = error_set(err, why.code, MSG(ON_GUEST, "guest %s: %s"), f->name, why.text);
         set_conflict(f, r < 0 ? describe_conflict(j, f->name, &now) : NULL);
+        /* on_status() has missed the disk if it was plugged in while storaged was down, or had no quorum. */
+        if (f->conflict || has_qcow2_name_as_raw(&g))
+                removal_check_guest(job_get_core(j), f->name);
         VEC_EACH (v, &now)
                 if (r == 0 && v->lease == DISK_REF_LEASE_TAKE && !tie_to_process(j, f, v->volid))
                         r = BACKGROUND_E_AGAIN;
@@ -259,6 +259,8 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
         pid_t pid = 0;
         int r;
 
+        if (f->compared.inode == 0)
+                removal_continue(job_get_core(j), f->name);
         if (memcmp(&seen, &f->compared, sizeof(seen)) != 0 && job_unsaved_check(j, f->name, &f->run, err) >= 0)
                 f->compared = seen;
         if (memcmp(&seen, &f->seen, sizeof(seen)) == 0 || !membership_is_quorate(job_get_core(j)->members))
@@ -278,7 +280,12 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
 
 static int on_status(sd_event_source *source, const struct inotify_event *event, void *core)
 {
-        (void) source, (void) event;
+        (void) source;
+        if (event->len > 0 && str_ends_with(event->name, ".xml")) {
+                AUTO(freep) char *name = xstrndup(event->name, strlen(event->name) - strlen(".xml"));
+
+                removal_note_status(core, name);
+        }
         background_task_schedule(core, &follow_background_task, 0);
         publish_running_soon(core);
         return 0;
@@ -317,6 +324,7 @@ static int update_guests(Core *c)
                         continue;
                 }
                 unsaved_note_end(c, &f->run);
+                removal_forget(c, f->name);
                 drop(all, i);
         }
         all->needs_full_check &= r < 0;
@@ -386,7 +394,7 @@ void follow_report_conflicts(Problems *list)
                                             "unplug the disk with `virsh detach-disk`, or deactivate it on that node"),
                                     .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
 
-                if (f->conflict)
+                if (f->conflict && !removal_is_under_way(list->core, f->name))
                         problem_add(list, &p, "%s", f->conflict);
         }
 }

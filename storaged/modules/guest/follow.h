@@ -13,8 +13,8 @@ extern const BackgroundTask follow_background_task;
 
 void follow_end(Core *c);
 /*
- * Reports the guests that have a disk whose lease another node holds. storaged can't prevent that, because libvirt
- * calls no hook before it hot-plugs a disk.
+ * Reports the guests that have a disk whose lease another node holds, as after a takeover by force. A hot-plugged disk
+ * is taken away instead; see hot-plug/removal.h.
  */
 void follow_report_conflicts(Problems *list);
 /*

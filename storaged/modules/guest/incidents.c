@@ -84,6 +84,35 @@ void incidents_check_takeover(Core *c, const char *guest, const char *recorded)
         }
 }
 
+void incidents_note_removed_disk(Core *c, const char *guest, const char *slot, const char *reason)
+{
+        Incident incident = { .code = "GUEST_DISK_REMOVED",
+                              .remedy = MSG(CHECK_DATA_USE_DISK_ADD,
+                                            "check the volume's data, because the guest had it for a moment, and "
+                                            "attach disks with `pvesm guest disk add`") };
+
+        (void) snprintf(incident.summary, sizeof(incident.summary),
+                        MSG(TOOK_DISK_AWAY, "storaged has taken disk %s away from guest %s, because %s"), slot, guest,
+                        reason);
+        if (!is_reported(c, incident.summary))
+                add(c, guest, &incident);
+}
+
+void incidents_note_missing_header(Core *c, const char *guest, const char *volid)
+{
+        Incident incident = { .code = "GUEST_DISK_NOT_QCOW2",
+                              .remedy = MSG(DETACH_AND_RESTORE_IMAGE,
+                                            "if the volume held a qcow2 image until now, detach it, and restore it "
+                                            "from a backup") };
+
+        (void) snprintf(incident.summary, sizeof(incident.summary),
+                        MSG(RAW_DISK_LACKS_HEADER,
+                            "volume '%s' was attached to guest %s as raw, and has lost its qcow2 header"),
+                        volid, guest);
+        if (!is_reported(c, incident.summary))
+                add(c, guest, &incident);
+}
+
 void incidents_report(Problems *list)
 {
         for (const Incident *i = guest_module_state(list->core)->incidents; i && now_usec() < i->end_usec;

@@ -12,5 +12,9 @@ void incidents_note_double_run(Core *c, const char *guest, const char *other_nod
  * definition shows that the guest had switched to another image before.
  */
 void incidents_check_takeover(Core *c, const char *guest, const char *recorded);
+/* Notes that storaged has taken a hot-plugged disk away from the guest, for this reason. */
+void incidents_note_removed_disk(Core *c, const char *guest, const char *slot, const char *reason);
+/* Notes that a volume with the name of a qcow2 image was hot-plugged as raw, and has no qcow2 header. */
+void incidents_note_missing_header(Core *c, const char *guest, const char *volid);
 void incidents_report(Problems *list);
 void incidents_end(Core *c);

@@ -20,6 +20,7 @@
 #include "modules/guest/domain/unsaved.h"
 #include "modules/guest/follow.h"
 #include "modules/guest/frozen.h"
+#include "modules/guest/hot-plug/removal.h"
 #include "modules/guest/in-use.h"
 #include "modules/guest/incidents.h"
 #include "modules/guest/inventory.h"
@@ -81,6 +82,7 @@ static void deinit_module(Core *c)
         json_object_put(TAKE(guest_module_state(c)->frozen));
         strlist_deinit(&guest_module_state(c)->created_alone);
         follow_end(c);
+        removals_end(c);
         publish_domains_end(c);
         publish_running_end(c);
         guest_agents_end(c);
@@ -93,6 +95,7 @@ static const ProblemCheck problem_checks[] = {
         { "libvirt", problems_of_libvirtd, .order = 150 },
         { "definitions", problems_of_unsaved, .order = 160 },
         { "definitions", problems_of_unpublished, .order = 165 },
+        { "guests", problems_of_removals, .order = 168 },
         { "guests", follow_report_conflicts, .order = 170 },
         { "guests", incidents_report, .order = 180 },
         { "paused guests", problems_of_paused_guests, .order = 190 },

@@ -71,6 +71,16 @@ const RecordKind volatile_guest_run_record_kind = {
         .flags = RECORD_DISPOSABLE,
 };
 
+const RecordKind disk_removal_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "disk-removals/*.json",
+        ABOUT("0.7.0", "The unsafe disks that are being taken away from a running guest, and whether storaged has "
+                       "paused the guest for that. Written before the pause."),
+        .decision = "0210",
+        FATE(KEPT, KEPT),
+        .flags = RECORD_DISPOSABLE,
+};
+
 const RecordKind migration_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "migrations/*.json",
@@ -174,6 +184,7 @@ const RecordKind *const guest_record_kinds[] = {
         &stored_definition_record_kind,
         &guest_run_record_kind,
         &volatile_guest_run_record_kind,
+        &disk_removal_record_kind,
         &migration_record_kind,
         &export_record_kind,
         &definitions_record_kind,

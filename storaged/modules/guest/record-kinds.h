@@ -10,6 +10,7 @@ extern const RecordKind unleased_guests_record_kind;
 extern const RecordKind stored_definition_record_kind;
 extern const RecordKind guest_run_record_kind;
 extern const RecordKind volatile_guest_run_record_kind;
+extern const RecordKind disk_removal_record_kind;
 extern const RecordKind migration_record_kind;
 extern const RecordKind export_record_kind;
 extern const RecordKind definitions_record_kind;

@@ -18,6 +18,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/places.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
@@ -181,4 +182,20 @@ int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err)
                 if (lacks_layers(g, &g->disk_refs.items[i]))
                         TRY(add_bases(j, g, i, err));
         return 0;
+}
+
+bool guest_has_qcow2_name_as_raw(const DiskRef *drive)
+{
+        const bool is_written = disk_ref_is_drive(drive) && !drive->is_readonly && !drive->is_cdrom;
+
+        return is_written && str_eq(drive->format, "raw") && str_ends_with(drive->volid ?: "", ".qcow2") &&
+               path_is_local(drive->path ?: "");
+}
+
+int job_guest_has_qcow2_header(Job *j, const DiskRef *drive, struct storaged_error *err)
+{
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("path", drive->path)), *answer = NULL;
+
+        TRY(job_agent(j, AGENT_LIBVIRT, "probe", NULL, args, &answer, err));
+        return json_get_bool(answer, "qcow2", false);
 }

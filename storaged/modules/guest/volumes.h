@@ -24,6 +24,11 @@ int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged
 /* Adds the backing files from the overlays' headers, since a definition need not name them. */
 int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err);
 
+/* Whether the guest may write to the drive as a raw disk, although the name of its volume says qcow2. */
+bool guest_has_qcow2_name_as_raw(const DiskRef *drive);
+/* Returns 1 if the drive's file or device begins with a qcow2 header, and 0 if it does not or can't be read. */
+int job_guest_has_qcow2_header(Job *j, const DiskRef *drive, struct storaged_error *err);
+
 typedef struct GuestVolumeState {
         bool is_held; /* this node holds the lease */
         /* Nodes may compete for the volume: its storage is shared, and it is not marked as a shared disk. */

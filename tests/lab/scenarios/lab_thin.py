@@ -145,7 +145,11 @@ class Growth(ThinCase):
         self.run_on(1, f"virsh attach-device {guest.name} /share/disk.xml")
         self.wait_for_problem(1, "THIN_DISK_UNSAFE", plugged.volume)
         self.run_on(1, f"virsh attach-disk {guest.name} {as_raw.disk} sdb --targetbus scsi")
-        self.wait_for_problem(1, "THIN_DISK_UNSAFE", as_raw.volume + " as a raw disk")
+        self.wait_for_problem(1, "GUEST_DISK_REMOVED", as_raw.volume)
+        full_size = self.run_on(1, "pvesm set ibm --thin 0 && pvesm alloc ibm 136 '' 8M --format qcow2 && pvesm set ibm --thin 1").split("'")[1]
+        self.run_on(1, f"pvesm activate {full_size} && virsh attach-disk {guest.name} $(pvesm path {full_size}) sdc --targetbus scsi")
+        self.wait_for_problem(1, "GUEST_DISK_REMOVED", full_size)
+        self.assertNotRegex(self.run_on(1, f"virsh domblklist {guest.name}"), "sdb|sdc")
 
     def test_the_target_of_a_merge_grows_with_the_guests_layer(self):
         guest = self.filler(114, 100, size="1G", burst=8)

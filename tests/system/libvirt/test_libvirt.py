@@ -518,17 +518,6 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "start", "web", "--paused")
         self.assertIn(overlay, self.virsh(n1, "domblklist", "web").out)
 
-    def test_plugging_in_the_disk_of_another_node_raises_an_alarm(self):
-        n1, held = self.n1, self.n2.d.alloc("pool", 101)
-        inbox = Inbox(n1.d, self.tmp)
-        self.n2.d.pvesm("activate", held)
-        self.start_defined()
-        self.virsh(n1, "attach-disk", "web", n1.d.path(held), "vdb", "--live")
-        self.assertIn(f"'{held}', which node 'n2' holds", inbox.expect("guest-data:web@n1", "raised", n1.d)["summary"])
-        self.assertEqual([row["code"] for row in n1.d.get("/nodes/n1/doctor")].count("GUEST_WITHOUT_LEASE"), 1)
-        self.n2.d.pvesm("deactivate", held)
-        inbox.expect("guest-data:web@n1", "ended", n1.d)
-
     def test_a_definition_that_was_edited_by_hand_is_not_overwritten(self):
         stored = self.start_defined()
         stored.write_text(stored.read_text().replace("disk-0", "disk-9"))

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "helpers/guest/libvirt/event.h"
 
-#include <fcntl.h>
 #include <libxml/parser.h>
 
 #include "base/alloc.h"
 #include "base/try.h"
+#include "helpers/guest/layers.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
@@ -97,11 +97,6 @@ int event_read(const char *root, json_object *args, json_object **ret, struct st
 
 int event_probe(json_object *args, json_object **ret)
 {
-        AUTO(closep) int fd = open(json_get_string(args, "path") ?: "", O_RDONLY | O_CLOEXEC);
-        char magic[4] = "";
-
-        *ret = json_object_new_object();
-        return json_add_bool01(*ret, "qcow2",
-                               fd >= 0 && read(fd, magic, sizeof(magic)) > 0 &&
-                                       memcmp(magic, "QFI\xfb", sizeof(magic)) == 0);
+        *ret = JSON_OBJECT(J_BOOL01("qcow2", layers_has_qcow2_magic(json_get_string(args, "path") ?: "")));
+        return 0;
 }

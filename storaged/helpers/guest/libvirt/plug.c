@@ -4,9 +4,11 @@
 #include <sys/param.h>
 
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 #define N_LETTERS 26
 #define N_NAMES (N_LETTERS * (N_LETTERS + 1))
@@ -14,10 +16,15 @@
 
 DEFINE_CLEANUP(xmlBuffer *, xmlBufferFree)
 
+static bool is_virtio(const xmlNode *disk)
+{
+        return str_eq(xml_get(xml_child(disk, "target"), "bus"), "virtio");
+}
+
 static bool has_virtio_disk(xmlDoc *doc)
 {
         DISK_EACH (disk, doc)
-                if (str_eq(xml_get(xml_child(disk, "target"), "bus"), "virtio"))
+                if (is_virtio(disk))
                         return true;
         return false;
 }
@@ -151,30 +158,208 @@ static int attach(virDomain *domain, json_object *args, struct storaged_error *e
         return 0;
 }
 
-static int detach(virDomain *domain, json_object *args, struct storaged_error *err)
+static int detach_element(virDomain *domain, xmlNode *disk, bool is_running, struct storaged_error *err)
 {
-        const bool is_running = json_get_bool(args, "running", false);
         AUTO(xmlBufferFreep) xmlBuffer *text = xmlBufferCreate();
-        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        xmlNode *disk;
 
-        TRY(domain_read_xml(domain, is_running ? 0 : VIR_DOMAIN_XML_INACTIVE, &doc, err));
-        disk = disk_xml_find(doc, json_get_string(args, "disk"));
-        if (!disk)
-                return 0;
-        alloc_check(text && xmlNodeDump(text, doc, disk, 0, false) >= 0);
+        alloc_check(text && xmlNodeDump(text, disk->doc, disk, 0, false) >= 0);
         if (virDomainDetachDeviceFlags(domain, (const char *) xmlBufferContent(text),
                                        is_running ? VIR_DOMAIN_AFFECT_LIVE : VIR_DOMAIN_AFFECT_CONFIG) < 0)
                 return fail_request(domain, ACTION_MSG(TO_DETACH_DISK, "detach the disk"), err);
         return 0;
 }
 
+static int detach(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        const bool is_running = json_get_bool(args, "running", false);
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        xmlNode *disk;
+
+        TRY(domain_read_xml(domain, is_running ? 0 : VIR_DOMAIN_XML_INACTIVE, &doc, err));
+        disk = disk_xml_find(doc, json_get_string(args, "disk"));
+        return disk ? detach_element(domain, disk, is_running, err) : 0;
+}
+
+/* --- taking an unsafe disk away */
+
+static const char *get_alias(const xmlNode *disk)
+{
+        return xml_get(xml_child(disk, "alias"), "name") ?: "";
+}
+
+/* Returns the path of the disk's device in QEMU. The caller frees it. */
+static char *make_device_path(const xmlNode *disk)
+{
+        return xasprintf("/machine/peripheral/%s", get_alias(disk));
+}
+
+static int read_origins(virDomain *domain, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *origins = json_empty_object();
+        AUTO(xmlFreeDocp) xmlDoc *live = NULL;
+
+        TRY(domain_read_xml(domain, 0, &live, err));
+        JSON_EACH (name, json_get(args, "disks")) {
+                const xmlNode *disk = disk_xml_find(live, json_object_get_string(name));
+                const char *bus = xml_get(xml_child(disk, "target"), "bus");
+                AUTO(freep) char *path = make_device_path(disk);
+                AUTO_JSON *answer = NULL;
+
+                /* libvirt can hot-plug a disk only on these buses. */
+                if (!str_eq(bus, "virtio") && !str_eq(bus, "scsi") && !str_eq(bus, "usb"))
+                        continue;
+                TRY(domain_run_qmp(domain, "qom-get",
+                                   JSON_OBJECT(J_STRING("path", path), J_STRING("property", "hotplugged")), &answer,
+                                   err));
+                JSON_SET(origins, J_BOOL01(json_object_get_string(name), json_object_get_boolean(answer)));
+        }
+        *ret = TAKE(origins);
+        return 0;
+}
+
+/* Returns 1 if the disk has the source args["path"], else 0. */
+static int has_source(virDomain *domain, const xmlNode *disk, json_object *args)
+{
+        AUTO_JSON *found = json_empty_object();
+
+        TRY(disk_xml_locate(virDomainGetConnect(domain), disk, json_get(args, "places"), found));
+        return str_eq(json_get_string(found, "path"), json_get_string(args, "path"));
+}
+
+/* Sets *ret to the running guest's disk that `args` describes, or to NULL. The caller frees *ret_live. */
+static int find_unsafe(virDomain *domain, json_object *args, xmlDoc **ret_live, xmlNode **ret,
+                       struct storaged_error *err)
+{
+        xmlNode *disk;
+
+        TRY(domain_read_xml(domain, 0, ret_live, err));
+        disk = disk_xml_find(*ret_live, json_get_string(args, "disk"));
+        *ret = disk && TRY(has_source(domain, disk, args)) > 0 ? disk : NULL;
+        return 0;
+}
+
+static char *name_empty_node(json_object *args)
+{
+        return xasprintf("storaged-empty-%s", json_get_string(args, "disk"));
+}
+
+static int has_node(virDomain *domain, const char *name, struct storaged_error *err)
+{
+        AUTO_JSON *nodes = NULL;
+
+        TRY(domain_list_nodes(domain, &nodes, err));
+        return json_find_row(nodes, "node-name", name) != NULL;
+}
+
+/*
+ * Connects a virtio device to a node of size zero, because unplugging the device needs the help of a running guest.
+ * The device then fails each request as out of range, which does not pause the guest whatever its error policy is.
+ */
+static int empty_device(virDomain *domain, const xmlNode *disk, json_object *args, struct storaged_error *err)
+{
+        AUTO(freep) char *node = name_empty_node(args);
+        AUTO(freep) char *path = make_device_path(disk);
+
+        if (TRY(has_node(domain, node, err)) == 0)
+                TRY(domain_run_qmp(
+                        domain, "blockdev-add",
+                        JSON_OBJECT(J_STRING("driver", "null-co"), J_STRING("node-name", node), J_INT("size", 0)), NULL,
+                        err));
+        return domain_run_qmp(domain, "qom-set",
+                              JSON_OBJECT(J_STRING("path", path), J_STRING("property", "drive"), J_STRING("value", node)),
+                              NULL, err);
+}
+
+static int cut_off(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *live = NULL, *after = NULL;
+        xmlNode *disk = NULL;
+
+        TRY(find_unsafe(domain, args, &live, &disk, err));
+        if (!disk)
+                return 0;
+        if (is_virtio(disk))
+                return empty_device(domain, disk, args, err);
+        TRY(detach_element(domain, disk, true, err));
+        /* libvirt also reports success if it has stopped waiting for QEMU. */
+        TRY(find_unsafe(domain, args, &after, &disk, err));
+        return disk ? error_set(err, -EBUSY, MSG(QEMU_STILL_HAS_DISK, "QEMU has not removed the disk yet")) : 0;
+}
+
+/* Returns 1 if a device is connected to the disk's empty node, else 0. */
+static int is_emptied(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        AUTO(freep) char *node = name_empty_node(args);
+        AUTO_JSON *drives = NULL;
+
+        TRY(domain_run_qmp(domain, "query-block", json_empty_object(), &drives, err));
+        JSON_EACH (drive, drives)
+                if (str_eq(json_get_string(json_get(drive, "inserted"), "node-name"), node))
+                        return 1;
+        return 0;
+}
+
+static int ask_guest(virDomain *domain, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *live = NULL;
+        xmlNode *disk = NULL;
+
+        TRY(find_unsafe(domain, args, &live, &disk, err));
+        if (!disk)
+                return 0;
+        if (TRY(is_emptied(domain, args, err)) == 0)
+                *ret = JSON_OBJECT(J_BOOL01("writable", true));
+        else if (virDomainDetachDeviceAlias(domain, get_alias(disk), VIR_DOMAIN_AFFECT_LIVE) < 0)
+                return fail_request(domain, ACTION_MSG(TO_DETACH_DISK, "detach the disk"), err);
+        return 0;
+}
+
+/* A node without a device would make QEMU refuse the guest's internal snapshots. */
+static int tidy(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        AUTO(freep) char *node = name_empty_node(args);
+
+        if (TRY(has_node(domain, node, err)) == 0)
+                return 0;
+        return domain_run_qmp(domain, "blockdev-del", JSON_OBJECT(J_STRING("node-name", node)), NULL, err);
+}
+
+/* The definition may have the disk under another name than the running guest. */
+static int forget(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
+
+        if (virDomainIsPersistent(domain) == 0)
+                return 0;
+        TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err));
+        DISK_EACH (disk, stored) {
+                const bool is_raw = str_eq(xml_get(xml_child(disk, "driver"), "type") ?: "raw", "raw");
+
+                if (xml_child(disk, "readonly") || xml_child(disk, "shareable"))
+                        continue;
+                if ((is_raw || !json_get_bool(args, "only-raw", false)) && TRY(has_source(domain, disk, args)) > 0)
+                        TRY(detach_element(domain, disk, false, err));
+        }
+        return 0;
+}
+
+static const struct {
+        const char *name;
+        int (*run)(virDomain *domain, json_object *args, struct storaged_error *err);
+} changes[] = {
+        { "attach", attach }, { "detach", detach }, { "cut-off", cut_off },
+        { "tidy", tidy },     { "forget", forget },
+};
+
 int plug_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                        struct storaged_error *err)
 {
-        if (str_eq(op, "attach"))
-                return attach(domain, args, err);
-        if (str_eq(op, "detach"))
-                return detach(domain, args, err);
+        for (size_t i = 0; i < ELEMENTSOF(changes); i++)
+                if (str_eq(op, changes[i].name))
+                        return changes[i].run(domain, args, err);
+        if (str_eq(op, "ask"))
+                return ask_guest(domain, args, ret, err);
+        if (str_eq(op, "origins"))
+                return read_origins(domain, args, ret, err);
         return choose_name(domain, ret, err);
 }

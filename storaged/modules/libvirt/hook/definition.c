@@ -264,25 +264,16 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
 }
 
 /*
- * Refuses a full-size qcow2 volume that is defined as raw. If its header is gone, the volume has been used as raw, and
+ * Refuses a qcow2 file or device that is defined as raw. If its header is gone, the volume has been used as raw, and
  * its guest must still start.
  */
 int job_definition_check_headers(Job *j, const Definition *d, struct storaged_error *err)
 {
-        GUEST_EACH_DISK_REF (disk, &d->guest) {
-                AUTO_JSON *args = NULL, *answer = NULL;
-
-                if (!str_eq(disk->format, "raw") || !is_qcow2_device(j, disk))
-                        continue;
-                args = TEXTS("path", disk->path);
-                if (!args)
-                        return error_oom(err);
-                TRY(job_agent(j, AGENT_LIBVIRT, "probe", NULL, args, &answer, err));
-                if (json_get_bool(answer, "qcow2", false))
+        GUEST_EACH_DISK_REF (disk, &d->guest)
+                if (guest_has_qcow2_name_as_raw(disk) && TRY(job_guest_has_qcow2_header(j, disk, err)) > 0)
                         return error_set(err, -EINVAL,
                                          "disk %s is defined as type='raw', so the guest would overwrite its qcow2 "
                                          "header: set type='qcow2'",
                                          disk->path);
-        }
         return 0;
 }
