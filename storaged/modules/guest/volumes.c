@@ -147,6 +147,17 @@ int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, str
         return 0;
 }
 
+int job_guest_volume_is_switching(Job *j, const char *volid, struct storaged_error *err)
+{
+        GuestVolumeState state;
+        OpLocks holds = { 0 };
+
+        TRY(job_guest_volume_state(j, volid, &state, err));
+        if (op_locks_find_here(job_get_core(j), volid, &holds) < 0)
+                return error_oom(err);
+        return state.is_moving || holds.of[OP_LOCK_SNAPSHOTS].node[0];
+}
+
 static bool lacks_layers(const Guest *g, const DiskRef *drive)
 {
         GUEST_EACH_DISK_REF (n, g)

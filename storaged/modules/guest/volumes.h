@@ -43,5 +43,7 @@ typedef struct GuestVolumeState {
  * into core/volume is needed.
  */
 int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err);
+/* Returns 1 if storaged is moving the volume, or this node is changing its snapshots; else 0. */
+int job_guest_volume_is_switching(Job *j, const char *volid, struct storaged_error *err);
 /* Whether the volume's name and storage allow a lease of this kind. */
 bool volume_can_have_lease(Core *c, const char *volid, enum disk_ref_lease lease);

@@ -16,7 +16,7 @@ import unittest
 import zlib
 
 from tests.lib.api.monitoring import Inbox
-from tests.lib.base.harness import IS_ASAN, children_of, main, run, wait_until
+from tests.lib.base.harness import IS_ASAN, children_of, main, run, start_time, wait_until
 from tests.lib.cluster.cluster import ClusterTest, cluster_is_possible
 from tests.lib.guests.libvirtd import Libvirtd, has_libvirt
 from tests.lib.storage.hangfs import LinkFs
@@ -460,6 +460,52 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "domrename", "shop", "web")
         self.virsh(n1, "define", self.variant(n1, "web", copy))
         self.virsh(n1, "start", "web", "--paused")
+
+    def cut_power_after(self, stored, *words):
+        """storaged is down and libvirt can't save the definition while virsh runs. Then the guest and libvirtd die."""
+        n1, obstacle = self.n1, stored.with_suffix(".xml.new")
+        n1.d.stop()
+        obstacle.mkdir()
+        self.virsh(n1, *words, check=False)
+        self.libvirtds[n1].kill()
+        run_dir = pathlib.Path(self.libvirtds[n1].top, "run/libvirt/qemu")
+        pid = int((run_dir / "web.pid").read_text())
+        os.kill(pid, signal.SIGKILL)
+        wait_until(lambda: not start_time(pid), "the guest has ended")
+        shutil.rmtree(run_dir)
+        obstacle.rmdir()
+        self.libvirtds[n1].start()
+        n1.start()
+        wait_until(n1.quorate, "n1 is back")
+
+    def test_a_block_job_whose_end_is_unknown_holds_the_guest_back(self):
+        n1, stored, copy = self.n1, self.start_defined(), self.tmp + "/copy.img"
+        record, = pathlib.Path(n1.root, "var/lib/storaged/guest-runs").iterdir()
+
+        def begin(target, *words):
+            self.virsh(n1, *words, "--wait")
+            wait_until(lambda: record.exists() and f'"mirror":"{target}"' in record.read_text().replace("\\", ""), "the job is recorded", 60)
+
+        def start():
+            return self.virsh(n1, "start", "web", "--paused", check=False).err.strip()
+        begin(copy, "blockcopy", "web", "vda", copy, "--transient-job")
+        self.virsh(n1, "blockjob", "web", "vda", "--abort")
+        wait_until(lambda: '"mirror":' not in record.read_text(), "the end is recorded", 60)
+        self.cut_power_after(stored, "domstate", "web")
+        self.assertEqual(start(), "")
+
+        begin(copy, "blockcopy", "web", "vda", copy, "--transient-job", "--reuse-external")
+        self.cut_power_after(stored, "blockjob", "web", "vda", "--pivot")
+        self.assertIn(f"{copy} may have its last writes", start())
+        self.virsh(n1, "define", self.variant(n1, "web", copy))
+        self.assertEqual(start(), "")
+
+        self.virsh(n1, "snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
+        begin(copy, "blockcommit", "web", "vda", "--active")
+        self.cut_power_after(stored, "blockjob", "web", "vda", "--pivot")
+        self.assertIn(f"otherwise remove {record}", start())
+        record.unlink()
+        self.assertEqual(start(), "")
 
     def fail_to_revert(self, stored, snapshots_definition, prepare=lambda: None):
         """Returns the error. libvirt is left with the snapshot's definition in memory, and with the later one in its file."""

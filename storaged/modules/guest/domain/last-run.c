@@ -22,6 +22,8 @@ static const JsonField fields[] = {
         JSON_STRUCT(LastRun, outdated, "outdated", domain_disks_fields),
         JSON_STRUCT(LastRun, current, "current", domain_disks_fields),
         JSON_UINT(LastRun, revert, "revert"),
+        JSON_STRUCT(LastRun, mirrored, "mirrored", domain_disks_fields),
+        JSON_UINT(LastRun, mirrored_ns, "mirrored-at"),
         { 0 },
 };
 

@@ -18,6 +18,9 @@ typedef struct LastRun {
          * that revert. Otherwise 0.
          */
         uint64_t revert;
+        /* The guest's disks during its last block job that could end in a switch to another image. */
+        DomainDisks mirrored;
+        uint64_t mirrored_ns; /* the mtime of the guest's XML file at that time */
 } LastRun;
 
 void last_run_deinit(LastRun *run);

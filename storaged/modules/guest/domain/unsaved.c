@@ -16,8 +16,10 @@
 #include "modules/guest/domain/last-run.h"
 #include "modules/guest/domain/newest.h"
 #include "modules/guest/domain/outdated.h"
+#include "modules/guest/domain/status.h"
 #include "modules/guest/incidents.h"
 #include "modules/guest/record-kinds.h"
+#include "modules/guest/volumes.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
 
@@ -161,6 +163,58 @@ static void note_run(const Core *c, const char *name, const char *status, const 
         (void) last_run_store(c, seen->uuid, &last, NULL);
 }
 
+/* Whether storaged is moving a disk of the guest, or changing its snapshots. Such work records its switch itself. */
+static bool has_own_job(Job *j, const char *name)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(guest_deinit) Guest g = { 0 };
+
+        if (job_status_read(j, name, &g, &ignored) < 0)
+                return false;
+        GUEST_EACH_DISK_REF (n, &g)
+                if (n->volid && job_guest_volume_is_switching(j, n->volid, &ignored) > 0)
+                        return true;
+        return false;
+}
+
+static bool runs_on_mirror(const DomainDisks *now, const DomainDisks *before)
+{
+        VEC_EACH (disk, &now->all) {
+                const DomainDisk *old = domain_disks_find(before, disk->slot);
+
+                if (old && old->mirror && str_eq(old->mirror, disk->image))
+                        return true;
+        }
+        return false;
+}
+
+/*
+ * Records a block copy or an active commit while it runs, because nobody may be able to record its pivot. The record is
+ * dropped if the job ends without a pivot. After a pivot, it lapses when libvirt saves the definition.
+ */
+static void note_mirrors(Job *j, const char *name, const char *status, const SeenRun *seen)
+{
+        const Core *c = job_get_core(j);
+        const bool has_job = strstr(status, "<mirror ") && !has_own_job(j, name);
+        AUTO(domain_disks_deinit) DomainDisks now = { 0 };
+        AUTO(last_run_deinit) LastRun last = { 0 };
+
+        last_run_load(c, seen->uuid, &last);
+        if (!has_job && last.mirrored.all.n == 0)
+                return;
+        alloc_check(domain_xml_read_disks(status, &now) >= 0);
+        if (!has_job && runs_on_mirror(&now, &last.mirrored))
+                return;
+        domain_disks_deinit(&last.mirrored);
+        if (has_job) {
+                last.mirrored = now;
+                now = (DomainDisks) { 0 };
+        }
+        last.mirrored_ns = has_job ? domain_query(c, "etc", name).mtime_ns : 0;
+        /* If this fails, it is repeated when libvirt next updates the guest's status file. */
+        (void) last_run_store(c, seen->uuid, &last, NULL);
+}
+
 int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -172,8 +226,10 @@ int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_e
                 return 0;
         domain_xml_read_uuid(status, seen->uuid);
         seen->is_saved = !stored || domain_xml_has_switched(stored, status) == 0;
-        if (stored)
+        if (stored) {
                 note_run(c, name, status, seen);
+                note_mirrors(j, name, status, seen);
+        }
         if (background_task_has(c, &save_background_task, name))
                 return 0;
         if (!may_lag(c, name))
@@ -194,6 +250,28 @@ void unsaved_note_end(const Core *c, const SeenRun *seen)
         (void) last_run_store(c, seen->uuid, &last, NULL);
 }
 
+/* Refuses a disk that a block job may have replaced. */
+static int check_mirrors(const Core *c, const char *name, const char *uuid, const LastRun *last,
+                         struct storaged_error *err)
+{
+        AUTO(freep) char *stored = domain_read_file(c, "etc", name), *note = NULL;
+        AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
+
+        alloc_check(domain_xml_read_disks(stored ?: "", &defined) >= 0 && last_run_get_path(c, uuid, &note) >= 0);
+        VEC_EACH (disk, &defined.all) {
+                const DomainDisk *old = domain_disks_find(&last->mirrored, disk->slot);
+
+                if (old && old->mirror && str_eq(old->image, disk->image))
+                        return error_set(err, -ENOTUNIQ,
+                                         MSG(BLOCK_JOB_END_UNSEEN,
+                                             "%s may have its last writes, because the end of a block job is unknown: "
+                                             "if disk %s has switched to it, give the guest that image with `virsh "
+                                             "edit` on node '%s'; otherwise remove %s"),
+                                         old->mirror, disk->slot, c->node, note);
+        }
+        return 0;
+}
+
 int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -205,11 +283,13 @@ int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct sto
         if (!last.has_run)
                 return 0;
         saved_ns = last.suspected_ns ?: domain_query(c, "etc", name).mtime_ns;
+        r = last.mirrored_ns == saved_ns ? check_mirrors(c, name, g->uuid, &last, err) : 0;
         /*
          * Search only from the second after the definition was saved. Within that second, libvirt still closes an
          * overlay that it has merged.
          */
-        r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1, last.commit_ns != saved_ns, err);
+        if (r == 0)
+                r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1, last.commit_ns != saved_ns, err);
         if (r != -ENOTUNIQ)
                 return r;
         /*

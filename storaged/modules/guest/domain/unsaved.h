@@ -25,8 +25,8 @@ int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_e
 void unsaved_note_end(const Core *c, const SeenRun *seen);
 /*
  * Checks a guest's start, other than a snapshot revert or a restore from a memory file. Fails with -ENOTUNIQ if the
- * guest had already switched away from the images that it is about to open. If storaged has not seen the guest end, as
- * after a power cut, it searches for newer images beside the disks.
+ * guest may have switched away from the images that it is about to open. If storaged has not seen the guest end, as
+ * after a power cut, that is so if a block job was under way, or if there are newer images beside the disks.
  */
 int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err);
 /* Reports the guests whose definitions libvirt can't save. */
