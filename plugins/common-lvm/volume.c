@@ -48,22 +48,14 @@ int lvm_before(Lvm *l, const char *point, struct storaged_error *err)
         return r == 0 ? l->host->may_commit(l->host->handle, err) : r;
 }
 
-static bool can_lock(const Lvm *l)
-{
-        const struct storaged_host *h = l->host;
-
-        return h->size >= offsetof(struct storaged_host, lock) + sizeof(h->lock) && h->lock;
-}
-
 int lvm_lock(Lvm *l, struct storaged_error *err)
 {
-        return can_lock(l) ? l->host->lock(l->host->handle, true, err) : 0;
+        return l->host->lock(l->host->handle, true, err);
 }
 
 void lvm_unlock(Lvm *l)
 {
-        if (can_lock(l))
-                (void) l->host->lock(l->host->handle, false, NULL); /* released at the end of the call anyway */
+        (void) l->host->lock(l->host->handle, false, NULL); /* released at the end of the call anyway */
 }
 
 /* Thick volumes belong to type lvm, thin ones to the lvmthin storage of their pool. */

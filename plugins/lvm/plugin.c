@@ -208,7 +208,7 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
         ret->total_bytes = l->state.bytes;
         ret->avail_bytes = l->state.free;
         ret->used_bytes = l->state.bytes - l->state.free;
-        if (ret->is_active && ret->size > offsetof(struct storaged_status, space))
+        if (ret->is_active)
                 ret->space = space_of_group(l);
         if (l->state.n_missing > 0)
                 (void) snprintf(ret->reason, sizeof(ret->reason),

@@ -77,8 +77,7 @@ int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_erro
 static int format_new_volume(Lvm *l, const char *name, const struct storaged_alloc_spec *spec,
                              struct storaged_error *err)
 {
-        const bool has_limit = spec->size > offsetof(struct storaged_alloc_spec, cluster_max);
-        const uint64_t cluster = layer_choose_cluster(l, spec->bytes, has_limit ? spec->cluster_max : 0);
+        const uint64_t cluster = layer_choose_cluster(l, spec->bytes, spec->cluster_max);
         int r = layer_format(l, name, "", spec->bytes, cluster, err);
 
         if (r < 0 && strstr(err->text, strerror(ENOSPC)))

@@ -39,20 +39,15 @@ bool release_is_absent(const Core *c, const char *node)
         return c->node_records && !json_get(c->node_records, node) && !json_get(old_versions, node);
 }
 
-const char *releases_find_unannounced(const Core *c)
+bool releases_are_announced(const Core *c)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
 
         for (const Member *m = members; m < members + n; m++)
                 if (!m->is_local && !release_is_announced(c, m->name))
-                        return m->name;
-        return NULL;
-}
-
-bool releases_are_announced(const Core *c)
-{
-        return !releases_find_unannounced(c);
+                        return false;
+        return true;
 }
 
 bool release_is_supported_before(const char *release)

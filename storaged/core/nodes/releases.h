@@ -27,8 +27,6 @@ bool release_is_absent(const Core *c, const char *node);
  * Returns whether the records of all other members, including offline ones, show the previous release or a newer one.
  */
 bool releases_are_announced(const Core *c);
-/* Returns another member whose record does not show the previous release or a newer one, or NULL. */
-const char *releases_find_unannounced(const Core *c);
 
 /*
  * Every special case for the previous release asks one of the next three functions, and writes `release` as a literal:

@@ -26,7 +26,6 @@
 #include "core/job/job.h"
 #include "core/module.h"
 #include "core/nodes/nodes.h"
-#include "core/nodes/releases.h"
 #include "core/storage/declared-local.h"
 #include "core/storage/discard.h"
 #include "core/storage/group.h"
@@ -39,7 +38,6 @@
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/on-remove.h"
-#include "wire/volname-types.h"
 
 #define LOCK_NAME "file-storage_cfg"
 #define ANNOUNCED_WAIT_USEC (180 * USEC_PER_SEC) /* longer than the lock of a program that has died */
@@ -152,28 +150,6 @@ static void edit_find_late(Edit *e)
         }
 }
 
-/* Release 0.4.0 ignores a content line with a volume type, and would give the storage its default contents. */
-static int check_volume_types(const Edit *e, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
-        const StorageConfig *s = config_find(e->after, e->id);
-        const char *content = s && pairs_get(&e->pairs, "content") ? storage_config_get(s, "content") : NULL;
-        const char *older = releases_find_unannounced(e->core);
-        bool has_volume_type = false;
-
-        if (content && strlist_split(&words, content, ",") < 0)
-                return error_oom(err);
-        for (size_t i = 0; i < words.n; i++)
-                has_volume_type |= content_is_volume_type(words.items[i]);
-        if (!has_volume_type || !older)
-                return 0;
-        return error_set_param(
-                err, -EOPNOTSUPP, "content",
-                MSG(NODE_NOT_KNOW_CONTENT,
-                    "node '%s' does not know the content '%s': upgrade storaged there, or use images and rootdir"),
-                older, content);
-}
-
 static int make_text(Edit *e, struct storaged_error *err)
 {
         const Core *c = e->core;
@@ -203,7 +179,7 @@ static int make_text(Edit *e, struct storaged_error *err)
         if (config_parse(c->schema, e->text, strlen(e->text), &e->after) < 0)
                 return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), e->id);
         edit_find_late(e);
-        return check_volume_types(e, err);
+        return 0;
 }
 
 /* --- the plugin's checks */

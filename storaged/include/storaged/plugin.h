@@ -206,12 +206,9 @@ struct storaged_alloc_spec {
         uint32_t format;  /* enum storaged_format, one bit */
         uint64_t bytes;   /* multiple of 1024 (see STORAGED_TRAIT_SECTOR_SIZES); 0 only for subvol */
         const char *name; /* requested file or LV name; NULL: pick one */
-        /* A hint, if `size` includes it: the volume is for the copy of a large disk that is mostly holes. */
+        /* A hint: the volume is for the copy of a large disk that is mostly holes. */
         bool is_mostly_empty;
-        /*
-         * If `size` includes it and it is not 0: the volume is for a copy, whose space was planned for qcow2 clusters
-         * of at most this size.
-         */
+        /* Unless 0: the volume is for a copy, whose space was planned for qcow2 clusters of at most this size. */
         uint64_t cluster_max;
 };
 
@@ -289,9 +286,9 @@ struct storaged_upload_spec {
         int fd;               /* borrowed; regular file to read from offset 0 */
         uint64_t bytes;
         /*
-         * Only with STORAGED_PLUGIN_STREAMS_UPLOAD, and if `size` includes it. If set, the file is still arriving: `fd`
-         * is -1, and `bytes` is an estimate or 0. Returns the number of bytes; 0: the file is complete and verified;
-         * -EAGAIN: report progress and call again; another error: keep nothing.
+         * Only with STORAGED_PLUGIN_STREAMS_UPLOAD. If set, the file is still arriving: `fd` is -1, and `bytes` is an
+         * estimate or 0. Returns the number of bytes; 0: the file is complete and verified; -EAGAIN: report progress
+         * and call again; another error: keep nothing.
          */
         int (*read)(void *source, void *buf, uint32_t size);
         void *source;
