@@ -17,15 +17,15 @@ const RecordKind ha_guest_record_kind = {
 
 const RecordKind ha_definition_record_kind = {
         .path = OURS "ha/guests/*.xml",
-        ABOUT("0.3.0", "A guest's definition. The guest's node writes it when it changes."),
+        ABOUT("0.3.0", "A guest's definition. The guest's owner writes it under the lock `storaged-ha`."),
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
 };
 
 const RecordKind ha_profile_record_kind = {
         .path = OURS "ha/profiles/*.json",
-        ABOUT("0.3.0", "The storages and memory that a guest needs. The guest's node writes them when "
-                       "they change."),
+        ABOUT("0.3.0", "The storages and memory that a guest needs. The guest's owner writes them under "
+                       "the lock `storaged-ha`."),
         FATE(DROPPED, REPLACED),
         HA_NOTE,
 };

@@ -5,6 +5,8 @@
  */
 #include "modules/ha-state/report.h"
 
+#include <assert.h>
+
 #include "base/try.h"
 #include "core/job/record.h"
 #include "modules/ha-state/record-kinds.h"
@@ -138,26 +140,33 @@ int job_ha_profile_read(Job *j, const char *id, HaProfile *ret, struct storaged_
 }
 
 static int write_changed(Job *j, const RecordKind *kind, const char *name, const JsonField *fields, const void *data,
-                         struct storaged_error *err)
+                         const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO_JSON *before = NULL, *o = json_struct_new(fields, data);
         int r = o ? job_record_read(j, kind, name, &before, err) : error_oom(err);
 
-        return r < 0 || json_object_equal(before, o) ? r : job_record_write(j, kind, name, o, NULL, err);
+        return r < 0 || json_object_equal(before, o) ? r : job_record_write(j, kind, name, o, lock, err);
 }
 
 int job_ha_report_write(Job *j, const HaNodeReport *report, struct storaged_error *err)
 {
-        return write_changed(j, &ha_report_record_kind, job_get_core(j)->node, report_fields, report, err);
+        return write_changed(j, &ha_report_record_kind, job_get_core(j)->node, report_fields, report, NULL, err);
 }
 
-int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, struct storaged_error *err)
+json_object *ha_profile_to_json(const HaProfile *profile)
+{
+        return json_struct_new(profile_fields, profile);
+}
+
+int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, const ClusterLock *lock,
+                         struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL;
 
+        assert(lock);
         if (record_name(id, &name) < 0)
                 return error_oom(err);
-        return write_changed(j, &ha_profile_record_kind, name, profile_fields, profile, err);
+        return write_changed(j, &ha_profile_record_kind, name, profile_fields, profile, lock, err);
 }
 
 int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_error *err)
@@ -168,12 +177,14 @@ int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_e
                                           : job_record_read_text(j, &ha_definition_record_kind, name, ret, err);
 }
 
-int job_ha_definition_write(Job *j, const char *id, const char *xml, struct storaged_error *err)
+int job_ha_definition_write(Job *j, const char *id, const char *xml, const ClusterLock *lock,
+                            struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL, *before = NULL;
         int r = record_name(id, &name) < 0 ? error_oom(err) : job_ha_definition_read(j, id, &before, err);
 
+        assert(lock);
         return r < 0 || str_eq(before, xml)
                        ? r
-                       : job_record_write_text(j, &ha_definition_record_kind, name, xml, NULL, err);
+                       : job_record_write_text(j, &ha_definition_record_kind, name, xml, lock, err);
 }

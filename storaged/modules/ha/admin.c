@@ -12,6 +12,7 @@
 #include "core/config/cluster-file.h"
 #include "modules/fencing/ability.h"
 #include "modules/guest/domain/portable.h"
+#include "modules/ha-state/ownership.h"
 #include "modules/ha-state/rules/command.h"
 #include "modules/ha/adopt.h"
 #include "modules/ha/losses.h"
@@ -252,7 +253,7 @@ int job_ha_configure(Job *j, const HaEdit *edit, StrList *warnings, struct stora
                 TRY(forget(j, &s, edit->id, err));
         /* Publish the UUID now, as another domain of this name may appear before the manager has found the guest. */
         if (is_new && xml)
-                TRY(job_ha_definition_write(j, edit->id, xml, err));
+                TRY(job_ha_definition_write(j, edit->id, xml, s.lock, err));
         TRY(write_texts(j, &s, &t, err));
         if (is_removal) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT; /* a leftover record does no harm */
@@ -267,12 +268,14 @@ int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_
         const struct storaged_pair pair = { "domain", name };
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
-        int other, r = job_ha_store_lock(j, &s, err);
+        int own, other, r;
 
-        if (r < 0)
-                return r;
+        TRY(job_ha_store_lock(j, &s, err));
+        own = ha_store_find(&s, id);
+        if (own == HA_NONE || s.records[own].owner != s.self)
+                return ha_ownership_refuse(job_get_core(j), err);
         other = ha_store_find(&s, name);
-        if (other != HA_NONE && other != ha_store_find(&s, id))
+        if (other != HA_NONE && other != own)
                 return error_set(err, -EEXIST,
                                  MSG(ALREADY_HA_RESOURCE_RENAME,
                                      "'%s' is already the HA resource %s: rename it with virsh domrename"),

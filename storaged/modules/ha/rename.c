@@ -5,7 +5,9 @@
  * guest.
  */
 #include "base/alloc.h"
+#include "base/fault.h"
 #include "base/try.h"
+#include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha/local-resource.h"
 
@@ -60,16 +62,20 @@ static char *copy_with_name(const char *xml, const char *model)
 static int rename_definition(Job *j, const LocalResource *r, const char *name, struct storaged_error *err)
 {
         AUTO(freep) char *local = domain_read_file(r->core, "etc", name), *agreed = read_agreed(r);
-        AUTO(freep) char *published = NULL, *renamed = NULL;
+        AUTO(ha_ownership_deinit) HaOwnership owner = { 0 };
+        AUTO(freep) char *renamed = NULL;
+        bool was_agreed;
 
-        TRY(job_ha_definition_read(j, r->guest.id, &published, err));
-        if (!published)
+        if (TRY(job_ha_ownership_find(j, r->guest.id, &owner, err)) == 0)
+                return ha_ownership_refuse(r->core, err);
+        if (!owner.definition)
                 return 0;
-        renamed = copy_with_name(published, local);
+        was_agreed = str_eq(agreed, owner.definition);
+        renamed = copy_with_name(owner.definition, local);
         if (!renamed)
                 return error_set(err, -EAGAIN, MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
-        TRY(job_ha_definition_write(j, r->guest.id, renamed, err));
-        if (!str_eq(agreed, published))
+        TRY(job_ha_ownership_write_definition(j, &owner, renamed, err));
+        if (!was_agreed)
                 return 0;
         return record_store_text(&r->core->paths, &ha_synced_record_kind, r->guest.id, renamed, NULL, err);
 }
@@ -86,6 +92,7 @@ int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_e
          * interrupted before then is repeated.
          */
         r->job.is_renaming = true;
+        (void) fault_point("ha.rename.found");
         n = job_ha_set_domain(j, r->guest.id, name, err);
         if (n >= 0)
                 n = rename_definition(j, r, name, err);

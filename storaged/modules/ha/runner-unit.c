@@ -7,6 +7,7 @@
 #include "base/fs.h"
 #include "base/parse.h"
 #include "core/config/config.h"
+#include "modules/ha-state/ownership.h"
 #include "modules/ha/disks.h"
 #include "modules/members/services.h"
 #include "wire/volname.h"
@@ -163,10 +164,13 @@ static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kep
 static int sync_profile(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        AUTO(ha_ownership_deinit) HaOwnership owner = { 0 };
 
         (void) is_guarded;
+        if (TRY(job_ha_ownership_find(j, g->id, &owner, err)) == 0)
+                return ha_ownership_refuse(job_get_core(j), err);
         TRY(make_profile(g, g->memory, &profile, err));
-        return job_ha_profile_write(j, g->id, &profile, err);
+        return job_ha_ownership_write_profile(j, &owner, &profile, err);
 }
 
 static int activate(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)

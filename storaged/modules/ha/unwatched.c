@@ -33,7 +33,7 @@ static int stat_record(Core *c, void *data, struct storaged_error *err)
 }
 
 /* Adjusts the guest's profile, before HA's copy of the definition is replaced by the record of the guest `uuid`. */
-static int prepare_profile(Job *j, const char *id, const char *uuid, const StrList *fenceable,
+static int prepare_profile(Job *j, const char *id, const char *uuid, const StrList *fenceable, const ClusterLock *lock,
                            struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
@@ -51,7 +51,7 @@ static int prepare_profile(Job *j, const char *id, const char *uuid, const StrLi
         /* A guest without a profile counts as using every storage that can fence its node. That must stay so. */
         for (size_t i = 0; !profile.is_known && i < fenceable->n; i++)
                 strlist_append(&profile.storages, fenceable->items[i]);
-        return job_ha_profile_write(j, id, &profile, err);
+        return job_ha_profile_write(j, id, &profile, lock, err);
 }
 
 static int update_definition(Job *j, const HaStore *s, const HaSection *resource, int node, struct storaged_error *err)
@@ -73,8 +73,8 @@ static int update_definition(Job *j, const HaStore *s, const HaSection *resource
         if (!str_eq(json_get_string(record, "node"), s->policy.nodes[node]) ||
             !str_eq(json_get_string(record, "name"), ha_resource_get_name(resource)))
                 return 0;
-        TRY(prepare_profile(j, resource->id, uuid, &s->can_fence[node], err));
-        return job_ha_definition_write(j, resource->id, xml, err);
+        TRY(prepare_profile(j, resource->id, uuid, &s->can_fence[node], s->lock, err));
+        return job_ha_definition_write(j, resource->id, xml, s->lock, err);
 }
 
 int job_ha_update_unwatched(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)

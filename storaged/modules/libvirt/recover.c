@@ -274,7 +274,7 @@ static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)
                 r = job_domain_restore_history(j, name, json_get_string(rec->record, "xml"), true, err);
         if (r < 0)
                 return r;
-        return job_domain_publish(j, name, err);
+        return job_domain_publish(j, NULL, name, err);
 }
 
 /* The lock keeps two nodes from recovering one guest at the same time. */

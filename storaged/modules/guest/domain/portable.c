@@ -23,6 +23,7 @@
 #include "modules/guest/places.h"
 #include "modules/guest/switch.h"
 #include "modules/guest/volumes.h"
+#include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
 #include "wire/image/layer-link.h"
@@ -332,9 +333,10 @@ static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLas
  * Replaces the local definition by `xml`. First updates the cluster's record of the guest's last run, because
  * afterwards this node knows no more about that run than the other nodes do.
  */
-static int replace_definition(Job *j, const char *id, const char *name, const char *xml, struct storaged_error *err)
+static int replace_definition(Job *j, HaOwnership *owner, const char *name, const char *xml, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        const char *id = owner->id;
         int r = job_ha_profile_read(j, id, &profile, err);
 
         if (r >= 0)
@@ -342,7 +344,7 @@ static int replace_definition(Job *j, const char *id, const char *name, const ch
         if (r > 0 || (r == 0 && str_eq(profile.last.node, job_get_core(j)->node))) {
                 profile.last.has_ended_unseen |= r > 0;
                 free(TAKE(profile.last.node));
-                r = job_ha_profile_write(j, id, &profile, err);
+                r = job_ha_ownership_write_profile(j, owner, &profile, err);
         }
         if (r < 0)
                 return r;
@@ -395,16 +397,16 @@ static int check_not_renamed(const Core *c, const char *id, const char *name, co
 /*
  * Defines the domain from the cluster's copy if that has changed. A running guest keeps the disks that libvirt reports.
  */
-static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)
+static int adopt_copy(Job *j, HaOwnership *owner, const char *name, struct storaged_error *err)
 {
         const Paths *paths = &job_get_core(j)->paths;
-        AUTO(freep) char *copy = NULL, *agreed = NULL;
+        const char *id = owner->id, *copy = owner->definition;
+        AUTO(freep) char *agreed = NULL;
         AUTO(domain_deinit) Domain domain = { 0 };
         char uuid[DOMAIN_UUID_SIZE];
         bool is_new;
         int r;
 
-        TRY(job_ha_definition_read(j, id, &copy, err));
         TRY(record_load_text(paths, &ha_synced_record_kind, id, &agreed, err));
         if (!copy)
                 return 0;
@@ -417,7 +419,7 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
         is_new = !domain.is_persistent || !str_eq(copy, agreed);
         if (is_new)
                 r = domain.is_active && str_eq(domain.uuid, uuid) ? define_running(j, name, copy, err)
-                                                                  : replace_definition(j, id, name, copy, err);
+                                                                  : replace_definition(j, owner, name, copy, err);
         if (r >= 0)
                 r = job_domain_restore_history(j, name, copy, is_new, err);
         return r < 0 || str_eq(copy, agreed) ? r
@@ -602,20 +604,21 @@ static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed,
  * profile's data on the last run, such as a block job that was about to pivot, must stay for as long as the old copy
  * does.
  */
-static int write_copy(Job *j, const char *id, const Portable *p, bool is_changed, const HaProfile *profile,
+static int write_copy(Job *j, HaOwnership *owner, const Portable *p, bool is_changed, const HaProfile *profile,
                       const HaLastRun *before, struct storaged_error *err)
 {
         HaProfile first = *profile;
 
         if (is_changed || !p->domain.is_active)
                 first.last = *before;
-        TRY(job_ha_profile_write(j, id, &first, err));
-        TRY(job_ha_definition_write(j, id, p->domain.xml, err));
-        return is_changed && p->domain.is_active ? job_ha_profile_write(j, id, profile, err) : 0;
+        TRY(job_ha_ownership_write_profile(j, owner, &first, err));
+        TRY(job_ha_ownership_write_definition(j, owner, p->domain.xml, err));
+        return is_changed && p->domain.is_active ? job_ha_ownership_write_profile(j, owner, profile, err) : 0;
 }
 
-static int publish(Job *j, const char *id, const char *name, struct storaged_error *err)
+static int publish(Job *j, HaOwnership *owner, const char *name, struct storaged_error *err)
 {
+        const char *id = owner->id;
         AUTO(ha_profile_deinit) HaProfile profile = { 0 }, stored = { 0 };
         AUTO(portable_deinit) Portable p = { 0 };
         AUTO(freep) char *agreed = NULL;
@@ -639,14 +642,14 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
                 TRY(note_work(j, &p, read_s, &stored.last, &profile.last, err));
         else
                 TRY(note_rest(j, id, &p, is_changed, &stored, err));
-        TRY(write_copy(j, id, &p, is_changed, &profile, &stored.last, err));
-        TRY(job_domain_publish(j, name, err));
+        TRY(write_copy(j, owner, &p, is_changed, &profile, &stored.last, err));
+        TRY(job_domain_publish(j, owner, name, err));
         if (str_eq(agreed, p.domain.xml))
                 return 0;
         return record_store_text(paths, &ha_synced_record_kind, id, p.domain.xml, NULL, err);
 }
 
-/* Locks one guest's definition, so that an older version never overwrites a newer one. */
+/* Locks one guest's definition among this node's jobs, so that an older version never overwrites a newer one. */
 static int lock_definition(Job *j, const char *id, ClusterLock **ret, struct storaged_error *err)
 {
         char name[64];
@@ -695,17 +698,15 @@ static int await_current_directory(Job *j, struct storaged_error *err)
 static int sync_if_owner(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        AUTO(ha_store_deinit) HaStore s = { 0 };
-        int i = HA_NONE;
+        AUTO(ha_ownership_deinit) HaOwnership owner = { 0 };
 
         TRY(lock_definition(j, id, &lock, err));
         TRY(await_current_directory(j, err));
-        TRY(job_ha_store_load_one(j, id, &s, &i, err));
-        if (i == HA_NONE || s.records[i].owner != s.self)
+        if (TRY(job_ha_ownership_find(j, id, &owner, err)) == 0)
                 return 0;
         if (!is_authority || TRY(is_leftover(j, id, name, err)) > 0)
-                TRY(adopt_copy(j, id, name, err));
-        TRY(publish(j, id, name, err));
+                TRY(adopt_copy(j, &owner, name, err));
+        TRY(publish(j, &owner, name, err));
         return 1;
 }
 
@@ -713,8 +714,7 @@ int job_definition_sync(Job *j, const char *id, const char *name, bool is_author
 {
         if (TRY(sync_if_owner(j, id, name, is_authority, err)) > 0)
                 return 0;
-        return error_set(err, -EBUSY, MSG(HA_OWNER_HAS_CHANGED, "it no longer belongs to node '%s'"),
-                         job_get_core(j)->node);
+        return ha_ownership_refuse(job_get_core(j), err);
 }
 
 /* Finds the id of the guest's HA resource. It is NULL unless HA manages the guest, and has given it to this node. */
@@ -744,9 +744,12 @@ int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, St
                                     struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(ha_ownership_deinit) HaOwnership owner = { 0 };
 
         TRY(lock_definition(j, id, &lock, err));
-        return job_domain_publish_firmware(j, uuid, ret_paths, err);
+        if (TRY(job_ha_ownership_find(j, id, &owner, err)) == 0)
+                return 0;
+        return job_domain_publish_firmware(j, &owner, uuid, ret_paths, err);
 }
 
 int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err)

@@ -21,6 +21,7 @@
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/module-state.h"
 #include "modules/guest/record-kinds.h"
+#include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
 #include "wire/domain-xml.h"
@@ -100,9 +101,22 @@ static int read_domain(Job *j, const char *name, json_object **ret_domain, json_
         return 0;
 }
 
-static int write_if_changed(Job *j, const char *uuid, json_object *record, json_object *old, struct storaged_error *err)
+/* Writes `record` in place of `old`. Of an HA guest's record, only the owner may, and only if `old` is still there. */
+static int write_if_changed(Job *j, const HaOwnership *owner, const char *uuid, json_object *record, json_object *old,
+                            struct storaged_error *err)
 {
-        return json_object_equal(record, old) ? 0 : job_record_write(j, &domain_record_kind, uuid, record, NULL, err);
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO_JSON *present = NULL;
+
+        if (json_object_equal(record, old))
+                return 0;
+        if (owner) {
+                TRY(job_ha_ownership_lock(j, owner, &lock, err));
+                TRY(job_record_read(j, &domain_record_kind, uuid, &present, err));
+                if (!json_object_equal(present, old))
+                        return ha_ownership_refuse(job_get_core(j), err);
+        }
+        return job_record_write(j, &domain_record_kind, uuid, record, lock, err);
 }
 
 static bool is_ours(Job *j, json_object *record)
@@ -240,15 +254,16 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
 }
 
 /* Writes `record` in place of `old`, with the firmware's state from `firmware`, if the cluster has space for that. */
-static int replace_record(Job *j, const char *uuid, json_object *record, json_object *firmware, json_object *old,
-                          struct storaged_error *err)
+static int replace_record(Job *j, const HaOwnership *owner, const char *uuid, json_object *record,
+                          json_object *firmware, json_object *old, struct storaged_error *err)
 {
         TRY(set_firmware(record, firmware, err));
         TRY(check_growth(j, get_size(old), record, err));
-        return write_if_changed(j, uuid, record, old, err);
+        return write_if_changed(j, owner, uuid, record, old, err);
 }
 
-int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err)
+int job_domain_publish_firmware(Job *j, const HaOwnership *owner, const char *uuid, StrList *ret_paths,
+                                struct storaged_error *err)
 {
         AUTO_JSON *old = NULL, *record = NULL, *answer = NULL;
         int r;
@@ -262,7 +277,9 @@ int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, st
         if (json_object_deep_copy(old, &record, NULL) < 0)
                 return error_oom(err);
         if (r >= 0)
-                r = replace_record(j, uuid, record, answer, old, err);
+                r = replace_record(j, owner, uuid, record, answer, old, err);
+        if (r == -EBUSY) /* a later owner's state is newer than this node's files */
+                return r;
         if (r < 0)
                 note_outdated(j, uuid, old);
         else
@@ -270,7 +287,7 @@ int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, st
         return r;
 }
 
-int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
+int job_domain_publish(Job *j, const HaOwnership *owner, const char *name, struct storaged_error *err)
 {
         AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
         int r = read_domain(j, name, &domain, &record, err);
@@ -279,14 +296,14 @@ int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
         if (r >= 0)
                 r = job_record_read(j, &domain_record_kind, uuid, &old, err);
         if (r >= 0)
-                r = replace_record(j, uuid, record, old, old, err);
+                r = replace_record(j, owner, uuid, record, old, old, err);
         if (r != -ENOSPC && r != -EFBIG)
                 return r;
         log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s", name, err->text);
         if (!record)
                 return 0;
         drop_history(record);
-        (void) write_if_changed(j, uuid, record, old, err); /* note_outdated() covers a failure */
+        (void) write_if_changed(j, owner, uuid, record, old, err); /* note_outdated() covers a failure */
         return 0;
 }
 
@@ -537,7 +554,7 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
                 return is_ours(j, old) ? job_record_remove(j, &domain_record_kind, uuid, NULL, err) : 0;
         }
         TRY(add_for_recovery(j, record, domain, old, free_bytes, row, err));
-        TRY(write_if_changed(j, uuid, record, old, err));
+        TRY(write_if_changed(j, NULL, uuid, record, old, err));
         return (int) get_size(record);
 }
 

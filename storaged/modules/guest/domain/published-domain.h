@@ -6,17 +6,20 @@
  */
 #include "core/job/background-task.h"
 
+typedef struct HaOwnership HaOwnership; /* modules/ha-state/ownership.h */
+
 /* Publishes this node's guests, except those that HA is watching. */
 extern const BackgroundTask publish_domains_background_task;
 void publish_domains_end(Core *c);
-/* Publishes one HA guest, on the node that owns it. */
-int job_domain_publish(Job *j, const char *name, struct storaged_error *err);
+/* Publishes one guest. `owner` is NULL unless HA manages it. */
+int job_domain_publish(Job *j, const HaOwnership *owner, const char *name, struct storaged_error *err);
 /* Fails if the cluster could not keep the UEFI variables and TPM state of this definition. */
 int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err);
 /* Tells whether the cluster's copy of a guest had no space for the guest's snapshots and checkpoints. */
 bool job_domain_lacks_history(Job *j, const char *name, const char *uuid);
 /* Adds the guest's UEFI variables and TPM state to its published record, and appends the paths of their files. */
-int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);
+int job_domain_publish_firmware(Job *j, const HaOwnership *owner, const char *uuid, StrList *ret_paths,
+                                struct storaged_error *err);
 /* Removes the published record of a guest that this node no longer has. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
 /*
