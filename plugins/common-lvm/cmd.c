@@ -182,6 +182,7 @@ static const struct {
         { "insufficient free space", -ENOSPC },
         { "Insufficient free space", -ENOSPC },
         { "nsufficient suitable", -ENOSPC },
+        { "No specified PVs have space", -ENOSPC },
         { MSG(ALREADY_EXISTS, "already exists"), -EEXIST },
         { "ailed to find logical volume", -ENOENT },
         { "Failed to find", -ENOENT },

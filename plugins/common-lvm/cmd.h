@@ -28,6 +28,7 @@ typedef struct LvmCmd {
         bool asks_for_lock; /* the call may lack the storage's lock, which each change of the metadata needs */
         bool takes_partial; /* a report counts even if LVM has failed on some objects */
         bool is_removing;   /* the changes are steps of a removal, so LVM archives the metadata */
+        bool keeps_data;    /* LVM must not discard the extents that it frees */
         bool lacks_device;  /* in the last report on the group */
         bool is_protected;  /* the last result of lvm_cmd_find_protected() was a LUN */
         uint64_t array_full_usec; /* when the array last refused a write for lack of space; 0 after a change */

@@ -32,7 +32,7 @@ static void write_devices(FILE *f, const LvmCmd *c)
                 (void) fprintf(f, " filter=[%s]", c->filter);
         if (c->is_mapped)
                 (void) fputs(" scan=[\"" LVM_MAPPER "\"]", f);
-        if (c->pin.is_shared)
+        if (c->pin.is_shared || c->keeps_data)
                 (void) fputs(" issue_discards=0", f);
         (void) fputs(" } ", f);
 }

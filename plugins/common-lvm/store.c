@@ -21,6 +21,7 @@
 #include "base/clock.h"
 #include "base/str.h"
 #include "common-lvm/suspended.h"
+#include "wire/new-space.h"
 
 void lvm_stop_common(Lvm *l)
 {
@@ -43,6 +44,7 @@ int lvm_start_common(const struct storaged_host *host, const struct storaged_con
                 return error_set_param(err, -EINVAL, "vgname", MSG(STORAGE_HAS_NO_VG, "storage %s has no volume group"),
                                        config->storage);
         l->host = host;
+        l->zeroes_new_space = zero_new_space_is_on(storaged_config_get(config, ZERO_NEW_SPACE_PROPERTY));
         l->storage = strdup(config->storage);
         l->vg = strdup(vg);
         (void) str_printf(&l->path, "/dev/%s", vg);

@@ -17,6 +17,7 @@
 /* + a qcow2 volume's name: Proxmox VE uses it to activate the volume with its snapshots */
 #define LVM_CHAIN_TAG "pve-"
 #define LVM_REPLACED_PREFIX "storaged-old-" /* + a volume's name: one of its layers, on its way out */
+#define SCRATCH_PREFIX "zero-"              /* + a volume's name: space for it that is being zeroed */
 #define LVM_PVMOVE_PREFIX "pvmove"          /* + a number: the temporary LV of a pvmove */
 #define LVM_NAME_MAX 128                    /* of a VG or LV, including the NUL */
 
@@ -43,6 +44,7 @@ struct Lvm {
         uint64_t thin_step;                          /* bytes */
         unsigned thin_overcommit;                    /* percent of the group that may be promised; 0: any */
         struct Usage *usage;                         /* lvm/space.c */
+        bool zeroes_new_space;                       /* zero-new-space */
         bool is_saferemove;
         bool discards_removed;    /* on-volume-remove has discard=1 */
         bool is_shared;           /* the property `shared`: other nodes use the VG, too */
@@ -103,6 +105,20 @@ int lvm_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, ST
 /* Checks the requested name, or picks the next free vm-<vmid>-disk-<n>. */
 int lvm_new_name(Lvm *l, uint32_t vmid, uint32_t format, const char *wanted, char ret[static LVM_NAME_MAX],
                  STORAGED_ERR);
+
+typedef struct NewLv {
+        const char *name;
+        uint32_t vmid;
+        uint64_t bytes;
+        const char *options; /* for lvcreate */
+        const char *volume;  /* the name for messages; NULL: `name` */
+        const char *device;  /* the physical volume that it should be on, if that has the space; or NULL or "" */
+        bool is_used_next;   /* a thick LV is left active */
+        bool is_skipped;     /* it gets the activation-skip flag, whatever the storage's other disks have */
+} NewLv;
+
+/* The general form of the next two functions. */
+int lvm_create_lv(Lvm *l, const NewLv *lv, STORAGED_ERR);
 /* Creates an inactive LV of at least that size. A thick one has no old signatures, and a thin one is empty. */
 int lvm_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, STORAGED_ERR);
 /* The same with additional options for lvcreate, but a thick LV is exclusively active on this node afterwards. */

@@ -69,13 +69,23 @@ int unfinished_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, con
         return lvm_create(l, name, vmid, lv_bytes, err, "--addtag %s %s", tag, tags);
 }
 
-int unfinished_end(Lvm *l, const char *name, struct storaged_error *err)
+static int end_with(Lvm *l, const char *name, const char *options, struct storaged_error *err)
 {
         char tag[UNFINISHED_TAG_MAX];
 
         unfinished_tag(l, tag);
-        return lvm_cmd(&l->cmd, ACTION_MSG(TO_FINISH_VOLUME, "finish a volume"), err, "lvchange -y --deltag %s %s/%s",
-                       tag, l->vg, name);
+        return lvm_cmd(&l->cmd, ACTION_MSG(TO_FINISH_VOLUME, "finish a volume"), err,
+                       "lvchange -y --deltag %s %s %s/%s", tag, options, l->vg, name);
+}
+
+int unfinished_end(Lvm *l, const char *name, struct storaged_error *err)
+{
+        return end_with(l, name, "", err);
+}
+
+int unfinished_end_skipped(Lvm *l, const char *name, struct storaged_error *err)
+{
+        return end_with(l, name, lvm_wants_skip_flag(l, name) ? "" : "--setactivationskip n", err);
 }
 
 int unfinished_begin(Lvm *l, const char *name, struct storaged_error *err)

@@ -27,5 +27,7 @@ int unfinished_begin(Lvm *l, const char *name, STORAGED_ERR);
 int unfinished_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, STORAGED_ERR);
 /* Removes the tag: now it is a volume. */
 int unfinished_end(Lvm *l, const char *name, STORAGED_ERR);
+/* The same for a raw LV that has the activation-skip flag only because it was unfinished. */
+int unfinished_end_skipped(Lvm *l, const char *name, STORAGED_ERR);
 /* Passes the LVs that dead processes of this node have left to `discard`; *ret_n: how many. */
 int unfinished_clean(Lvm *l, int (*discard)(Lvm *l, const char *name, STORAGED_ERR), size_t *ret_n, STORAGED_ERR);

@@ -152,7 +152,7 @@ static int give_row(Lvm *l, const VgLv *lv, const struct storaged_volname *vol, 
 
 bool lvm_is_for_guests(const Lvm *l, const VgLv *lv)
 {
-        static const char *const prefixes[] = { "snap_", "del-", BETWEEN_PREFIX, LVM_REPLACED_PREFIX };
+        static const char *const prefixes[] = { "snap_", "del-", SCRATCH_PREFIX, BETWEEN_PREFIX, LVM_REPLACED_PREFIX };
         struct storaged_volname vol = { .size = sizeof(vol) };
         const char *name = lv->name;
 
@@ -413,19 +413,11 @@ static int wipe_inactive(Lvm *l, const char *name, struct storaged_error *err)
         return deactivate_new(l, name, err);
 }
 
-typedef struct NewLv {
-        const char *name;
-        uint32_t vmid;
-        uint64_t bytes;
-        const char *options; /* for lvcreate */
-        bool is_used_next;   /* a thick LV is left active */
-} NewLv;
-
 /* Under a mark, lvcreate only commits. Its activation would wait for udev, and its zeroing for the array. */
 static int create_at(Lvm *l, const NewLv *lv, const char *where, struct storaged_error *err)
 {
         const bool is_marked = vg_writer_is_needed(&l->cmd);
-        const bool is_skipped = strstr(lv->options, THIN_TAG) || lvm_wants_skip_flag(l, lv->name);
+        const bool is_skipped = lv->is_skipped || strstr(lv->options, THIN_TAG) || lvm_wants_skip_flag(l, lv->name);
         const char *at_once = vg_is_shared(&l->state) ? "-aey -Wy -Zy" : "-ay -Wy -Zy";
         int r = 0;
 
@@ -442,18 +434,19 @@ static int create_at(Lvm *l, const NewLv *lv, const char *where, struct storaged
         return r;
 }
 
-static int create(Lvm *l, const NewLv *lv, struct storaged_error *err)
+int lvm_create_lv(Lvm *l, const NewLv *lv, struct storaged_error *err)
 {
-        const char *name = lv->name, *options = lv->options;
+        const char *name = lv->volume ?: lv->name, *options = lv->options;
         const uint64_t bytes = lv->bytes;
-        char where[PATH_MAX] = "";
-        int r = lvm_forget(l, name, err); /* else LVM can't create the device: "Device or resource busy" */
+        char where[PATH_MAX];
+        int r = lvm_forget(l, lv->name, err); /* else LVM can't create the device: "Device or resource busy" */
 
+        (void) snprintf(where, sizeof(where), "%s", lv->device ?: "");
         if (r == 0 && l->pool)
                 return lvm_cmd(&l->cmd, ACTION_MSG(TO_CREATE_VOLUME, "create a volume"), err,
                                "lvcreate -y -an -ky -n %s -V %llub --addtag pve-vm-%u %s --thinpool "
                                "%s %s",
-                               name, (unsigned long long) bytes, lv->vmid, options, l->pool, l->vg);
+                               lv->name, (unsigned long long) bytes, lv->vmid, options, l->pool, l->vg);
         if (r == 0)
                 r = stray_refuse_allocation(l, err);
         if (r == 0 && (thin_spare_reserve(l, name, bytes, err) < 0 || thin_spare_metadata(l, name, err) < 0))
@@ -462,7 +455,7 @@ static int create(Lvm *l, const NewLv *lv, struct storaged_error *err)
                 spread_choose(l, bytes, where);
         if (r == 0)
                 r = create_at(l, lv, where, err);
-        if (r == -ENOSPC && where[0]) /* an extension has just taken those extents */
+        if (r == -ENOSPC && where[0]) /* that device is full, or an extension has just taken those extents */
                 r = create_at(l, lv, "", err);
         if (r == -ENOSPC && strstr(options, THIN_TAG) && bytes <= 2 * l->thin_step)
                 return error_set(err, r,
@@ -490,12 +483,12 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
         va_start(ap, fmt);
         (void) vsnprintf(options, sizeof(options), fmt, ap);
         va_end(ap);
-        return create(l, &(NewLv) { name, vmid, bytes, options, .is_used_next = true }, err);
+        return lvm_create_lv(l, &(NewLv) { name, vmid, bytes, options, .is_used_next = true }, err);
 }
 
 int lvm_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err)
 {
-        return create(l, &(NewLv) { name, vmid, bytes, .options = "" }, err);
+        return lvm_create_lv(l, &(NewLv) { name, vmid, bytes, .options = "" }, err);
 }
 
 /* --- removing */

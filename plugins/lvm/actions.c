@@ -704,6 +704,11 @@ static int mark_incomplete(Act *a)
         return incomplete_mark(a->l, arg(a, "volume"), a->err);
 }
 
+static int mark_guarded(Act *a)
+{
+        return incomplete_mark_guarded(a->l, arg(a, "volume"), a->err);
+}
+
 static int mark_complete(Act *a)
 {
         return incomplete_unmark(a->l, arg(a, "volume"), a->err);
@@ -940,6 +945,7 @@ static const struct {
         { "link-layers", link_layers },
         { "bypass-top", bypass_top },
         { "mark-incomplete", mark_incomplete },
+        { "mark-guarded", mark_guarded },
         { "mark-complete", mark_complete },
         { "empty-merged", empty_merged },
         { "protect-layers", protect_layers },
@@ -1022,6 +1028,7 @@ const struct storaged_action lvm_actions[] = {
         { "check-merge", "Check that a running guest could merge a snapshot.", STORAGE, p_snapshot },
         { "mark-incomplete", "Note on the LUN that a move is filling a volume.", STORAGE, p_volume },
         { "mark-complete", "Remove that note.", STORAGE, p_volume },
+        { "mark-guarded", "Let a move activate the volume that was created for it without zeroes.", STORAGE, p_volume },
         LUN_COPY_ACTIONS,
         GROUP_ACTIONS,
         LUN_TEST_ACTIONS,

@@ -14,11 +14,39 @@ static int find_volume(Lvm *l, const char *volname, struct storaged_volname *ret
         return lvm_find(l, ret->name, &lv, err);
 }
 
+int incomplete_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err)
+{
+        return lvm_create_lv(l, &(NewLv) { name, vmid, bytes, "--addtag " INCOMPLETE_TAG " --addtag " UNGUARDED_TAG },
+                             err);
+}
+
+int incomplete_refuse_unguarded(const Lvm *l, const char *name, struct storaged_error *err)
+{
+        if (!layer_has_tag(l, name, UNGUARDED_TAG))
+                return 0;
+        return error_set(err, -EBUSY,
+                         MSG(VOLUME_NOT_FILLED_YET, "volume %s:%s was created for a move that has not filled it: wait "
+                                                    "for the move, or free the volume if the move was interrupted"),
+                         l->storage, name);
+}
+
+int incomplete_mark_guarded(Lvm *l, const char *volname, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+
+        TRY(find_volume(l, volname, &vol, err));
+        if (!layer_has_tag(l, vol.name, UNGUARDED_TAG))
+                return 0;
+        return layer_change(l, vol.name, err, "--deltag " UNGUARDED_TAG);
+}
+
 int incomplete_mark(Lvm *l, const char *volname, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
 
         TRY(find_volume(l, volname, &vol, err));
+        if (layer_has_tag(l, vol.name, INCOMPLETE_TAG))
+                return 0;
         return layer_change(l, vol.name, err, "--addtag " INCOMPLETE_TAG);
 }
 

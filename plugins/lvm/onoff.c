@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/stray.h"
+#include "lvm/incomplete.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/template.h"
@@ -286,7 +287,10 @@ int lvm_prepare_activations(void *self, const struct storaged_volname *const *vo
         for (size_t i = 0; i < n; i++) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
 
-                if (stray_refuse_activation(l, vols[i]->name, &ignored) == 0 && list_plain_layers(l, vols[i], &names))
+                if (stray_refuse_activation(l, vols[i]->name, &ignored) < 0 ||
+                    incomplete_refuse_unguarded(l, vols[i]->name, &ignored) < 0)
+                        continue;
+                if (list_plain_layers(l, vols[i], &names))
                         strlist_append(&l->prepared, vols[i]->name);
         }
         TRY(lvm_activate_together(l, &names, err));
@@ -311,6 +315,8 @@ static int check_and_activate(Lvm *l, STORAGED_VOL, const char *snap, uint32_t m
 
         if (r == 0)
                 r = stray_refuse_activation(l, vol->name, err);
+        if (r == 0)
+                r = incomplete_refuse_unguarded(l, vol->name, err);
         if (r < 0)
                 return r;
         l->cmd.asks_for_lock = true;

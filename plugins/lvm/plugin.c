@@ -33,6 +33,7 @@
 #include "lvm/share.h"
 #include "lvm/space.h"
 #include "lvm/thin.h"
+#include "wire/new-space.h"
 #include "wire/on-remove.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -531,6 +532,7 @@ static const struct storaged_property properties[] = {
           .max = 65536,
           .dflt = "1024",
           .description = "The least by which a thin disk grows, in MiB. A new disk has twice as much." },
+        ZERO_NEW_SPACE_ROW,
         { 0 },
 };
 
@@ -565,7 +567,8 @@ static const struct storaged_field form[] = {
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
         .flags = STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_CHAIN_ONLY | STORAGED_TRAIT_GROUP_LOCKS |
-                 STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ACTIVATION_LOCKS | STORAGED_TRAIT_LOOSE_FILES,
+                 STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ACTIVATION_LOCKS | STORAGED_TRAIT_LOOSE_FILES |
+                 STORAGED_TRAIT_ZEROES_NEW_SPACE,
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
         .revoke_remedy = MSG(UNMAP_LUNS_NODE_ARRAY, "unmap the LUNs from that node on the array"),

@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/blockdev.h"
 #include "common-lvm/dm.h"
 #include "lvm/layers/chain.h"
 #include "common-lvm/owner.h"
@@ -47,15 +48,6 @@ static void keep_pace(const Lvm *l, const struct timespec *begin, uint64_t done)
                 ;
 }
 
-/* Uses a command that also frees the space on the array, if it supports that. Afterwards the range reads as zeroes. */
-static int zero_range(int fd, uint64_t at, uint64_t n, bool *is_punched)
-{
-        if (*is_punched && fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t) at, (off_t) n) == 0)
-                return 0;
-        *is_punched = false;
-        return ioctl(fd, BLKZEROOUT, (uint64_t[2]) { at, n }) < 0 ? -errno : 0;
-}
-
 /* -EBUSY: it is open, so another worker is wiping it. */
 static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, uint64_t total,
                        struct storaged_error *err)
@@ -64,7 +56,6 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
         Discard discard;
         AUTO(closep) int fd = -EBADF;
         uint64_t bytes = 0, at = 0;
-        bool is_punched = true;
         struct timespec begin;
         char path[PATH_MAX];
 
@@ -77,7 +68,7 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
         (void) clock_gettime(CLOCK_MONOTONIC, &begin);
         while (at < bytes) {
                 uint64_t n = MIN(bytes - at, l->saferemove_step);
-                int r = zeroes ? zero_range(fd, at, n, &is_punched) : 0;
+                int r = zeroes ? blockdev_zero(fd, at, n, true) : 0;
 
                 if (r < 0)
                         return error_set(
@@ -111,7 +102,6 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
 int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_error *err)
 {
         AUTO(closep) int fd = -EBADF;
-        bool is_punched = true;
         char path[PATH_MAX];
         uint64_t bytes = 0;
         Discard discard;
@@ -125,7 +115,7 @@ int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_er
         for (uint64_t n; r == 0 && offset < bytes; offset += n) {
                 n = MIN(bytes - offset, l->saferemove_step);
                 if (l->is_saferemove)
-                        r = zero_range(fd, offset, n, &is_punched);
+                        r = blockdev_zero(fd, offset, n, true);
                 if (r == 0 && (l->discards_removed || !l->is_saferemove) && discard_up_to(&discard, offset + n) < 0)
                         discard.is_supported = false;            /* the caller only depends on the zeroes */
                 (void) l->host->progress(l->host->handle, 0, 0); /* a sign of life */

@@ -18,6 +18,7 @@
 #include "lvm/layers/links.h"
 #include "lvm/layers/template.h"
 #include "lvm/free-space.h"
+#include "lvm/incomplete.h"
 #include "lvm/space.h"
 #include "lvm/thin.h"
 #include "wire/image/layout.h"
@@ -99,6 +100,8 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r == 0)
                 r = lvm_find(l, vol->name, &lv, err);
+        if (r == 0)
+                r = incomplete_refuse_unguarded(l, vol->name, err);
         if (r == 0 && is_qcow2)
                 r = check_headers(l, vol, snap, err);
         if (r == 0 && snap)
@@ -143,6 +146,16 @@ static int import_qcow2(Lvm *l, const char *name, struct storaged_stream *s, str
         return free_space_write(l, name, receive_image, &(Import) { l->host, s, err }, err);
 }
 
+/* Proxmox VE's own code does not know our tags. The activation-skip flag keeps it from the old data in the LV. */
+static int make_raw_target(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err)
+{
+        char tag[UNFINISHED_TAG_MAX], options[UNFINISHED_TAG_MAX + 16];
+
+        unfinished_tag(l, tag);
+        (void) snprintf(options, sizeof(options), "--addtag %s", tag);
+        return lvm_create_lv(l, &(NewLv) { name, vmid, bytes, options, .is_used_next = true, .is_skipped = true }, err);
+}
+
 /* Refresh the state: another node may have changed the group while we waited for the lock. */
 static int make_target(Lvm *l, const struct storaged_import_spec *spec, STORAGED_VOL, uint32_t format, uint64_t bytes,
                        char name[static LVM_NAME_MAX], struct storaged_error *err)
@@ -155,8 +168,10 @@ static int make_target(Lvm *l, const struct storaged_import_spec *spec, STORAGED
                 r = space_may_promise(l, name, bytes, err);
         if (r == 0 && l->is_thin && format == STORAGED_FORMAT_QCOW2)
                 r = thin_make(l, name, vol->vmid, (bytes + 511) / 512 * 512, name, 2 * l->thin_step, err);
+        else if (r == 0 && format == STORAGED_FORMAT_QCOW2)
+                r = unfinished_make(l, name, vol->vmid, bytes, name, err);
         else if (r == 0)
-                r = unfinished_make(l, name, vol->vmid, bytes, format == STORAGED_FORMAT_QCOW2 ? name : NULL, err);
+                r = make_raw_target(l, name, vol->vmid, bytes, err);
         vg_forget(&l->state);
         lvm_unlock(l);
         return r;
@@ -175,7 +190,7 @@ static int end_import(Lvm *l, const char *name, int r, struct storaged_error *er
                 r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_NEW_VOLUME, "deactivate a new volume"), err,
                             "lvchange -y -an %s/%s", l->vg, name);
         if (r == 0)
-                r = unfinished_end(l, name, err);
+                r = str_ends_with(name, ".qcow2") ? unfinished_end(l, name, err) : unfinished_end_skipped(l, name, err);
         if (r < 0 && locked == 0) /* if this fails, its tag marks it as unfinished; report the first error */
                 (void) (is_wiped ? lvm_remove : lvm_discard)(l, name, &why);
         lvm_unlock(l);

@@ -2,7 +2,7 @@
 /*
  * Lists, creates, resizes and renames volumes. An LV that isn't a complete volume yet (a qcow2 image without header, a
  * running import) has a tag that names the process working on it. Such LVs are not listed, and the next activation of
- * the storage removes those of dead processes of this node. A raw volume is complete as soon as LVM has committed it.
+ * the storage removes those of dead processes of this node. The space of raw volumes comes from new-space.c.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -20,6 +20,8 @@
 #include "lvm/thin.h"
 #include "common-lvm/unfinished.h"
 #include "lvm/layers/layer.h"
+#include "lvm/incomplete.h"
+#include "lvm/new-space.h"
 #include "lvm/space.h"
 #include "lvm/layers/template.h"
 
@@ -85,46 +87,62 @@ static int format_new_volume(Lvm *l, const char *name, const struct storaged_all
         return r;
 }
 
+static int make_raw(Lvm *l, const struct storaged_alloc_spec *spec, char name[static LVM_NAME_MAX],
+                    struct storaged_error *err)
+{
+        const bool host_tells = spec->size > offsetof(struct storaged_alloc_spec, is_filled_next); /* not 0.6.0 */
+        int r;
+
+        if (l->zeroes_new_space && !(host_tells && spec->is_filled_next))
+                return new_space_alloc(l, spec, name, err);
+        if (l->zeroes_new_space)
+                r = incomplete_make(l, name, spec->vmid, spec->bytes, err);
+        else
+                r = lvm_make(l, name, spec->vmid, spec->bytes, err);
+        vg_forget(&l->state);
+        TRY(r);
+        r = lvm_fault(l, "alloc.created", err);
+        if (r < 0)
+                (void) lvm_remove(l, name, NULL); /* report the first error */
+        return r;
+}
+
+/* An image needs no zeroes: QEMU reads only the parts of a cluster that it has written. */
+static int make_qcow2(Lvm *l, const struct storaged_alloc_spec *spec, const char *name, struct storaged_error *err)
+{
+        int r = l->is_thin ? thin_make(l, name, spec->vmid, spec->bytes, name, 2 * l->thin_step, err)
+                           : unfinished_make(l, name, spec->vmid, spec->bytes, name, err);
+
+        vg_forget(&l->state);
+        TRY(r);
+        r = lvm_fault(l, "alloc.created", err);
+        if (r == 0)
+                r = format_new_volume(l, name, spec, err);
+        if (r == 0)
+                r = unfinished_end(l, name, err);
+        if (r == 0)
+                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_NEW_VOLUME, "deactivate a new volume"), err,
+                            "lvchange -y -an %s/%s", l->vg, name);
+        if (r < 0)
+                (void) lvm_remove(l, name, NULL); /* report the first error */
+        return r;
+}
+
 int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volname[static STORAGED_VOLNAME_MAX],
               struct storaged_error *err)
 {
         Lvm *l = self;
-        bool is_qcow2 = spec->format == STORAGED_FORMAT_QCOW2;
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
         char name[LVM_NAME_MAX];
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
-        if (r == 0)
-                r = lvm_clean_up(l, err); /* we hold a lock here, and may need the space */
-        if (r == 0)
-                r = lvm_new_name(l, spec->vmid, spec->format, spec->name, name, err);
-        if (r == 0)
-                r = space_may_promise(l, name, spec->bytes, err);
-        if (r == 0)
-                r = lvm_before(l, "alloc.before", err);
-        if (r < 0)
-                return r;
-        if (!is_qcow2)
-                r = lvm_make(l, name, spec->vmid, spec->bytes, err);
-        else if (l->is_thin)
-                r = thin_make(l, name, spec->vmid, spec->bytes, name, 2 * l->thin_step, err);
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        TRY(lvm_clean_up(l, err)); /* we hold a lock here, and may need the space */
+        TRY(lvm_new_name(l, spec->vmid, spec->format, spec->name, name, err));
+        TRY(space_may_promise(l, name, spec->bytes, err));
+        TRY(lvm_before(l, "alloc.before", err));
+        if (spec->format == STORAGED_FORMAT_QCOW2)
+                TRY(make_qcow2(l, spec, name, err));
         else
-                r = unfinished_make(l, name, spec->vmid, spec->bytes, name, err);
-        vg_forget(&l->state);
-        if (r < 0)
-                return r;
-        r = lvm_fault(l, "alloc.created", err);
-        if (r == 0 && is_qcow2)
-                r = format_new_volume(l, name, spec, err);
-        if (r == 0 && is_qcow2)
-                r = unfinished_end(l, name, err);
-        if (r == 0 && is_qcow2)
-                r = lvm_cmd(&l->cmd, ACTION_MSG(TO_DEACTIVATE_NEW_VOLUME, "deactivate a new volume"), err,
-                            "lvchange -y -an %s/%s", l->vg, name);
-        if (r < 0) {
-                (void) lvm_remove(l, name, &ignored); /* report the first error */
-                return r;
-        }
+                TRY(make_raw(l, spec, name, err));
         (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%s", name);
         return 0;
 }
@@ -264,7 +282,9 @@ int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *
                 r = find_chain(l, vol, &all, err);
         if (r == 0)
                 r = lvm_before(l, "resize.before", err);
-        if (r == 0 && !thin_is(lv))
+        if (r == 0 && !is_qcow2 && l->zeroes_new_space)
+                r = new_space_extend(l, vol, bytes, err);
+        else if (r == 0 && !thin_is(lv))
                 r = lvm_extend(l, lv, lv_bytes, err);
         if (r == 0)
                 r = lvm_fault(l, "resize.extended", err);

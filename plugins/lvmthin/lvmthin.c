@@ -16,6 +16,7 @@
 #include "common-lvm/suspended.h"
 #include "common-lvm/unfinished.h"
 #include "lvmthin/thin.h"
+#include "wire/new-space.h"
 
 #define PERCENT_WARN 80
 #define PERCENT_ERROR 95
@@ -106,6 +107,7 @@ static int thin_try_storage(void *self, const struct storaged_identify_spec *spe
 static int thin_activate_storage(void *self, struct storaged_error *err)
 {
         Lvm *l = self;
+        struct storaged_error why = STORAGED_ERROR_INIT;
         PoolState p = { 0 };
         int r = find_group(l, err);
 
@@ -118,7 +120,11 @@ static int thin_activate_storage(void *self, struct storaged_error *err)
         if (r == 0 && !p.is_active)
                 r = lvm_cmd(&l->cmd, ACTION_MSG(TO_ACTIVATE_THIN_POOL, "activate its thin pool"), err,
                             "lvchange -y -ay %s/%s", l->vg, l->pool);
-        return r == 0 && l->state.n_missing == 0 ? thin_repair(l, err) : r;
+        if (r < 0 || l->state.n_missing > 0)
+                return r;
+        if (pool_ensure_zeroing(l, &why) < 0) /* the guests must still start; `health` reports it */
+                l->host->log(l->host->handle, STORAGED_LOG_WARNING, "%s", why.text);
+        return thin_repair(l, err);
 }
 
 static int thin_status(void *self, struct storaged_status *ret, struct storaged_error *err)
@@ -208,6 +214,19 @@ static int tell_promises(const Lvm *l, Report *t, const PoolState *p)
         return tell(t, "POOL_OVERCOMMITTED", "info", MSG(MONITOR_USAGE, "monitor its usage"));
 }
 
+static int tell_not_zeroing(const Lvm *l, Report *t)
+{
+        char action[2 * LVM_NAME_MAX + 64];
+
+        (void) snprintf(t->summary, sizeof(t->summary),
+                        MSG(THIN_POOL_NOT_ZERO_NEW_BLOCKS,
+                            "thin pool %s/%s doesn't zero new blocks: guests can read old data of others"),
+                        l->vg, l->pool);
+        (void) snprintf(action, sizeof(action), MSG(RUN_LVCHANGE_ZERO, "run `lvchange --zero y %s/%s`"), l->vg,
+                        l->pool);
+        return tell(t, "POOL_NOT_ZEROING", "warning", action);
+}
+
 static int thin_health(void *self, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
 {
         Lvm *l = self;
@@ -240,15 +259,8 @@ static int thin_health(void *self, storaged_finding_fn fn, void *userdata, struc
                 r = tell_fill(l, &t, "data area", "POOL_DATA_FULL", p.used_bytes, p.bytes);
         if (r == 0)
                 r = tell_fill(l, &t, "metadata area", "POOL_METADATA_FULL", p.metadata_used_bytes, p.metadata_bytes);
-        if (r == 0 && !p.is_zeroing) {
-                (void) snprintf(t.summary, sizeof(t.summary),
-                                MSG(THIN_POOL_NOT_ZERO_NEW_BLOCKS,
-                                    "thin pool %s/%s doesn't zero new blocks: guests can read old data of others"),
-                                l->vg, l->pool);
-                r = tell(&t, "POOL_NOT_ZEROING", "warning",
-                         MSG(DEACTIVATE_VOLUMES_RUN_LVCHANGE,
-                             "deactivate its volumes, then run `lvchange --zero y` on the pool"));
-        }
+        if (r == 0 && !p.is_zeroing && l->zeroes_new_space)
+                r = tell_not_zeroing(l, &t);
         return r == 0 ? tell_promises(l, &t, &p) : r;
 }
 
@@ -261,6 +273,7 @@ static const struct storaged_property properties[] = {
         { .name = "content" },
         { .name = "disable" },
         { .name = "nodes" },
+        ZERO_NEW_SPACE_ROW,
         { 0 },
 };
 

@@ -10,6 +10,7 @@
 
 #include <libdevmapper.h>
 
+#include "base/try.h"
 #include "lvmthin/thin.h"
 
 #define SECTOR 512u
@@ -105,6 +106,28 @@ int pool_look(const char *vg, const char *pool, PoolState *ret, struct storaged_
                 p.used_bytes = p.bytes;
         *ret = p;
         return 0;
+}
+
+/* LVM reloads the pool's table, which guests don't notice. In a full or failed pool, waiting writes could fail. */
+int pool_ensure_zeroing(Lvm *l, struct storaged_error *err)
+{
+        PoolState p = { 0 };
+
+        TRY(pool_look(l->vg, l->pool, &p, err));
+        if (!l->zeroes_new_space || !p.is_active || p.is_zeroing)
+                return 0;
+        if (p.is_failed || p.is_out_of_space)
+                return error_set(err, -EBUSY,
+                                 MSG(THIN_POOL_CANNOT_BEGIN_ZEROING,
+                                     "thin pool %s/%s doesn't zero new blocks, which can't be changed while it is full "
+                                     "or has failed: see `pvesm doctor`"),
+                                 l->vg, l->pool);
+        TRY(lvm_cmd(&l->cmd, ACTION_MSG(TO_MAKE_THIN_POOL_ZERO, "make its thin pool zero new blocks"), err,
+                    "lvchange -y --zero y %s/%s", l->vg, l->pool));
+        l->host->log(l->host->handle, STORAGED_LOG_WARNING,
+                     "storage \"%s\": thin pool %s/%s now zeroes new blocks, because zero-new-space is not 0",
+                     l->storage, l->vg, l->pool);
+        return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
 uint64_t pool_used_by(Lvm *l, const VgLv *lv)

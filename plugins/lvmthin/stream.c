@@ -62,6 +62,8 @@ int thin_import_stream(void *self, const struct storaged_import_spec *spec, STOR
                 r = lvm_lock(l, err); /* another worker may be changing the group */
         if (r == 0) {
                 r = thin_repair(l, err);
+                if (r == 0)
+                        r = pool_ensure_zeroing(l, err);
                 lvm_unlock(l);
         }
         if (r == 0)

@@ -37,6 +37,8 @@ int thin_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, char r
         if (r == 0)
                 r = thin_repair(l, err);
         if (r == 0)
+                r = pool_ensure_zeroing(l, err);
+        if (r == 0)
                 r = thin_find(l, vol, snap, &origin, err);
         if (r == 0 && !snap && !vol->is_base)
                 r = error_set(err, -EOPNOTSUPP,

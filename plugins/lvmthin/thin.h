@@ -14,6 +14,8 @@ typedef struct PoolState {
 } PoolState;
 
 int pool_look(const char *vg, const char *pool, PoolState *ret, STORAGED_ERR);
+/* Makes the active pool zero new blocks, unless zero-new-space is 0. Call it before a volume gets space. */
+int pool_ensure_zeroing(Lvm *l, STORAGED_ERR);
 /* Bytes that the volume uses in the pool; STORAGED_SIZE_UNKNOWN while it is inactive. */
 uint64_t pool_used_by(Lvm *l, const VgLv *lv);
 /* Whether an LV with that layout in LVM's report is a thin pool. */

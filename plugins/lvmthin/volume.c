@@ -41,6 +41,8 @@ int thin_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_voln
         if (r == 0)
                 r = lvm_new_name(l, spec->vmid, spec->format, spec->name, name, err);
         if (r == 0)
+                r = pool_ensure_zeroing(l, err);
+        if (r == 0)
                 r = lvm_before(l, "alloc.before", err);
         if (r < 0)
                 return r;
@@ -59,6 +61,7 @@ int thin_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error 
         Lvm *l = self;
         const VgLv *lv = NULL;
         int r = begin(l, vol, &lv, err);
+        bool is_growing;
 
         if (r < 0)
                 return r;
@@ -69,8 +72,11 @@ int thin_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error 
                         MSG(VOLUME_BYTES_CANNOT_SHRUNK_GUEST,
                             "volume %s:%s has %llu bytes and can't be shrunk to %llu: the guest would lose data"),
                         l->storage, lv->name, (unsigned long long) lv->bytes, (unsigned long long) bytes);
-        r = lvm_before(l, "resize.before", err);
-        if (r == 0 && lv->bytes < bytes) {
+        is_growing = lv->bytes < bytes;
+        r = is_growing ? pool_ensure_zeroing(l, err) : 0;
+        if (r == 0)
+                r = lvm_before(l, "resize.before", err);
+        if (r == 0 && is_growing) {
                 r = lvm_cmd(&l->cmd, ACTION_MSG(TO_EXTEND_VOLUME, "extend a volume"), err, "lvextend -y -L %llub %s/%s",
                             (unsigned long long) bytes, l->vg, vol->name);
                 vg_forget(&l->state);

@@ -35,6 +35,9 @@ sub lock_storage {
         if ($is_managed && ($is_left_to_storaged{$storeid} || Storaged::Internals::is_known_lock_holder($caller))) {
             return $code->(@arguments);
         }
+        if (!$is_managed && $caller eq 'PVE::Storage::vdisk_alloc' && $builtin->isa('Storaged::Lvm')) {
+            return Storaged::Lvm::postpone_lock($storeid, sub { $builtin->cluster_lock_storage($storeid, $shared, $timeout, $code, @arguments) });
+        }
         local $holders{$storeid} = $is_managed ? $caller || 'a program' : undef;
         return $builtin->cluster_lock_storage($storeid, $shared, $timeout, $code, @arguments);
     };

@@ -2,17 +2,28 @@
 #
 # Extends the built-in type lvm by thin disks, templates and linked clones. These methods serve every storage of the type,
 # managed or not.
+#
+# The built-in type hands out space with the old data of other guests. So storaged creates and enlarges the raw volumes
+# of a storage that is not managed, too. Such a storage still works without storaged, with a warning.
 package Storaged::Lvm;
 
 use strict;
 use warnings;
 
+use POSIX qw(ceil);
+
+use Storaged::Client qw(data_of is_refused volname_of);
 use Storaged::Definitions;
+use Storaged::NewSpace;
+use Storaged::Node qw(warn_in_task_log);
 use Storaged::Switch qw(is_managed switch_path);
 use Storaged::ThinDrives;
 use Storaged::VolumeName qw(guest_volume_type);
 
 my $FIRST_API_WITH_CHAINS = 12;
+
+# By storage: whether its next lock is to be postponed, and the function that takes a postponed lock around some code.
+my (%postpones_lock, %postponed_locks);
 
 sub derive_from {
     our @ISA = @_; ## no critic (ProhibitExplicitISA RequireArgUnpacking)
@@ -50,13 +61,86 @@ sub activate_volume {
     return $result;
 }
 
+# Runs code whose first locked section calls alloc_image. That method then decides who takes the lock: storaged, or the
+# built-in type. Proxmox VE ends a locked section after 60 s.
+sub postpone_lock {
+    my ($storeid, $code) = @_;
+
+    local $postpones_lock{$storeid} = 1;
+    return $code->();
+}
+
 # Also takes the second lock, under which thin disks grow while the storage's lock is busy (modules/thin/extend.c).
 sub cluster_lock_storage {
     my ($class, $storeid, $shared, $timeout, @work) = @_;
+
+    if (delete $postpones_lock{$storeid}) {
+        my ($code, @arguments) = @work;
+
+        local $postponed_locks{$storeid} = sub { cluster_lock_storage($class, $storeid, $shared, $timeout, @_) };
+        return $code->(@arguments);
+    }
     my $bypass  = sub { $class->SUPER::cluster_lock_storage("$storeid:bypass", $shared, $timeout, @work) };
     my $is_ours = $shared && -e switch_path($storeid);
 
     return $class->SUPER::cluster_lock_storage($storeid, $shared, $timeout, $is_ours ? $bypass : @work);
+}
+
+sub zeroes_new_space {
+    my ($scfg) = @_;
+    return $scfg->{'zero-new-space'} // 1;
+}
+
+# Tells whether storaged has left the request to the built-in type, and warns of that.
+sub is_left_to_builtin {
+    my ($reply, $storeid) = @_;
+
+    return 0 if !$reply->{unsent} && !is_refused($reply, 'NO_PLUGIN_ON_NODE') && !is_refused($reply, 'STORAGE_OF_PVE');
+    warn_in_task_log("new space on storage '$storeid' is not zeroed, and may show the data of removed disks: $reply->{error}");
+    return 1;
+}
+
+# With preallocated metadata, the clusters of a new qcow2 image would show what the logical volume had before.
+sub without_preallocation {
+    my ($scfg) = @_;
+    return zeroes_new_space($scfg) ? { %$scfg, preallocation => 'off' } : $scfg;
+}
+
+sub alloc_image {
+    my ($class, $storeid, $scfg, @arguments) = @_;
+    my ($vmid, $format, $name, $kib) = @arguments;
+    my $allocate = sub { $class->SUPER::alloc_image($storeid, without_preallocation($scfg), @arguments) };
+    my $lock     = $postponed_locks{$storeid} // return $allocate->();
+
+    return $lock->($allocate) if ($format // '') ne 'raw' || !zeroes_new_space($scfg);
+    my $reply = Storaged::NewSpace::allocate($storeid, vmid => $vmid, format => 'raw', filename => $name // '', size => ceil($kib));
+
+    return $lock->($allocate) if is_left_to_builtin($reply, $storeid);
+    my $volname = volname_of(data_of($reply));
+
+    $class->activate_volume($storeid, $scfg, $volname); # the built-in type leaves a new volume active, too
+    return $volname;
+}
+
+sub volume_import {
+    my ($class, @arguments) = @_;
+    my (undef, $storeid) = @arguments;
+    my $import = sub { $class->SUPER::volume_import(@arguments) };
+
+    return is_managed($storeid) ? $import->() : postpone_lock($storeid, $import);
+}
+
+sub volume_resize {
+    my ($class, $scfg, $storeid, @arguments) = @_;
+    my ($volname, $bytes) = @arguments;
+    my $resize = sub { $class->SUPER::volume_resize(without_preallocation($scfg), $storeid, @arguments) };
+
+    return $resize->() if $volname =~ /\.qcow2\z/ || !zeroes_new_space($scfg);
+    my $reply = Storaged::NewSpace::enlarge($storeid, $volname, $bytes);
+
+    return $resize->() if is_left_to_builtin($reply, $storeid);
+    data_of($reply);
+    return 1;
 }
 
 sub parse_volname {

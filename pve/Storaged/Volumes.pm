@@ -9,9 +9,10 @@ use warnings;
 use POSIX qw(ceil);
 
 use Storaged::Chain qw(chain_step);
-use Storaged::Client qw(change data_of is_refused must_change route try_change volname_of);
+use Storaged::Client qw(change data_of is_refused must_change route volname_of);
 use Storaged::Leases;
 use Storaged::Locking;
+use Storaged::NewSpace;
 use Storaged::Node qw(succeeds);
 use Storaged::ThinRoom;
 use Storaged::VolumeName qw(format_of is_chain is_disk is_qcow2_on_lvm);
@@ -41,7 +42,7 @@ sub alloc_image {
         Storaged::ThinRoom::check_internals($storeid) if ($format // '') ne 'raw';
         Storaged::ThinRoom::check_room_for_copy($storeid);
     }
-    my $volid   = data_of(change(change => POST => route($storeid, 'content'), %params));
+    my $volid   = data_of(Storaged::NewSpace::allocate($storeid, %params));
     my $volname = volname_of($volid);
 
     Storaged::ThinRoom::note_allocation($volid) if $scfg->{thin} && is_qcow2_on_lvm($scfg, $volname);
@@ -107,7 +108,7 @@ sub volume_resize {
     # A running QEMU resizes all but block devices itself, and the built-in method only checks the format.
     return $builtin->volume_resize($scfg, $storeid, $volname, $bytes, 1)
         if $running && !$scfg->{vgname} && !$scfg->{krbd};
-    my $reply = try_change(PUT => 'resize', $storeid, $volname, size => ceil($bytes / 1024));
+    my $reply = Storaged::NewSpace::enlarge($storeid, $volname, $bytes);
 
     # pct never says that its container runs. A raw file can grow under its loop device, if this node holds the lease.
     if (is_refused($reply, 'VOLUME_IN_USE') && $scfg->{path} && format_of($builtin, $volname) eq 'raw') {

@@ -288,6 +288,8 @@ static void on_ask(Worker *w, const Frame *f)
         if (!answer)
                 return;
         r = answer_question(w, f, answer, &err);
+        if (r == -EINPROGRESS && !w->is_cancelled) /* it waits for a lock, which has a timeout of its own */
+                deadline_arm(w, w->timeout_usec);
         if (r < 0) {
                 (void) json_add_int(answer, "code", r);
                 (void) json_add_string(answer, "text", err.text);

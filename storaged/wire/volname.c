@@ -164,7 +164,7 @@ static bool parse_loose(const char *volname, struct storaged_volname *ret)
         return true;
 }
 
-/* The layers of snapshots, volumes that are being wiped and sanlock's volume are no guest's disks. */
+/* The layers of snapshots, volumes that are being wiped or zeroed, and sanlock's volume are no guest's disks. */
 static bool parse_loose_device(enum storaged_naming naming, const char *volname, struct storaged_volname *ret)
 {
         static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.+-";
@@ -172,7 +172,8 @@ static bool parse_loose_device(enum storaged_naming naming, const char *volname,
 
         if ((naming != STORAGED_NAMING_LVM && naming != STORAGED_NAMING_RBD) || volname[n] || n > 127 ||
             strchr(".+-", volname[0]) || str_skip(volname, "snap_vm-") || str_skip(volname, "del-vm-") ||
-            str_eq(volname, "lvmlock") || volname_parse(naming, volname, ret, NULL) >= 0)
+            str_skip(volname, "zero-vm-") || str_eq(volname, "lvmlock") ||
+            volname_parse(naming, volname, ret, NULL) >= 0)
                 return false;
         *ret = (struct storaged_volname) { sizeof(*ret), STORAGED_CONTENT_IMAGES, .format = "raw" };
         set_name(ret->volname, volname, n);

@@ -71,6 +71,8 @@ bool copy_get_volume(const VgLv *lv, char ret[static LVM_NAME_MAX])
 
         if (str_skip(lv->name, REMOVED_PREFIX) || lv->name[0] == '[' || str_eq(lv->name, LVMLOCK))
                 return false;
+        if (str_skip(lv->name, SCRATCH_PREFIX "vm-"))
+                return false;
         for (size_t i = 0; i < sizeof(layer_prefixes) / sizeof(layer_prefixes[0]); i++)
                 if (str_skip(lv->name, layer_prefixes[i]))
                         return get_tagged_volume(lv, ret);

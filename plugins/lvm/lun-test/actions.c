@@ -65,13 +65,13 @@ static int fill(TestCall *c, STORAGED_ERR)
 static int zero_blocks(const Blocks *blocks, int64_t mark)
 {
         (void) mark;
-        return stamp_destroy(blocks, false);
+        return stamp_destroy(blocks, DISK_ZERO);
 }
 
 static int discard_blocks(const Blocks *blocks, int64_t mark)
 {
         (void) mark;
-        return stamp_destroy(blocks, true);
+        return stamp_destroy(blocks, DISK_DISCARD);
 }
 
 /* The first path changes the first block, and so on. */
@@ -104,13 +104,24 @@ static int discard_each(TestCall *c, STORAGED_ERR)
         return change_on_each_path(c, discard_blocks, err);
 }
 
-static int zero_range(TestCall *c, STORAGED_ERR)
+static int destroy_range(TestCall *c, enum disk_command_type type)
 {
         const Blocks blocks = call_get_blocks(c, disk_find_usable(&c->disk), c->block, c->count);
 
-        (void) err;
-        (void) call_report_path(c, blocks.path, stamp_destroy(&blocks, false));
+        (void) call_report_path(c, blocks.path, stamp_destroy(&blocks, type));
         return 0;
+}
+
+static int zero_range(TestCall *c, STORAGED_ERR)
+{
+        (void) err;
+        return destroy_range(c, DISK_ZERO);
+}
+
+static int unmap_range(TestCall *c, STORAGED_ERR)
+{
+        (void) err;
+        return destroy_range(c, DISK_ZERO_UNMAP);
 }
 
 static uint32_t get_number(const TestCall *c, const char *name)
@@ -125,7 +136,7 @@ static int discard_range(TestCall *c, STORAGED_ERR)
         const int r = stream_await_all(c, LUN_TEST_STREAM_BLOCKS, get_number(c, "streams"), err);
 
         if (r >= 0)
-                (void) call_report_path(c, blocks.path, stamp_destroy(&blocks, true));
+                (void) call_report_path(c, blocks.path, stamp_destroy(&blocks, DISK_DISCARD));
         stream_signal_end(c);
         return r;
 }
@@ -276,6 +287,7 @@ static const Action actions[] = {
         { "zero", zero_each, CHANGES },
         { "discard", discard_each, CHANGES },
         { "zero-range", zero_range, CHANGES },
+        { "unmap-range", unmap_range, CHANGES },
         { "discard-range", discard_range, CHANGES },
         { "stream", stream_run, CHANGES },
         { "watch", stream_watch, NEEDS_ID | NEEDS_PERMIT },

@@ -20,6 +20,7 @@ extern const struct storaged_property lun_test_params[];
                 LUN_TEST_ACTION("zero", 0, "Zero one block on each path."),                                        \
                 LUN_TEST_ACTION("discard", 0, "Discard one block on each path."),                                  \
                 LUN_TEST_ACTION("zero-range", 0, "Zero a range of blocks."),                                       \
+                LUN_TEST_ACTION("unmap-range", 0, "Zero a range of blocks, and let the array free its space."),    \
                 LUN_TEST_ACTION("discard-range", 0, "Discard a range of blocks while another node writes."),       \
                 LUN_TEST_ACTION("stream", 0, "Write continuously while another node fences or discards."),         \
                 LUN_TEST_ACTION("watch", 0, "Write for some seconds, and note the longest stall."),                \

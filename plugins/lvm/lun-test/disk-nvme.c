@@ -18,7 +18,8 @@
 #include "lvm/lun-test/disk.h"
 #include "wire/wwid.h"
 
-#define DEALLOCATE 0x04 /* an attribute of Dataset Management */
+#define DEALLOCATE 0x04              /* an attribute of Dataset Management */
+#define ZEROES_DEALLOCATE (1u << 25) /* a flag of Write Zeroes; the range must read as zeroes all the same */
 
 enum { NVME_FLUSH = 0x00, NVME_WRITE = 0x01, NVME_READ = 0x02, NVME_WRITE_ZEROES = 0x08, NVME_DATASET = 0x09 };
 
@@ -76,10 +77,14 @@ static int discard(const DiskPath *p, uint64_t first, uint32_t n_sectors)
 static int nvme_send(const DiskPath *p, const DiskCommand *c)
 {
         static const uint8_t opcodes[] = {
-                [DISK_READ] = NVME_READ, [DISK_WRITE] = NVME_WRITE, [DISK_ZERO] = NVME_WRITE_ZEROES
+                [DISK_READ] = NVME_READ,
+                [DISK_WRITE] = NVME_WRITE,
+                [DISK_ZERO] = NVME_WRITE_ZEROES,
+                [DISK_ZERO_UNMAP] = NVME_WRITE_ZEROES,
         };
         const uint64_t first = c->offset / p->sector_size;
         const uint32_t n_sectors = c->len / p->sector_size;
+        const uint32_t flags = c->type == DISK_ZERO_UNMAP ? ZEROES_DEALLOCATE : 0;
 
         if (c->type == DISK_FLUSH)
                 return reservation_nvme_send(p->fd, (struct nvme_passthru_cmd) { NVME_FLUSH });
@@ -87,10 +92,11 @@ static int nvme_send(const DiskPath *p, const DiskCommand *c)
                 return -EINVAL;
         if (c->type == DISK_DISCARD)
                 return discard(p, first, n_sectors);
-        return reservation_nvme_send(
-                p->fd, (struct nvme_passthru_cmd) { opcodes[c->type], .addr = (uintptr_t) c->data,
-                                                    .data_len = c->data ? c->len : 0, .cdw10 = (uint32_t) first,
-                                                    .cdw11 = (uint32_t) (first >> 32), .cdw12 = n_sectors - 1 });
+        return reservation_nvme_send(p->fd, (struct nvme_passthru_cmd) { opcodes[c->type], .addr = (uintptr_t) c->data,
+                                                                         .data_len = c->data ? c->len : 0,
+                                                                         .cdw10 = (uint32_t) first,
+                                                                         .cdw11 = (uint32_t) (first >> 32),
+                                                                         .cdw12 = flags | (n_sectors - 1) });
 }
 
 const DiskProtocol disk_nvme = { nvme_describe, nvme_check_identity, nvme_measure, nvme_send };

@@ -2,20 +2,24 @@
 /* The test's commands for SCSI disks (SPC-4 and SBC-3). */
 #include <endian.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <scsi/sg.h>
 
 #include "base/alloc.h"
 #include "base/try.h"
+#include "common/sysfs.h"
 #include "common/vpd.h"
 #include "lvm/fencing/reservation-protocol.h"
 #include "lvm/lun-test/disk.h"
 
 #define ATTENTIONS_MAX 64
+#define ZEROING_MODE_SIZE 32
 #define WITH_UNMAP 0x08 /* a flag of WRITE SAME */
 
 enum {
         INQUIRY = 0x12,
         SYNCHRONIZE_CACHE = 0x35,
+        WRITE_SAME_10 = 0x41,
         UNMAP = 0x42,
         READ_16 = 0x88,
         WRITE_16 = 0x8a,
@@ -130,6 +134,36 @@ static int discard(const DiskPath *p, const DiskCommand *c)
         return r == -EOPNOTSUPP ? write_same_zeroes(p, c, WITH_UNMAP) : r;
 }
 
+static int unmap_by_write_same_10(const DiskPath *p, const DiskCommand *c)
+{
+        AUTO(freep) void *sector = xcalloc(1, p->sector_size);
+        uint8_t cdb[10] = { WRITE_SAME_10, WITH_UNMAP };
+
+        put_be(cdb + 2, c->offset / p->sector_size, 4);
+        put_be(cdb + 7, c->len / p->sector_size, 2);
+        return reservation_scsi_send(p->fd, cdb, sizeof(cdb), SG_DXFER_TO_DEV, sector, p->sector_size);
+}
+
+static int read_zeroing_mode(void *ret, int dir, const char *name, uint64_t inode)
+{
+        AUTO(freep) char *path = xasprintf("%s/zeroing_mode", name);
+
+        (void) inode;
+        return sysfs_text(dir, path, ret, ZEROING_MODE_SIZE);
+}
+
+/* Sends the command that the kernel has chosen for this disk. It unmaps only if the array promises zeroes for that. */
+static int zero_and_unmap(const DiskPath *p, const DiskCommand *c)
+{
+        AUTO(freep) char *path = xasprintf("/sys/block/%s/device/scsi_disk", p->name);
+        char mode[ZEROING_MODE_SIZE] = "";
+
+        (void) sysfs_each(AT_FDCWD, path, read_zeroing_mode, mode);
+        if (str_eq(mode, "writesame_16_unmap"))
+                return write_same_zeroes(p, c, WITH_UNMAP);
+        return str_eq(mode, "writesame_10_unmap") ? unmap_by_write_same_10(p, c) : -EOPNOTSUPP;
+}
+
 static int scsi_send(const DiskPath *p, const DiskCommand *c)
 {
         uint8_t flush[10] = { SYNCHRONIZE_CACHE };
@@ -140,6 +174,8 @@ static int scsi_send(const DiskPath *p, const DiskCommand *c)
                 return -EINVAL;
         if (c->type == DISK_ZERO)
                 return write_same_zeroes(p, c, 0);
+        if (c->type == DISK_ZERO_UNMAP)
+                return zero_and_unmap(p, c);
         if (c->type == DISK_DISCARD)
                 return discard(p, c);
         return send_range(p, c, c->type == DISK_READ ? READ_16 : WRITE_16, 0, c->data, c->len);

@@ -20,8 +20,17 @@ typedef struct DiskPath {
         uint32_t sector_size;
 } DiskPath;
 
+enum disk_command_type {
+        DISK_READ,
+        DISK_WRITE,
+        DISK_ZERO,
+        DISK_ZERO_UNMAP, /* zeroing that lets the array free the space, as Linux sends it for a punched hole */
+        DISK_DISCARD,
+        DISK_FLUSH,
+};
+
 typedef struct DiskCommand {
-        enum { DISK_READ, DISK_WRITE, DISK_ZERO, DISK_DISCARD, DISK_FLUSH } type;
+        enum disk_command_type type;
         uint64_t offset;
         uint32_t len;
         void *data; /* for DISK_READ and DISK_WRITE */

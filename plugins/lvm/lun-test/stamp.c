@@ -112,9 +112,9 @@ int stamp_read(const Blocks *b, int64_t *ret)
         return 0;
 }
 
-int stamp_destroy(const Blocks *b, bool is_discard)
+int stamp_destroy(const Blocks *b, enum disk_command_type type)
 {
-        return send(b, (DiskCommand) { is_discard ? DISK_DISCARD : DISK_ZERO }, b->first, b->n);
+        return send(b, (DiskCommand) { type }, b->first, b->n);
 }
 
 int stamp_erase(const Blocks *b)

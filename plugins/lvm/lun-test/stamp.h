@@ -16,8 +16,8 @@ typedef struct Blocks {
 int stamp_write(const Blocks *b, int64_t mark);
 /* Sets ret[i] to the mark of each block, or to LUN_TEST_MARK_ZEROES or LUN_TEST_MARK_FOREIGN. */
 int stamp_read(const Blocks *b, int64_t *ret);
-/* Sends DISK_ZERO or DISK_DISCARD for the blocks. */
-int stamp_destroy(const Blocks *b, bool is_discard);
+/* Sends DISK_ZERO, DISK_ZERO_UNMAP or DISK_DISCARD for the blocks. */
+int stamp_destroy(const Blocks *b, enum disk_command_type type);
 /* Overwrites those of the blocks with zeroes that have this test's stamp, and nothing else but zeroes. */
 int stamp_erase(const Blocks *b);
 /* Flushes the array's cache. An array without a cache may lack the command. */

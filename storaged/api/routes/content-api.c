@@ -273,6 +273,12 @@ static const ParamSpec alloc_params[] = {
           .values = formats,
           .arg = "format",
           .description = "Image format, if the name has no extension." },
+        { .name = "delay",
+          .type = PARAM_INTEGER,
+          .min = 1,
+          .max = 30,
+          .arg = "delay",
+          .description = "If zeroing the volume takes more than this many seconds, return the task instead." },
         { 0 },
 };
 static const ParamSpec attribute_params[] = {

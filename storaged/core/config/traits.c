@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #include "base/message.h"
+#include "wire/new-space.h"
 
 #define QCOW2_TABLES_PART 7000 /* the ratio of a thin disk's size to the size of its qcow2 tables */
 #define THIN_STEP_MIB 1024     /* the default of the property `thin-step` */
@@ -134,6 +135,12 @@ bool storage_maps_images(const StorageConfig *s)
 bool storage_has_chains(const StorageConfig *s)
 {
         return s && (str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1") || storage_is_thin(s));
+}
+
+bool storage_zeroes_new_space(const StorageConfig *s)
+{
+        return storage_has_trait(s, STORAGED_TRAIT_ZEROES_NEW_SPACE) &&
+               zero_new_space_is_on(storage_config_get(s, ZERO_NEW_SPACE_PROPERTY));
 }
 
 bool storage_can_hold_snapshots(const StorageConfig *s)

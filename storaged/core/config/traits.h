@@ -32,6 +32,8 @@ const char *storage_get_server(const StorageConfig *s);
 bool storage_maps_images(const StorageConfig *s);
 /* Tells whether the storage's new qcow2 volumes are thin disks (modules/thin/thin.h). */
 bool storage_is_thin(const StorageConfig *s);
+/* Tells whether the storage's plugin zeroes the space of new and enlarged raw volumes, which takes time. */
+bool storage_zeroes_new_space(const StorageConfig *s);
 /* Returns the smallest step by which the storage's thin disks grow, in bytes. */
 uint64_t storage_get_thin_step(const StorageConfig *s);
 /* Estimates the bytes that a thin disk takes on the storage: its data, its tables, and free space in each layer. */

@@ -37,6 +37,7 @@
 #include "core/storage/storage.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/new-space.h"
 #include "wire/on-remove.h"
 
 #define LOCK_NAME "file-storage_cfg"
@@ -383,6 +384,7 @@ static bool edit_may_lead_elsewhere(const Edit *e)
                                                 "saferemove_throughput",
                                                 "snapshot-as-volume-chain",
                                                 ON_REMOVE_PROPERTY,
+                                                ZERO_NEW_SPACE_PROPERTY,
                                                 NULL };
         StrList words = STRLIST_INIT;
         bool is_harmless = true;

@@ -19,6 +19,7 @@ enum {
         ALONE = 1 << 6,         /* the volume is not being migrated */
         NOT_MOVING = 1 << 7,
         NOT_OUTDATED = 1 << 8,
+        FILLED = 1 << 9, /* the volume is not the target of a move, which may still have the data of removed volumes */
 
         ACTIVATES = NO_REWRITE | NOT_FENCED | NO_CONFLICT,
         OURS = NO_CONFLICT | NOT_SPLIT | NOT_ELSEWHERE,
@@ -28,10 +29,10 @@ enum {
 static const unsigned rules[VOLUME_INTENT_MAX] = {
         [TO_RUN] = ACTIVATES | NOT_SPLIT | NOT_MOVING | NOT_OUTDATED,
         [TO_TAKE_OVER] = ACTIVATES | NOT_MOVING | NOT_OUTDATED,
-        [TO_VIEW] = ACTIVATES | OURS,
+        [TO_VIEW] = ACTIVATES | OURS | FILLED,
         [TO_VIEW_SNAPSHOT] = NO_REWRITE | NOT_FENCED,
         [TO_RELEASE] = NO_REWRITE,
-        [TO_COPY] = NO_REWRITE,
+        [TO_COPY] = NO_REWRITE | FILLED,
         [TO_CHANGE] = CHANGES,
         [TO_CHANGE_LIVE] = CHANGES,
         [TO_MIGRATE] = NO_REWRITE | NOT_MOVING | NOT_OUTDATED,
@@ -177,10 +178,13 @@ static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struc
 {
         enum volume_move_phase state = a->is_move ? MOVE_PHASE_NONE : v->move_state.state;
         bool is_outdated = state == MOVE_PHASE_MOVED || state == MOVE_PHASE_ROLLING_BACK;
+        unsigned condition = is_outdated ? NOT_OUTDATED : NOT_MOVING;
 
         if (volume_move_phase_is_of_merge(state))
                 return check_merge(v, a, err);
-        if (state == MOVE_PHASE_NONE || !(rules[a->intent] & (is_outdated ? NOT_OUTDATED : NOT_MOVING)))
+        if (state == MOVE_PHASE_INCOMPLETE)
+                condition |= FILLED;
+        if (state == MOVE_PHASE_NONE || !(rules[a->intent] & condition))
                 return 0;
         if (state == MOVE_PHASE_ROLLING_BACK)
                 return error_set(err, -EBUSY,

@@ -80,8 +80,10 @@ struct VolumeJob {
         bool is_disk;           /* guests write to it */
         bool is_lease_only;     /* it has only a lease: volname_parse_leased() */
         uint64_t inode;         /* of a loose file or a hand-named LV: same-file.c */
+        bool zeroes;            /* its worker zeroes new space, and releases the lock meanwhile: volume-merge.c */
         bool may_yield;         /* the storage's lock: volume-yield.c */
         sd_event_source *yield; /* while the worker has the call */
+        VolumeJob **handle;     /* its caller's pointer to it, which is cleared at its end; or NULL */
         VolumeAccess access;
         VolumeRecords *records; /* as read under the lock */
         reply_fn fn;            /* NULL once answered */
@@ -118,6 +120,8 @@ typedef int volume_step_fn(Job *j, void *request, json_object **ret, struct stor
 void volume_job_step(VolumeJob *j, volume_step_fn *run, void (*next)(VolumeJob *j));
 /* The in-use check (the hook check_in_use) has no objection. */
 void volume_job_proceed(VolumeJob *j);
+/* Stops its work, as far as that can be stopped. `job` is the VolumeJob, which still ends in the usual way. */
+void volume_job_cancel(void *job);
 /* Only frees it. */
 void volume_job_free(VolumeJob *j);
 /* Callbacks for its worker; userdata is the job. */

@@ -4,6 +4,9 @@
  * and stop needs the same lock. So the worker may release the lock meanwhile, if this node alone holds the volume's
  * lease. The lease and an operation lock then protect the volume. The worker gets the lock back only if the lease is
  * unchanged, because another node may have taken it over.
+ *
+ * A worker that zeroes new space releases the lock, too. That space belongs to no volume yet, so nothing has to be
+ * protected meanwhile. But an enlargement gets the lock back only if it is still allowed.
  */
 #include "base/try.h"
 #include "core/volume/volume-job.h"
@@ -11,11 +14,23 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* The job that takes the lock back after a merge. The job may outlive its request. */
+/* The job that takes the lock back. The job may outlive its request. */
 struct Relock {
         VolumeJob *request; /* NULL once the request has ended */
+        const VolumeOp *op;
         char volid[VOLID_MAX];
 };
+
+static int check_lease_is_kept(const VolumeJob *v, const VolumeRecords *now, struct storaged_error *err)
+{
+        if (!lease_holds(&now->lease, v->core->node) || now->lease.generation != v->records->lease.generation)
+                return error_set(err, -ESTALE,
+                                 "volume '%s': " MSG(NODE_LOST_LEASE_DURING_MERGE,
+                                                     "node '%s' lost its lease during the merge, so the snapshot was "
+                                                     "not removed; check the image, and delete the snapshot again"),
+                                 v->volid, v->core->node);
+        return 0;
+}
 
 static int relock(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -25,17 +40,16 @@ static int relock(Job *j, void *data, json_object **ret, struct storaged_error *
         VolumeJob *v;
 
         (void) ret;
-        TRY(job_lock_volume(j, k->volid, LOCK_VOLUME, LOCK_WAIT_LONG_USEC, &lock, err));
-        TRY(job_read_records(j, k->volid, &now, err));
+        TRY(job_lock_volume(j, k->volid, volume_op_get_scope(k->op), LOCK_WAIT_LONG_USEC, &lock, err));
+        if (volume_op_has(k->op, OP_VOLUME))
+                TRY(job_read_records(j, k->volid, &now, err));
         v = k->request;
         if (!v)
                 return 0;
-        if (!lease_holds(&now->lease, v->core->node) || now->lease.generation != v->records->lease.generation)
-                return error_set(err, -ESTALE,
-                                 "volume '%s': " MSG(NODE_LOST_LEASE_DURING_MERGE,
-                                                     "node '%s' lost its lease during the merge, so the snapshot was "
-                                                     "not removed; check the image, and delete the snapshot again"),
-                                 k->volid, v->core->node);
+        if (now && v->zeroes)
+                TRY(volume_access_next(now, &v->access, err));
+        else if (now)
+                TRY(check_lease_is_kept(v, now, err));
         v->lock = TAKE(lock);
         return 0;
 }
@@ -78,6 +92,7 @@ int volume_merge_answer(VolumeJob *v, enum worker_question question, struct stor
                 if (!k)
                         return error_oom(err);
                 k->request = v;
+                k->op = v->op;
                 (void) snprintf(k->volid, sizeof(k->volid), "%s", v->volid);
                 job_begin(v->core, &(JobSpec) { v->op->name, v->volid, .run = relock, .data = k }, on_relocked, k);
         }

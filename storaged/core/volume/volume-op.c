@@ -74,17 +74,34 @@ const VolumeOp volume_ops[VOLUME_OP_MAX] = {
         [VOLUME_FETCH] = { "fetch", "download", SCHEMA_OP_PARTIAL, 0, OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE },
 };
 
+/* Zeroing may take hours, and changes nothing until its end. `handle` is the value of VolumeCall.handle. */
+static enum job_stop stop_change(void *handle, bool is_end)
+{
+        VolumeJob *v = *(VolumeJob **) handle;
+
+        if (v && v->zeroes && !is_end)
+                volume_job_cancel(v);
+        return job_stop_at_end(NULL, is_end);
+}
+
 int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storaged_error *err)
 {
         const VolumeOp *op = &volume_ops[call->op];
         JobCall *wait = job_call_new(j, err, "running '%s' on %s:%s", op->name, call->storage,
                                      call->volname ? call->volname : "");
+        VolumeCall ours = *call;
+        VolumeJob *running = NULL;
+        int r;
 
         assert(!op->task || call->is_part);
         if (!wait)
                 return err->code;
-        volume_call(job_get_core(j), call, job_call_on_reply, wait);
-        return job_call_wait(wait, volume_op_has(op, OP_LOCKED) ? job_stop_at_end : NULL, NULL, ret, err);
+        ours.handle = &running;
+        volume_call(job_get_core(j), &ours, job_call_on_reply, wait);
+        r = job_call_wait(wait, volume_op_has(op, OP_LOCKED) ? stop_change : NULL, &running, ret, err);
+        if (running) /* it outlives this function */
+                running->handle = NULL;
+        return r;
 }
 
 int job_volume_by_id(Job *j, VolumeCall call, const char *volid, json_object *args, json_object **ret,

@@ -38,6 +38,8 @@
 
 void volume_job_free(VolumeJob *j)
 {
+        if (j->handle)
+                *j->handle = NULL;
         (void) sd_event_source_disable_unref(j->delay);
         (void) sd_event_source_disable_unref(j->yield);
         (void) cluster_lock_release(j->lock);
@@ -64,6 +66,8 @@ static void job_answer(VolumeJob *j, const Reply *reply, const struct storaged_e
         reply_fn fn = j->fn;
 
         j->fn = NULL;
+        if (j->handle)
+                *TAKE(j->handle) = NULL;
         if (fn)
                 fn(j->userdata, err ? NULL : reply, err);
 }
@@ -213,6 +217,8 @@ void volume_job_on_progress(void *userdata, uint64_t done, uint64_t total)
 
         if (j->task)
                 task_progress(j->task, done, total);
+        else if (j->zeroes && j->fn == job_call_on_reply) /* a part of a job's task */
+                job_call_on_progress(j->userdata, done, total);
 }
 
 static void on_log(void *userdata, int level, const char *text)
@@ -235,7 +241,7 @@ int volume_job_on_ask(void *userdata, enum worker_question question, json_object
 
         if (!volume_op_has(j->op, OP_LOCKED))
                 return call_lock_answer(&j->moment, j->core, j->storage, question, ret, err);
-        if (j->merge.is_leased && (!j->lock || question == WORKER_RETURNS_LOCK))
+        if ((j->merge.is_leased || j->zeroes) && (!j->lock || question == WORKER_RETURNS_LOCK))
                 return volume_merge_answer(j, question, err);
         if (j->yield) /* the worker is about to look at the lock */
                 volume_yield_if_slow(j);
@@ -257,7 +263,7 @@ static bool job_is_long(const VolumeJob *j, const StorageConfig *s)
 {
         const char *preallocation = storage_config_get(s, "preallocation");
 
-        if ((j->op == &volume_ops[VOLUME_FREE] && wipe_is_wanted(s)) || repairs_removals(j, s))
+        if ((j->op == &volume_ops[VOLUME_FREE] && wipe_is_wanted(s)) || repairs_removals(j, s) || j->zeroes)
                 return true;
         return volume_op_has(j->op, OP_LONG) || (j->op == &volume_ops[VOLUME_ALLOC] && preallocation &&
                                                  (str_eq(preallocation, "full") || str_eq(preallocation, "falloc")));
@@ -288,7 +294,8 @@ static int submit(VolumeJob *j, const char *op, worker_done_fn done, struct stor
                 call.timeout_usec = MAX(call.timeout_usec, PATIENT_TIMEOUT_USEC);
         call.needs_activation = volume_op_needs_activation(j->op, s) && !repairs_removals(j, s);
         if (!is_usable || job_is_long(j, s)) {
-                call.timeout_usec = is_usable ? 0 : call.timeout_usec;
+                if (is_usable && !j->zeroes) /* zeroing reports its progress, which renews the timeout */
+                        call.timeout_usec = 0;
                 /* The worker has a copy; without ours the stream ends with it. `j` may be freed here. */
                 fd = j->stream_fd;
                 j->stream_fd = -EBADF;
@@ -520,9 +527,9 @@ static void job_start(VolumeJob *j)
         }
 }
 
-static void on_cancel(void *userdata)
+void volume_job_cancel(void *job)
 {
-        VolumeJob *j = userdata;
+        VolumeJob *j = job;
 
         j->is_stopped = true;
         if (j->oneshot)
@@ -545,19 +552,25 @@ static int on_delay_over(sd_event_source *source, uint64_t usec, void *userdata)
         return 0;
 }
 
+/* An allocation is a task only if it zeroes. */
+static const char *get_task_type(const VolumeJob *j)
+{
+        return j->op == &volume_ops[VOLUME_ALLOC] && j->zeroes ? "alloc" : j->op->task;
+}
+
 /* Unless the caller waits for the result, the answer is the task's UPID. */
 static int job_open_task(VolumeJob *j, struct storaged_error *err)
 {
         uint64_t delay_s = json_get_uint(j->args, "delay", 0);
         int r;
 
-        r = task_new(j->core->tasks, j->op->task, j->volname[0] ? j->volname : j->storage, j->user, &j->task, err);
+        r = task_new(j->core->tasks, get_task_type(j), j->volname[0] ? j->volname : j->storage, j->user, &j->task, err);
         if (r < 0)
                 return r;
         task_set_storage(j->task, j->storage, j->volname);
         if (!job_can_stop(j))
                 task_set_unstoppable(j->task);
-        task_on_cancel(j->task, on_cancel, j);
+        task_on_cancel(j->task, volume_job_cancel, j);
         if (j->is_sync)
                 return 0;
         if (delay_s == 0 || sd_event_add_time_relative(j->core->event, &j->delay, CLOCK_MONOTONIC,
@@ -602,7 +615,8 @@ static int prepare_alloc(VolumeJob *j, const StorageConfig *s, struct storaged_e
 {
         AUTO_JSON *args = json_object_new_object();
         const char *filename = json_get_string(j->args, "filename"), *format = NULL;
-        uint64_t bytes = json_get_uint(j->args, "size", 0);
+        uint64_t bytes = json_get_uint(j->args, "size", 0), delay_s = json_get_uint(j->args, "delay", 0);
+        const bool is_filled_next = json_get_bool(j->args, "filled-next", false);
         int r;
 
         r = alloc_format(s, filename, json_get_string(j->args, "format"), &format, err);
@@ -623,8 +637,14 @@ static int prepare_alloc(VolumeJob *j, const StorageConfig *s, struct storaged_e
                 r = json_add(args, "mostly-empty", json_object_new_boolean(true));
         if (r >= 0 && json_get(j->args, "cluster-max"))
                 r = json_add_uint(args, "cluster-max", json_get_uint(j->args, "cluster-max", 0));
+        if (r >= 0 && is_filled_next)
+                r = json_add_bool01(args, "filled-next", true);
+        if (r >= 0 && delay_s > 0)
+                r = json_add_uint(args, "delay", delay_s);
         if (r < 0)
                 return error_set(err, r, "alloc: " MSG(OUT_OF_MEMORY, "out of memory"));
+        j->zeroes = storage_zeroes_new_space(s) && str_eq(format, "raw") && !is_filled_next;
+        j->is_sync = delay_s == 0; /* Proxmox VE's API answers with the volume's id */
         json_object_put(j->args);
         j->args = TAKE(args);
         return 0;
@@ -736,6 +756,8 @@ static int volume_check_name(VolumeJob *j, const StorageConfig *s, struct storag
         if (r < 0)
                 (void) snprintf(err->param, sizeof(err->param), "%s", "volume");
         j->is_disk = r >= 0 && !name.is_base && (name.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
+        if (r >= 0 && j->op == &volume_ops[VOLUME_RESIZE])
+                j->zeroes = storage_zeroes_new_space(s) && str_eq(name.format, "raw");
         return r;
 }
 
@@ -878,6 +900,9 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
                 fn(userdata, NULL, &err);
                 return;
         }
+        j->handle = call->handle;
+        if (j->handle)
+                *j->handle = j;
         r = job_check(j, call, &err);
         if (r >= 0 && call->op == VOLUME_COPY) { /* it opens its own task */
                 job_prepare(j);
@@ -885,7 +910,7 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
         }
         if (r >= 0)
                 r = job_open_stream(j, call, &err);
-        if (r >= 0 && j->op->task && !call->is_part)
+        if (r >= 0 && get_task_type(j) && !call->is_part)
                 r = job_open_task(j, &err);
         if (j->task && upid)
                 *upid = json_object_new_string(task_get_upid(j->task));

@@ -7,7 +7,7 @@
 enum volume_op {
         VOLUME_LIST, /* args: contents?, vmid? */
         VOLUME_STAT,
-        VOLUME_ALLOC,      /* args: vmid, filename ("" picks), format?, size (bytes) → volid string */
+        VOLUME_ALLOC,      /* args: vmid, filename ("" picks), format?, size (bytes), delay? → volid string or UPID */
         VOLUME_FREE,       /* args: delay? → UPID or null */
         VOLUME_RESIZE,     /* args: size (bytes) */
         VOLUME_PATH,       /* args: snapshot? → {"path"} */
@@ -61,13 +61,17 @@ typedef struct VolumeCall {
         bool is_sync;        /* with a task: the reply is the result, not the UPID */
         int *stream_fd;      /* for the worker, or NULL; set to -EBADF if it was taken */
         json_object **upid;  /* or NULL; gets a new reference before volume_call() returns, if a task was started */
+        VolumeJob **handle;  /* or NULL; points to the operation for as long as that has not answered */
         struct ClusterLock **lock; /* or NULL: from job_lock_volume(); the call takes and releases it */
 } VolumeCall;
 
 /* The storage that carries the call out. A guest that was started under a removed id can still release its disks. */
 const char *volume_get_storage(Core *c, const VolumeCall *call);
 void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);
-/* Waits for the result; for calls that have no task of their own. A stopped job still waits for the end of a change. */
+/*
+ * Waits for the result; for calls that have no task of their own. A stopped job still waits for the end of a change,
+ * but cancels the zeroing of new space.
+ */
 int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storaged_error *err);
 /* The same as a part of the job's task, for a volume id or a storage id. Takes `args`; NULL: out of memory. */
 int job_volume_by_id(Job *j, VolumeCall call, const char *volid, json_object *args, json_object **ret,

@@ -22,6 +22,7 @@ int call_alloc(Call *c)
 
         spec.is_mostly_empty = json_get_bool(c->args, "mostly-empty", false);
         spec.cluster_max = json_get_uint(c->args, "cluster-max", 0);
+        spec.is_filled_next = json_get_bool(c->args, "filled-next", false);
         spec.format = format ? format_from_string(format) : c->ops->default_format;
         if (!(spec.format & c->ops->formats))
                 return error_set_param(c->err, -EINVAL, "format",

@@ -19,6 +19,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/blockdev.h"
 #include "base/str.h"
 
 #define QEMU_LOCK_WRITER 101     /* QEMU and its tools lock this byte while they may write */
@@ -91,9 +92,7 @@ static int file_write(Disk *d, const void *buf, size_t n, uint64_t offset)
 
 static int file_zero(Disk *d, size_t n, uint64_t offset)
 {
-        const uint64_t range[] = { d->base + offset, n };
-
-        return d->is_device && ioctl(d->fd, BLKZEROOUT, range) == 0 ? 0 : -EOPNOTSUPP;
+        return d->is_device && blockdev_zero(d->fd, d->base + offset, n, true) == 0 ? 0 : -EOPNOTSUPP;
 }
 
 static int file_flush(Disk *d)

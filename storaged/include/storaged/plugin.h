@@ -155,9 +155,9 @@ struct storaged_host {
         /*
          * Takes or releases the storage's cluster lock. For import_stream, which may run too long to hold it all the
          * time, and for delete_snapshot, reclaim and prepare_merge while they copy; see also
-         * STORAGED_TRAIT_ACTIVATION_LOCKS. For all other calls this does nothing. Taking waits for the lock: 0, or a
-         * negative errno (-ETIMEDOUT; -EROFS without quorum). The lock is released at the end of the call at the
-         * latest.
+         * STORAGED_TRAIT_ACTIVATION_LOCKS and STORAGED_TRAIT_ZEROES_NEW_SPACE. For all other calls this does nothing.
+         * Taking waits for the lock: 0, or a negative errno (-ETIMEDOUT; -EROFS without quorum). The lock is released
+         * at the end of the call at the latest.
          */
         int (*lock)(void *handle, bool take, struct storaged_error *err);
         /*
@@ -210,6 +210,11 @@ struct storaged_alloc_spec {
         bool is_mostly_empty;
         /* Unless 0: the volume is for a copy, whose space was planned for qcow2 clusters of at most this size. */
         uint64_t cluster_max;
+        /*
+         * If `size` includes it: the host is going to write or zero every byte of the raw volume, and keeps everybody
+         * else from it until then. Otherwise a new volume must read as zeroes.
+         */
+        bool is_filled_next;
 };
 
 struct storaged_import_spec {
@@ -425,6 +430,11 @@ enum storaged_trait {
          * too. It is never deactivated, because others may rely on its device.
          */
         STORAGED_TRAIT_LOOSE_FILES = 1 << 12,
+        /*
+         * `alloc` and `resize` zero the new space of a raw volume, unless the property zero-new-space is 0. They then
+         * run in a worker of their own, report progress, and release the storage's lock meanwhile, with `lock`.
+         */
+        STORAGED_TRAIT_ZEROES_NEW_SPACE = 1 << 13,
 };
 
 /*

@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "core/config/traits.h"
 #include "core/job/each.h"
+#include "core/nodes/releases.h"
 #include "core/storage/action.h"
 #include "modules/lun-test/order.h"
 #include "modules/lun-test/rules.h"
@@ -319,10 +320,25 @@ static uint32_t count_discarded(const LunTest *t)
         return most > 0 && most < DISCARD_COUNT ? (uint32_t) most : DISCARD_COUNT;
 }
 
+/* Stamps the range, and has the first node zero `count` blocks in it with `action`. The second node reads the range. */
+static int check_zeroing(Job *j, LunTest *t, const char *action, uint32_t first, uint32_t count,
+                         struct storaged_error *err)
+{
+        AUTO(observation_deinit) Observation zeroing = { 0 }, read = { 0 };
+        const Order fill = { "fill", LUN_TEST_RANGE_BLOCKS, RANGE_SIZE, .mark = next_mark(t) };
+        const Hole zeroed = { &zeroing, &read, first, count, RANGE_SIZE, fill.mark };
+
+        TRY(job_order(j, t, 0, &fill, NULL, err));
+        TRY(job_order(j, t, 0, &(Order) { action, LUN_TEST_RANGE_BLOCKS + first, count }, &zeroing, err));
+        TRY(job_order(j, t, t->nodes.n > 1 ? 1 : 0, &(Order) { "read", LUN_TEST_RANGE_BLOCKS, RANGE_SIZE }, &read,
+                      err));
+        return check_no_mishap(rules_judge_hole(&t->checks, CHECK_ZERO, &zeroed), err);
+}
+
 /* The first node makes the holes, and the second reads them. */
 static int step_discard(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(observation_deinit) Observation zeroing = { 0 }, read = { 0 };
+        AUTO(observation_deinit) Observation read = { 0 };
         LunTest *t = data;
         const uint32_t n = t->nodes.n > 1 ? 2 : 1;
         const Order fill = { "fill", LUN_TEST_RANGE_BLOCKS, RANGE_SIZE, .mark = next_mark(t) };
@@ -345,14 +361,11 @@ static int step_discard(Job *j, void *data, struct storaged_error *err)
                                  n > 1 ? &u.answers.items[1] : NULL };
         TRY(check_no_mishap(rules_judge_hole(&t->checks, CHECK_DISCARD, &discarded), err));
 
-        /* This also replaces what the discard has left, which the clean-up would not recognize as ours. */
-        TRY(job_order(j, t, 0, &fill, NULL, err));
-        TRY(job_order(j, t, 0, &(Order) { "zero-range", LUN_TEST_RANGE_BLOCKS + ZERO_FIRST, ZERO_COUNT }, &zeroing,
-                      err));
-        TRY(job_order(j, t, n - 1, &read_all, &read, err));
-
-        const Hole zeroed = { &zeroing, &read, ZERO_FIRST, ZERO_COUNT, RANGE_SIZE, fill.mark };
-        return check_no_mishap(rules_judge_hole(&t->checks, CHECK_ZERO, &zeroed), err);
+        /* New volumes are zeroed with this command. A node of 0.6.0 can't send it. */
+        if (!release_is_before(job_get_core(j), t->nodes.items[0].name, "0.7.0"))
+                TRY(check_zeroing(j, t, "unmap-range", DISCARD_FIRST, count_discarded(t), err));
+        /* This comes last. It replaces what unmapping has left, which the clean-up would not recognize as ours. */
+        return check_zeroing(j, t, "zero-range", ZERO_FIRST, ZERO_COUNT, err);
 }
 
 static int step_result(Job *j, void *data, struct storaged_error *err)

@@ -98,6 +98,8 @@ int target_remove_if_ours(Job *j, const Move *m, const MoveDisk *d, struct stora
 
 /* --- target-tag.c: noting on the storage itself that the target is incomplete */
 int target_tag(Job *j, const char *volid, struct storaged_error *err);
+/* Tells the storage that a target which it has not zeroed has its move state now. */
+int target_report_guarded(Job *j, const char *volid, struct storaged_error *err);
 /* Removes the note, once the target has lost its move state. If that fails, it is repeated in the background. */
 void target_untag(Job *j, const char *volid);
 void target_untag_later(Core *c, const char *volid);

@@ -5,6 +5,8 @@
  *
  * Nothing else reads the note. So a guest never waits for its removal, and a note that is left over only makes such a
  * restore ask for the administrator's word.
+ *
+ * Such a storage also refuses to activate a target that it has not zeroed, until the target has its move state.
  */
 #include "modules/move/parts.h"
 
@@ -15,6 +17,7 @@
 #include "core/volume/lock.h"
 
 #define ACTION_MARK "mark-incomplete"
+#define ACTION_GUARDED "mark-guarded"
 #define ACTION_UNMARK "mark-complete"
 
 /* Returns the storage's type if its plugin keeps such notes, or else NULL. */
@@ -42,6 +45,11 @@ static int run_action(Job *j, const char *action, const char *volid, struct stor
 int target_tag(Job *j, const char *volid, struct storaged_error *err)
 {
         return run_action(j, ACTION_MARK, volid, err);
+}
+
+int target_report_guarded(Job *j, const char *volid, struct storaged_error *err)
+{
+        return run_action(j, ACTION_GUARDED, volid, err);
 }
 
 /* A volume with a move state is the target of a later move, which has reused the name. */

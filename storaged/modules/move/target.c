@@ -17,7 +17,10 @@
 #include "base/fault.h"
 #include "base/try.h"
 #include "core/config/config.h"
+#include "core/config/foreign.h"
 #include "core/config/traits.h"
+#include "core/nodes/releases.h"
+#include "core/storage/managed.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/move/name.h"
 #include "wire/image/layout.h"
@@ -246,19 +249,39 @@ static uint64_t get_target_size(const MoveDisk *d)
         return str_eq(d->plan.format, "raw") ? image_round_raw(size) : size;
 }
 
+/*
+ * Returns 1 if the storage would zero the target, but need not, because the move writes or zeroes every byte itself.
+ * Everybody must then respect the target's move state. Proxmox VE does so only on a managed storage, and a node of
+ * 0.6.0 would export the target.
+ */
+static int spares_zeroing(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, d->plan.storage);
+
+        if (!storage_zeroes_new_space(s) || !str_eq(d->plan.format, "raw"))
+                return 0;
+        if (s->is_shared && releases_find_before(c, "0.7.0"))
+                return 0;
+        return schema_is_beside_pve(c->schema) ? job_managed_get(j, d->plan.storage, err) : 1;
+}
+
 static int allocate_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         const bool is_mostly_empty = d->plan.size > LARGE_BYTES && d->plan.needed < d->plan.size / 2;
         /* In larger clusters than the source has, scattered data would take several times the planned space. */
         const uint64_t cluster_max = d->source.stat.cluster_size ?: LAYOUT_CLUSTER_MIN;
+        const bool is_filled_next = TRY(spares_zeroing(j, d, err)) > 0;
         json_object *args;
 
         TRY(target_announce(j, m, d, err));
         args = JSON_OBJECT(J_STRING("filename", volid_get_file_name(d->temporary)), J_STRING("format", d->plan.format),
                            J_IF(is_mostly_empty, J_BOOLEAN("mostly-empty", true)), J_INT("vmid", get_vmid(d)),
-                           J_UINT("size", get_target_size(d)), J_UINT("cluster-max", cluster_max));
+                           J_UINT("size", get_target_size(d)), J_UINT("cluster-max", cluster_max),
+                           J_BOOLEAN("filled-next", is_filled_next));
         TRY(move_call(j, VOLUME_ALLOC, d->plan.storage, args, NULL, err));
-        return target_name(j, m, d, err);
+        TRY(target_name(j, m, d, err));
+        return is_filled_next ? target_report_guarded(j, d->to, err) : 0;
 }
 
 static json_object *make_clone_args(const MoveDisk *d)

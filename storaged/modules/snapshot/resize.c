@@ -9,6 +9,7 @@
 
 #include "access/access.h"
 #include "base/try.h"
+#include "core/config/traits.h"
 #include "modules/guest/switch.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -56,7 +57,7 @@ static int read_size(Job *j, Change *c, uint64_t *ret, struct storaged_error *er
 static int resize_in_place(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const ChangeDisk *d = c->disks.items;
+        ChangeDisk *d = c->disks.items;
         uint64_t size = 0;
 
         TRY(change_lock_volumes(job_get_core(j), c, err));
@@ -65,6 +66,9 @@ static int resize_in_place(Job *j, Change *c, const SnapshotRequest *request, st
         size = request->size + (request->is_relative ? size : 0);
         if (in_place_is_file(job_get_core(j), d))
                 return resize_in_guest(j, c, size, err);
+        /* The guest must be able to restart or migrate while the new space is zeroed. */
+        if (storage_zeroes_new_space(config_find(job_get_core(j)->config, d->storage)))
+                d->op_lock = op_lock_free(d->op_lock);
         TRY(change_call_volume(j, c, d, VOLUME_RESIZE, JSON_OBJECT(J_UINT("size", size)), NULL, err));
         if (read_size(j, c, &size, &why) < 0 || resize_in_guest(j, c, size, &why) < 0)
                 job_log(j, "WARN: the guest sees the new size at its next start: %s", why.text);

@@ -94,6 +94,15 @@ class Cleanup(ThinCase):
         self.assertGreater(self.freed_by(f"pvesm free {self.written_volume(112)}"), 15)
         self.assertEqual(self.lv_sizes(), {})
 
+    def test_new_space_is_zeroed_by_unmapping(self):
+        self.free(1, self.written_volume(119))
+        self.assertGreater(self.freed_by("pvesm alloc ibm 119 vm-119-disk-0 8M --format raw; pvesm resize ibm:vm-119-disk-0 16M"), 15)
+        self.free(1, "ibm:vm-119-disk-0")
+        self.free(1, self.written_volume(119))
+        stream = "python3 -c 'import sys; sys.stdout.buffer.write((16 << 20).to_bytes(8, \"little\") + bytes(16 << 20))'"
+        self.assertGreater(self.freed_by(f"{stream} | pvesm import ibm:vm-119-disk-0 raw+size -"), 15)
+        self.free(1, "ibm:vm-119-disk-0")
+
     def test_discard_returns_snapshots_to_the_array(self):
         self.set_until_the_end("on-volume-remove", "discard=1")
         self.set_until_the_end("snapshot-as-volume-chain", 1)

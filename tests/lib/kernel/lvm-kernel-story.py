@@ -142,10 +142,49 @@ def thin():
         assert "shared" in pvesm("add", "lvmthin", "bad", "--vgname", VG, "--thinpool", "pool", "--shared", "1", ok=False)
         pvesm("add", "lvmthin", "thin", "--vgname", VG, "--thinpool", "pool")
         pvesm("add", "lvm", "thick", "--vgname", VG)
+        thin_zeroing()
         thin_volumes()
         thin_room()
         thin_full()
     thin_crashes()
+
+
+def shows_old_data(vmid):
+    """Whether a new volume's first block has data of a removed volume, after a write to only a part of it."""
+    volume, path = made("alloc", "thin", str(vmid), "", "4M"), f"/dev/{VG}/vm-{vmid}-disk-0"
+    pvesm("activate", volume)
+    run("dd", "if=/dev/zero", f"of={path}", "bs=4k", "count=1", "oflag=direct")
+    with open(path, "rb") as f:
+        has_data = any(f.read(KIB64))
+    pvesm("deactivate", volume)
+    pvesm("free", volume)
+    return has_data
+
+
+def thin_zeroing():
+    def is_zeroing():
+        return "skip_block_zeroing" not in run("dmsetup", "table", "--target", "thin-pool")
+
+    def leave_data():
+        run("sh", "-c", f"yes | dd of=/dev/mapper/{VG}-pool_tdata bs=1M count=128 iflag=fullblock oflag=direct")
+
+    pvesm("set", "thin", "--zero-new-space", "0")
+    run("lvchange", "-qq", "--zero", "n", VG + "/pool")
+    leave_data()
+    assert shows_old_data(120) and "POOL_NOT_ZEROING" not in codes()
+    in_use = made("alloc", "thin", "121", "", "4M")
+    pvesm("activate", in_use)
+    with open(f"/dev/{VG}/vm-121-disk-0", "r+b", buffering=0) as disk:
+        pvesm("set", "thin", "--delete", "zero-new-space")
+        wait("the storage's activation sets it", lambda: pvesm("status") and is_zeroing())
+        run("lvchange", "-qq", "--zero", "n", VG + "/pool")
+        assert f"lvchange --zero y {VG}/pool" in str(codes()["POOL_NOT_ZEROING"])
+        assert not shows_old_data(122) and is_zeroing()
+        disk.write(bytes(4096))
+        os.fsync(disk.fileno())
+    pvesm("deactivate", in_use)
+    pvesm("free", in_use)
+    tell("a pool that does not zero gets that setting under an open volume, unless the storage turns it off")
 
 
 def thin_volumes():

@@ -163,12 +163,20 @@ static int run(Lvm *l, const char *line, struct storaged_error *err)
         return lvm_cmd(&l->cmd, "do that", err, "%s", line);
 }
 
+/* No other process uses the group. */
+static int lock(void *handle, bool take, struct storaged_error *err)
+{
+        (void) handle, (void) take, (void) err;
+        return 0;
+}
+
 int main(int argc, char **argv)
 {
         const struct storaged_host host = { .size = sizeof(host),
                                             .node = "n1",
                                             .root = "",
                                             .log = say,
+                                            .lock = lock,
                                             .parse_volname = parse,
                                             .next_disk_name = next_name };
         Lvm l = { .host = &host,

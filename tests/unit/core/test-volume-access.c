@@ -129,6 +129,8 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
         }
         if (intent == TO_MIGRATE)
                 assert_false(volume_move_phase_is_of_merge(v.move_state.state));
+        if (intent == TO_COPY || intent == TO_VIEW)
+                assert_int_not_equal(v.move_state.state, MOVE_PHASE_INCOMPLETE);
         if (intent == TO_COPY)
                 assert_false(has_op_lock(OP_LOCK_REWRITE) || has_op_lock(OP_LOCK_SNAPSHOTS));
 }

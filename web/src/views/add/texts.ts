@@ -234,6 +234,12 @@ export const labels = catalogue({
     '移除卷时的操作 (discard=1)',
     'Під час вилучення тому (discard=1)',
   ],
+  'zero-new-space': [
+    'Zero the space of new raw volumes',
+    'Platz neuer Raw-Volumes mit Nullen füllen',
+    '将新 raw 卷的空间清零',
+    'Заповнювати нулями місце нових raw-томів',
+  ],
   saferemove: [
     'Overwrite removed volumes with zeroes',
     'Entfernte Volumes mit Nullen überschreiben',

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { request, useApi } from '../../api';
+import { ApiError, request, useApi } from '../../api';
 import type { Definition } from '../../api/types';
 import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
@@ -9,6 +9,18 @@ import { command, type Site } from './site';
 import { sizeParam } from './size-param';
 import { t } from './texts';
 import { GuestField, SizeField } from './volume-dialogs';
+
+/** Zeroing may take longer than a browser waits. The task bar then shows the rest. */
+async function allocate(site: Site, params: Record<string, string | undefined>) {
+  const route = `${site.route}/content`;
+  try {
+    return await request('POST', route, { ...params, delay: 5 });
+  } catch (error) {
+    // A node of 0.6.0 does not know the parameter.
+    if (error instanceof ApiError && 'delay' in error.fields) return request('POST', route, params);
+    throw error;
+  }
+}
 
 export function CreateVolume({ site, onClose }: { site: Site; onClose: () => void }) {
   const [typedVmid, setVmid] = useState('');
@@ -33,9 +45,7 @@ export function CreateVolume({ site, onClose }: { site: Site; onClose: () => voi
       verb={t('createVolume')}
       onClose={onClose}
       obstacle={site.obstacle('Datastore.AllocateSpace') ?? (size ? undefined : t('invalidSize'))}
-      run={() =>
-        request('POST', `${site.route}/content`, { vmid, filename, size, format: format || undefined })
-      }
+      run={() => allocate(site, { vmid, filename, size, format: format || undefined })}
       command={command(
         site,
         'alloc',

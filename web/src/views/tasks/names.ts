@@ -28,6 +28,7 @@ export const phaseName = catalogue({
 
 /** By the type of the task. */
 export const taskName = catalogue({
+  alloc: ['Create volume', 'Volume erstellen', '创建卷', 'Створення тому'],
   imgdel: ['Remove volume', 'Volume entfernen', '移除卷', 'Вилучення тому'],
   imgcopy: ['Copy volume', 'Volume kopieren', '复制卷', 'Копіювання тому'],
   imgmove: ['Move volume', 'Volume verschieben', '移动卷', 'Переміщення тому'],
