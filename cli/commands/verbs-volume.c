@@ -128,7 +128,8 @@ static const Verb volume_verbs[] = {
           .show = show_text,
           .subject = SUBJECT_COPIES },
         { .name = "copy",
-          .text = "Copy a volume to another name or storage. Stop its guest first.",
+          .text = "Copy a volume to another name or storage. Except on RBD and ZFS, stop its guest first, or name a "
+                  "snapshot.",
           .arguments = "volume target",
           .params = bwlimit_params,
           .flags = VERB_DATA,

@@ -51,22 +51,34 @@ static int copy_data(Zfs *z, const char *name, bool is_filesystem, struct storag
         return r;
 }
 
+/* Clones the current state. ZFS removes the snapshot together with its clone, so only the clone can be left over. */
+static int clone_current_state(Zfs *z, const Dataset *d, STORAGED_ERR)
+{
+        int r;
+
+        TRY(zfs_take_snapshot(z, d, z->temporary, err));
+        r = zfs_create_clone(z, d, z->temporary, z->temporary, err);
+        (void) ZFS_RUN(z, NULL, "destroy", "-d", ZFS_WORD("%s@%s", d->full, z->temporary));
+        return r;
+}
+
 int zfs_export(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots, int fd,
                STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
         struct storaged_stream s = STREAM_OF(z->storage, fd);
+        const bool is_now = str_eq(snap, STORAGED_SNAPSHOT_NOW);
         int r;
 
         TRY(check_format(vol, stream_format, with_snapshots, err));
-        TRY(zfs_find(z, vol, snap, &family, err));
+        TRY(is_now ? zfs_find_to_change(z, vol, NULL, &family, err) : zfs_find(z, vol, snap, &family, err));
         TRY(family_check_childless(&family, err)); /* tar would leave child datasets out */
         if (zfs_is_subvol(vol))
                 s.bytes = family.items->bytes;
         if (!snap)
                 return copy_data(z, vol->name, zfs_is_subvol(vol), &s, false, err);
-        r = zfs_create_clone(z, family.items, snap, z->temporary, err);
+        r = is_now ? clone_current_state(z, family.items, err) : zfs_create_clone(z, family.items, snap, z->temporary, err);
         if (r == 0)
                 r = copy_data(z, z->temporary, zfs_is_subvol(vol), &s, false, err);
         zfs_discard(z, z->temporary);

@@ -12,14 +12,32 @@
 
 #include "rbd/diff.h"
 #include "rbd/disk.h"
+#include "rbd/frozen.h"
 #include "rbd/pipe.h"
 
 typedef struct Export {
         Pipe pipe;
         rbd_image_t image;
         const char *name;
+        Frozen frozen;
+        const char *now; /* the temporary snapshot that stands for the live image; or NULL */
         struct storaged_error *err;
 } Export;
+
+/* Opens the image at `snap`. For STORAGED_SNAPSHOT_NOW, that is a temporary snapshot. */
+static int open_source(Export *e, const char *snap, rbd_image_t *ret)
+{
+        int r;
+
+        if (str_eq(snap, STORAGED_SNAPSHOT_NOW)) {
+                e->now = e->frozen.snapshot;
+                r = frozen_open(e->pipe.store, e->name, &e->frozen, ret, e->err);
+        } else {
+                r = image_open_whole(e->pipe.store, e->name, snap, IMAGE_READ, ret, e->err);
+        }
+        e->image = *ret;
+        return r;
+}
 
 static int give_record(Export *e, const DiffRecord *d)
 {
@@ -88,7 +106,7 @@ static int send_state(Export *e, const char *snap, bool is_raw, bool has_one_sta
                 r = rbd_disk_read_map(&d, e->err);
         if (r < 0)
                 return r;
-        stream.origin = has_one_state && !snap ? rbd_disk_get_origin(&d, origin) : NULL;
+        stream.origin = has_one_state && !snap && !e->now ? rbd_disk_get_origin(&d, origin) : NULL;
         ceph_watch_pause(&s->cluster.watch);
         r = s->cluster.host->stream_send(s->cluster.host->handle, &stream, is_raw ? &d.disk : NULL, e->err);
         ceph_watch_resume(&s->cluster.watch);
@@ -100,7 +118,7 @@ static int export_difference(Export *e, const char *from, const char *to)
 {
         DiffRecord d = { 0 };
         uint64_t bytes = 0;
-        int r = rbd_snap_set(e->image, to);
+        int r = rbd_snap_set(e->image, to ?: e->now);
 
         if (r < 0)
                 return image_fail(e->pipe.store, r, "read a snapshot of", e->name, e->err);
@@ -125,7 +143,7 @@ static int export_difference(Export *e, const char *from, const char *to)
 }
 
 /*
- * Writes the differences of all snapshots in order, except the internal one of templates, then those of the live image.
+ * Writes the differences of all snapshots in order, except the internal ones, then those of the live image.
  * Begins with `base` and ends with `last` if they are given; both are known to exist.
  */
 static int export_chain(Export *e, const SnapList *snaps, const char *base, const char *last, bool with_between)
@@ -144,11 +162,11 @@ static int export_chain(Export *e, const SnapList *snaps, const char *base, cons
                                                       "can't copy the snapshots of '%s' while Ceph migrates it: run "
                                                       "`rbd migration execute` and `rbd migration commit` first"),
                                  e->pipe.store->cluster.storage, e->name);
-        for (int i = 0; r >= 0 && i < snaps->n; i++) {
+        for (int i = 0; r >= 0 && i < snaps->n && !str_eq(snaps->items[i].name, e->now); i++) {
                 const char *name = snaps->items[i].name;
                 bool is_last = last && strcmp(name, last) == 0;
 
-                if (is_on && strcmp(name, TEMPLATE_SNAPSHOT) != 0 && (with_between || is_last)) {
+                if (is_on && !snapshot_is_internal(name) && (with_between || is_last)) {
                         r = export_difference(e, from, name);
                         from = name;
                 }
@@ -184,7 +202,7 @@ int rbdstore_export_stream(void *self, STORAGED_VOL, const char *stream_format, 
                                        "storage '%s': '%s' %s snapshots can't be exported: use raw+size without "
                                        "snapshots, rbd+size with them",
                                        s->cluster.storage, stream_format, with_snapshots ? "with" : "without");
-        if (snap && with_snapshots)
+        if (snap && with_snapshots && !str_eq(snap, STORAGED_SNAPSHOT_NOW))
                 return error_set_param(err, -EINVAL, "snapshot",
                                        MSG(SINGLE_SNAPSHOT_CANNOT_EXPORTED,
                                            "a single snapshot can't be exported with others: use with-snapshots 0"));
@@ -193,10 +211,10 @@ int rbdstore_export_stream(void *self, STORAGED_VOL, const char *stream_format, 
         if (r >= 0)
                 r = pipe_init(&e.pipe, s, fd, &why);
         if (r >= 0)
-                r = image_open_whole(s, vol->name, snap, IMAGE_READ, &image, &why);
-        e.image = image;
+                r = open_source(&e, snap, &image);
         if (r >= 0)
                 r = is_raw ? send_state(&e, snap, true, true) : export_all(&e);
+        r = frozen_end(s, vol->name, &e.frozen, r, &why);
         pipe_deinit(&e.pipe);
         return r < 0 ? error_set_param(err, r, why.param, "%s", why.text) : 0;
 }
@@ -220,7 +238,7 @@ static int check_order(const Export *e, const SnapList *snaps, const struct stor
 
         if (base < 0 || last < 0)
                 return base < 0 ? base : last;
-        return base < last ? 0
+        return base < last || !spec->snapshot ? 0
                            : error_set_param(e->err, -EINVAL, "base",
                                              "storage '%s': " MSG(SNAPSHOT_NOT_OLDER_THAN,
                                                                   "snapshot '%s' of '%s' is not older than '%s': the "
@@ -237,7 +255,7 @@ static int export_since(Export *e, const struct storaged_difference_spec *spec)
 
         if (r >= 0)
                 r = check_order(e, &snaps, spec);
-        if (r >= 0 && rbd_snap_set(e->image, spec->snapshot) < 0)
+        if (r >= 0 && rbd_snap_set(e->image, spec->snapshot ?: e->now) < 0)
                 r = image_fail(e->pipe.store, -EIO, "read a snapshot of", e->name, e->err);
         if (r >= 0)
                 r = image_size(e, &bytes);
@@ -253,8 +271,12 @@ int rbdstore_export_difference(void *self, STORAGED_VOL, const struct storaged_d
         AUTO(image_closep) rbd_image_t image = NULL;
         struct storaged_error why = STORAGED_ERROR_INIT;
         Export e = { .name = vol->name, .err = &why };
+        const bool is_now = str_eq(spec->snapshot, STORAGED_SNAPSHOT_NOW);
+        struct storaged_difference_spec range = *spec;
         int r;
 
+        if (is_now)
+                range.snapshot = NULL;
         if (strcmp(spec->stream_format, "rbd+size") != 0)
                 return error_set_param(err, -EINVAL, "format",
                                        "storage '%s': " MSG(DIFFERENCES_CAN_ONLY_EXPORTED_RBD,
@@ -265,10 +287,10 @@ int rbdstore_export_difference(void *self, STORAGED_VOL, const struct storaged_d
         if (r >= 0)
                 r = pipe_init(&e.pipe, s, fd, &why);
         if (r >= 0)
-                r = image_open_whole(s, vol->name, NULL, IMAGE_READ, &image, &why);
-        e.image = image;
+                r = open_source(&e, is_now ? spec->snapshot : NULL, &image);
         if (r >= 0)
-                r = export_since(&e, spec);
+                r = export_since(&e, &range);
+        r = frozen_end(s, vol->name, &e.frozen, r, &why);
         pipe_deinit(&e.pipe);
         return r < 0 ? error_set_param(err, r, why.param, "%s", why.text) : 0;
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "rbd/disk.h"
+#include "rbd/frozen.h"
 #include "rbd/import.h"
 
 #define BYTES_MAX \
@@ -343,5 +344,6 @@ int import_clean(RbdStore *s, STORAGED_ERR)
                           "%s '%s', left by an interrupted import", r < 0 ? "can't remove" : "removed", images[i].name);
         }
         rbd_image_spec_list_cleanup(images, n);
+        frozen_sweep(s);
         return receive_clean(s, err);
 }

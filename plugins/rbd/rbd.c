@@ -516,7 +516,7 @@ static const struct storaged_field form[] = {
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
         .flags = STORAGED_TRAIT_TRIAL_WRITE | STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_VOLUME_LOCKS |
-                 STORAGED_TRAIT_LOOSE_FILES,
+                 STORAGED_TRAIT_LOOSE_FILES | STORAGED_TRAIT_EXPORT_SNAPSHOTS,
         .location = "rbd:{pool=rbd}/{namespace=}",
         .servers = "{monhost=/ceph.conf}",
         .qemu_protocol = "rbd",

@@ -9,18 +9,23 @@
 #include <time.h>
 
 #include "base/message.h"
+#include "rbd/frozen.h"
 #include "rbd/store.h"
+
+bool snapshot_is_internal(const char *name)
+{
+        return str_eq(name, TEMPLATE_SNAPSHOT) || str_skip(name, FROZEN_PREFIX);
+}
 
 static int refuse_own(RbdStore *s, const struct storaged_volname *vol, const char *snap, STORAGED_ERR)
 {
-        return strcmp(snap, TEMPLATE_SNAPSHOT) == 0
-                       ? error_set_param(
-                                 err, -EINVAL, "snapshot",
-                                 "storage '%s': " MSG(
-                                         SNAPSHOT_NAME_RESERVED_TEMPLATES,
-                                         "the snapshot name '%s' is reserved for templates and can't be used for '%s'"),
-                                 s->cluster.storage, snap, vol->name)
-                       : 0;
+        if (!snapshot_is_internal(snap))
+                return 0;
+        return error_set_param(err, -EINVAL, "snapshot",
+                               "storage '%s': " MSG(SNAPSHOT_NAME_RESERVED_TEMPLATES,
+                                                    "the snapshot name '%s' is reserved for templates and exports, "
+                                                    "and can't be used for '%s'"),
+                               s->cluster.storage, snap, vol->name);
 }
 
 int rbdstore_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
@@ -132,7 +137,7 @@ int rbdstore_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, v
                 struct storaged_snapshot row = { .size = sizeof(row), .name = snaps.items[i].name, .parent = parent };
                 struct timespec made = { 0 };
 
-                if (strcmp(row.name, TEMPLATE_SNAPSHOT) == 0)
+                if (snapshot_is_internal(row.name))
                         continue;
                 if (rbd_snap_get_timestamp(image, snaps.items[i].id, &made) >= 0)
                         row.ctime = made.tv_sec;

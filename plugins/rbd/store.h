@@ -88,6 +88,8 @@ typedef struct SnapList {
 int image_snapshots(RbdStore *s, rbd_image_t image, const char *name, SnapList *ret, STORAGED_ERR);
 void snap_list_deinit(SnapList *l);
 bool snap_list_has(const SnapList *l, const char *name);
+/* Whether storaged has taken that snapshot for itself, for a template or an export. */
+bool snapshot_is_internal(const char *name);
 /* If this is interrupted, image_open_whole() refuses the image until a rollback has finished. */
 int image_roll_back(RbdStore *s, rbd_image_t image, const char *name, const char *snap, STORAGED_ERR);
 /* Calls rbd_snap_create() or rbd_snap_remove(), with time for the monitors to agree on a new map. */

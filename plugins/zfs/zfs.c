@@ -214,7 +214,7 @@ static const struct storaged_field form[] = {
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
         /* Written zeroes take space, unless the dataset compresses them. */
-        .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE,
+        .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE | STORAGED_TRAIT_EXPORT_SNAPSHOTS,
         .location = "/dev/storaged/iscsi/{storage}",
         .qemu_location = "iscsi:{target}",
         .source = "pool portal",

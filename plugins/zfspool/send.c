@@ -35,7 +35,8 @@ int send_export_difference(void *self, STORAGED_VOL, const struct storaged_diffe
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
-        ZfsWord full = zfs_word("%s/%s@%s", z->dataset, vol->name, spec->snapshot ?: z->temporary);
+        const char *snap = str_eq(spec->snapshot, STORAGED_SNAPSHOT_NOW) ? NULL : spec->snapshot;
+        ZfsWord full = zfs_word("%s/%s@%s", z->dataset, vol->name, snap ?: z->temporary);
         int r;
 
         if (!str_eq(spec->stream_format, "zfs"))
@@ -43,13 +44,13 @@ int send_export_difference(void *self, STORAGED_VOL, const struct storaged_diffe
                                   err);
         if (spec->base)
                 TRY(zfs_find(z, vol, spec->base, &family, err));
-        TRY(zfs_find_to_change(z, vol, spec->snapshot, &family, err));
+        TRY(zfs_find_to_change(z, vol, snap, &family, err));
         TRY(family_check_childless(&family, err));
-        if (!spec->snapshot)
+        if (!snap)
                 TRY(zfs_take_snapshot(z, family.items, z->temporary, err));
         r = send_snapshot(z, full.text, spec, fd, err);
         /* Remove the temporary snapshot. If this fails, the volume's next change removes it. */
-        if (!spec->snapshot)
+        if (!snap)
                 (void) ZFS_RUN(z, NULL, "destroy", "-d", full.text);
         return r;
 }

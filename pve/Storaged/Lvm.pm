@@ -170,7 +170,7 @@ sub volume_export {
     my (undef, $storeid, undef, $volname) = @arguments;
 
     die "can't export '$storeid:$volname': Proxmox VE would send this qcow2 image as raw data; use storagectl export\n"
-        if $volname =~ /\.qcow2\z/ && is_managed($storeid);
+        if $volname =~ /\.qcow2\z/;
     return $class->SUPER::volume_export(@arguments);
 }
 

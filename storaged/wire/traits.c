@@ -15,7 +15,7 @@ static const char *const flag_names[] = { "content-dirs", "local-path",       "m
                                           "trial-write",  "zeroes-allocate",  "sector-sizes",
                                           "chain-only",   "group-locks",      "luns",
                                           "host-streams", "volume-locks",     "activation-locks",
-                                          "loose-files",  "zeroes-new-space", NULL };
+                                          "loose-files",  "zeroes-new-space", "export-snapshots", NULL };
 
 static const struct Text {
         const char *key;

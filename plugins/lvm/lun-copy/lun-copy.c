@@ -165,6 +165,16 @@ static int64_t get_creation_time(const CopyChain *chain)
         return time;
 }
 
+/* Lists the UUIDs of the disk's layers, apart from a template. They tell it from another disk of the same name. */
+static json_object *describe_layers(const CopyChain *chain)
+{
+        json_object *uuids = json_array();
+
+        for (size_t i = 0; i < chain->n && (i == 0 || !str_skip(chain->layers[i]->name, "base-")); i++)
+                json_array_append(uuids, json_string(chain->layers[i]->uuid));
+        return uuids;
+}
+
 static json_object *describe_volume(const Copy *c, const char *volume)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -174,7 +184,7 @@ static json_object *describe_volume(const Copy *c, const char *volume)
         if (resolve(c, &(CopyRequest) { volume }, &chain, &why) < 0)
                 JSON_SET(row, J_STRING("reason", why.text));
         else
-                JSON_SET(row, J_UINT("size", chain.bytes), J_INT("ctime", get_creation_time(&chain)));
+                JSON_SET(row, J_UINT("size", chain.bytes), J_INT("ctime", get_creation_time(&chain)), J_VALUE("layer-ids", describe_layers(&chain)));
         return row;
 }
 

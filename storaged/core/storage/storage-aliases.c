@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The record has the source (storage_get_source()) of each shared storage, and the pairs of sources that have turned
- * out to be one directory:
+ * out to be one directory or one Ceph pool:
  *
  *      {"version": 1, "storages": {ID: {"source", "compared"?, "unseen"?: {ID: 1}}}, "same": {"SOURCE SOURCE": 1}}
  *
@@ -159,6 +159,7 @@ const char *storage_aliases_find_successor(Core *c, const char *storage)
 typedef struct Candidate {
         const StorageConfig *storage;
         bool is_new, has_probe_file, has_answered, has_volumes;
+        char cluster_id[64]; /* of a pool that has answered */
 } Candidate;
 
 typedef struct Comparison {
@@ -179,15 +180,47 @@ static bool belongs_on_record(const StorageConfig *s)
         return s->is_shared && *storage_get_source(s);
 }
 
-static bool needs_comparison(const StorageConfig *s)
+static bool has_guest_disks(const StorageConfig *s)
 {
-        return belongs_on_record(s) && s->type && s->type->has_identify && !s->broken && storage_has_files(s) &&
+        return belongs_on_record(s) && s->type && s->type->has_identify && !s->broken &&
                (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
+}
+
+static bool is_pool(const StorageConfig *s)
+{
+        return has_guest_disks(s) && !storage_has_files(s) && storage_get_traits(s)->cluster_id_length > 0;
+}
+
+/* Whether two storages name the same pool, but reach their cluster in different ways. Only its id tells more. */
+static bool are_namesake_pools(const StorageConfig *a, const StorageConfig *b)
+{
+        AUTO(freep) char *pool_a = NULL, *pool_b = NULL;
+
+        return is_pool(a) && is_pool(b) && !str_eq(storage_get_source(a), storage_get_source(b)) &&
+               storage_expand(a, storage_get_traits(a)->location, &pool_a) >= 0 &&
+               storage_expand(b, storage_get_traits(b)->location, &pool_b) >= 0 && str_eq(pool_a, pool_b);
+}
+
+static bool need_comparison_with_each_other(const StorageConfig *a, const StorageConfig *b)
+{
+        if (a == b || !has_guest_disks(a) || !has_guest_disks(b))
+                return false;
+        return (storage_has_files(a) && storage_has_files(b)) || are_namesake_pools(a, b);
+}
+
+static bool needs_comparison(const Config *config, const StorageConfig *s)
+{
+        if (!is_pool(s))
+                return has_guest_disks(s) && storage_has_files(s);
+        for (size_t i = 0; i < config->n_storages; i++)
+                if (are_namesake_pools(s, config->storages[i]))
+                        return true;
+        return false;
 }
 
 static bool can_compare(const Core *c, const StorageConfig *s)
 {
-        return needs_comparison(s) && storage_config_is_enabled_on(s, c->node);
+        return needs_comparison(c->config, s) && storage_config_is_enabled_on(s, c->node);
 }
 
 static bool was_compared(json_object *rows, const StorageConfig *s)
@@ -200,14 +233,14 @@ void storage_aliases_list_undecided(Core *c, const char *storage, StrList *ret)
         const StorageConfig *s = config_find(c->config, storage);
         json_object *rows;
 
-        if (!s || !needs_comparison(s))
+        if (!s || !needs_comparison(c->config, s))
                 return;
         rows = get_part(c, "storages");
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *other = c->config->storages[i];
                 const bool is_decided = was_compared(rows, s) && was_compared(rows, other);
 
-                if (other != s && needs_comparison(other) && !is_decided)
+                if (need_comparison_with_each_other(s, other) && !is_decided)
                         strlist_append(ret, other->id);
         }
 }
@@ -225,17 +258,17 @@ void storage_aliases_list_unseen(Core *c, const char *storage, StrList *ret)
         const StorageConfig *s = config_find(c->config, storage);
         json_object *rows;
 
-        if (!s || !needs_comparison(s))
+        if (!s || !needs_comparison(c->config, s))
                 return;
         rows = get_part(c, "storages");
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *other = c->config->storages[i];
 
-                if (other == s || !needs_comparison(other) || other->is_disabled)
+                if (!need_comparison_with_each_other(s, other) || other->is_disabled)
                         continue;
                 if (!has_not_seen(rows, s, other) && !has_not_seen(rows, other, s))
                         continue;
-                if (storage_has_common_node(s, other) && storage_has_same_dir(s, other, "images"))
+                if (storage_has_common_node(s, other) && (is_pool(s) || storage_has_same_dir(s, other, "images")))
                         strlist_append(ret, other->id);
         }
 }
@@ -289,7 +322,7 @@ static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with
                 bool was_same = json_get(get_part(job_get_core(j), "same"), pair.text);
                 int found;
 
-                if (r < 0 || !(is_with_all || was_same))
+                if (r < 0 || !(is_with_all || was_same) || is_pool(other->storage))
                         continue;
                 if (str_eq(source, storage_get_source(other->storage)) || json_get(k->pairs, pair.text) ||
                     !storage_has_same_dir(one->storage, other->storage, "images"))
@@ -330,7 +363,7 @@ static int compare_all(Job *j, Comparison *k)
                 Candidate *one = &k->all.items[i % k->all.n];
                 int found;
 
-                if (one->is_new != (i < k->all.n))
+                if (one->is_new != (i < k->all.n) || is_pool(one->storage))
                         continue;
                 found = has_any_probe_file ? use_probe_file(j, one, "look", probe) : 0;
                 if (found == 0 && one->is_new && k->all.n > 1) {
@@ -346,6 +379,30 @@ static int compare_all(Job *j, Comparison *k)
                 if (one->has_probe_file)
                         (void) use_probe_file(j, one, "remove", probe);
         return r;
+}
+
+/* --- asking whether two storages use the same Ceph pool */
+
+static int compare_pools(Job *j, Comparison *k)
+{
+        VEC_EACH (one, &k->all) {
+                AUTO_JSON *answer = NULL;
+
+                if (!is_pool(one->storage) || ask(j, one, "identify", json_object_new_object(), &answer) < 0)
+                        continue;
+                (void) snprintf(one->cluster_id, sizeof(one->cluster_id), "%.*s",
+                                (int) storage_get_traits(one->storage)->cluster_id_length,
+                                json_get_string(answer, "id") ?: "");
+                one->has_answered = one->has_volumes = one->cluster_id[0];
+                for (const Candidate *other = k->all.items; one->has_answered && other < one; other++) {
+                        const PairName pair =
+                                name_pair(storage_get_source(one->storage), storage_get_source(other->storage));
+
+                        if (other->has_answered && are_namesake_pools(one->storage, other->storage))
+                                TRY(json_add_bool01(k->pairs, pair.text, str_eq(one->cluster_id, other->cluster_id)));
+                }
+        }
+        return 0;
 }
 
 /* --- updating the record of aliases after storage.cfg has changed */
@@ -387,7 +444,7 @@ static int note_unseen(const Comparison *k, const Candidate *one, json_object *r
         VEC_EACH (other, &k->all) {
                 if (one->is_new && one->has_answered && other->has_answered)
                         json_object_object_del(unseen, other->storage->id);
-                else if (is_first && other != one)
+                else if (is_first && need_comparison_with_each_other(one->storage, other->storage))
                         TRY(json_add_bool01(unseen, other->storage->id, true));
         }
         if (json_object_object_length(unseen) == 0)
@@ -462,7 +519,7 @@ static int update(Job *j, void *data, struct storaged_error *err)
 
                 r = can_compare(c, s) ? VEC_PUSH(&k.all, one) : 0;
         }
-        if (r < 0 || compare_all(j, &k) < 0)
+        if (r < 0 || compare_all(j, &k) < 0 || compare_pools(j, &k) < 0)
                 return error_oom(err);
         return has_news(c, &k) ? job_edit_file(j, &storage_aliases_file, edit, &k, err) : 0;
 }

@@ -174,6 +174,16 @@ static int check_merge(const VolumeRecords *v, const VolumeAccess *a, struct sto
                 v->move_state.volume, v->move_state.snapshot, v->move_state.node);
 }
 
+int volume_access_check_source(const VolumeRecords *v, struct storaged_error *err)
+{
+        if (v->move_state.state != MOVE_PHASE_MOVED)
+                return 0;
+        return error_set(err, -EBUSY,
+                         MSG(VOLUME_MOVED_OUTDATED, "volume '%s' was moved to '%s' and is outdated: use that "
+                                                    "one, or run `pvesm unmark` to use the old data"),
+                         v->move_state.volume, v->move_state.to);
+}
+
 static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
 {
         enum volume_move_phase state = a->is_move ? MOVE_PHASE_NONE : v->move_state.state;
@@ -184,6 +194,8 @@ static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struc
                 return check_merge(v, a, err);
         if (state == MOVE_PHASE_INCOMPLETE)
                 condition |= FILLED;
+        if (state == MOVE_PHASE_MOVED && (a->is_source || (rules[a->intent] & NOT_OUTDATED)))
+                return volume_access_check_source(v, err);
         if (state == MOVE_PHASE_NONE || !(rules[a->intent] & condition))
                 return 0;
         if (state == MOVE_PHASE_ROLLING_BACK)
@@ -192,11 +204,6 @@ static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struc
                                      "volume '%s' is part of a guest's rollback that node '%s' has not finished: wait, "
                                      "repeat the rollback, or run `pvesm unmark` to use it as it is"),
                                  v->move_state.volume, v->move_state.node);
-        if (state == MOVE_PHASE_MOVED)
-                return error_set(err, -EBUSY,
-                                 MSG(VOLUME_MOVED_OUTDATED, "volume '%s' was moved to '%s' and is outdated: use that "
-                                                            "one, or run `pvesm unmark` to use the old data"),
-                                 v->move_state.volume, v->move_state.to);
         if (state == MOVE_PHASE_MOVING && has_mover_lost_lease(v, a))
                 return 0;
         return error_set(
@@ -276,4 +283,18 @@ int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct sto
                                      "this node has no lease of volume '%s': activate it if no other node has used it"),
                                  v->volid);
         return ACCESS_GRANT;
+}
+
+enum copy_method volume_access_pick_copy_method(const CopySource *source)
+{
+        if (!source->has_writer && !source->is_active && !source->is_in_doubt)
+                return COPY_DIRECTLY;
+        if (source->takes_snapshots)
+                return COPY_FROM_SNAPSHOT;
+        if (source->has_writer)
+                return COPY_REFUSED;
+        if (source->shows_writes)
+                return COPY_WATCHING_CTIME;
+        /* A guest that starts on this node invalidates the copy's operation lock. */
+        return source->is_in_doubt ? COPY_REFUSED : COPY_DIRECTLY;
 }

@@ -38,6 +38,7 @@ typedef struct VolumeAccess {
         bool keeps_snapshots; /* a change that leaves the data of all snapshots where it is */
         bool discards_data;   /* a rollback or removal, for which it does not matter which image is the newest */
         bool is_move;         /* the caller is the move that has set the volume's move state */
+        bool is_source;       /* the volume's data goes into an export, a copy, a template or a clone */
         bool has_op_lock;     /* the caller is the task that holds OP_LOCK_SNAPSHOTS */
 } VolumeAccess;
 
@@ -55,3 +56,24 @@ int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const 
                                  struct storaged_error *err);
 /* Returns a bit mask of the kinds of operation lock that granting this access invalidates. */
 unsigned volume_access_get_voided(const VolumeAccess *a);
+/* Refuses the old volume of a move as a source. volume_access_next() includes this. */
+int volume_access_check_source(const VolumeRecords *v, struct storaged_error *err);
+
+/* What is known about a disk whose current state is to be copied. */
+typedef struct CopySource {
+        bool has_writer;      /* a running guest has it */
+        bool is_active;       /* this node holds its lease, so a guest may come at any time */
+        bool is_in_doubt;     /* another node may write to it unseen */
+        bool takes_snapshots; /* its storage can take a temporary snapshot */
+        bool shows_writes;    /* it is a file, whose ctime changes with each write */
+} CopySource;
+
+enum copy_method {
+        COPY_DIRECTLY,
+        COPY_WATCHING_CTIME,
+        COPY_FROM_SNAPSHOT,
+        COPY_REFUSED,
+};
+
+/* Decides how to get a copy that is a state which the source really had. */
+enum copy_method volume_access_pick_copy_method(const CopySource *source);

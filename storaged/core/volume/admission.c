@@ -20,6 +20,7 @@
 #include "core/volume/local-group.h"
 #include "core/volume/removal.h"
 #include "core/volume/unleased.h"
+#include "wire/json-literal.h"
 
 #define ROLLBACK_WAIT_USEC (60 * USEC_PER_SEC)
 #define LUNS_WAIT_S 120 /* how long an operation without its own timeout waits for LUNs */
@@ -87,6 +88,8 @@ static void describe_access(VolumeJob *v)
         a->discards_data = v->op == &volume_ops[VOLUME_ROLLBACK] || v->op == &volume_ops[VOLUME_CHECK_ROLLBACK] ||
                            v->op == &volume_ops[VOLUME_FREE];
         a->is_new_guest = json_get(v->args, "reclaim");
+        a->is_source = volume_op_has(v->op, OP_READS) || v->op == &volume_ops[VOLUME_TEMPLATE] ||
+                       v->op == &volume_ops[VOLUME_CLONE];
 }
 
 bool volume_job_meets_removal(const VolumeJob *v)
@@ -328,15 +331,6 @@ static bool may_read_unannounced(const VolumeJob *v, int r)
         return is_cut_off(r) || (r == -ETIMEDOUT && shares_its_lock(v));
 }
 
-static void warn_of_writers(Job *j, const VolumeJob *v)
-{
-        Task *task = v->task ?: job_get_task(j);
-
-        if (task && v->source_ctime == 0 && !json_get(v->args, "snapshot"))
-                task_log(task, "volume '%s' may be in use: the result is only consistent if nothing writes to it",
-                         v->volid);
-}
-
 static int check_ctime(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         int64_t ctime = 0;
@@ -357,33 +351,93 @@ static bool has_unseen_writer(const VolumeJob *v)
                unleased_can_be_active(v->core, config_find(v->core->config, v->storage));
 }
 
-/*
- * Begins a copy or export. A running guest, or a node that does not see the operation lock, may write meanwhile. Only a
- * file's ctime shows such a write.
- */
-int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
+/* `is_announced`: the volume's records were read, and the other nodes see the operation lock. */
+static enum copy_method pick_method(const VolumeJob *v, bool is_announced)
 {
-        VolumeJob *v = request;
-        bool may_be_in_use;
-        int r;
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        CopySource source = { .has_writer = v->writer.code < 0,
+                              .is_active = !is_announced,
+                              .is_in_doubt = v->has_unasked_guest || (!is_announced && s && s->is_shared),
+                              .takes_snapshots = storage_has_trait(s, STORAGED_TRAIT_EXPORT_SNAPSHOTS),
+                              .shows_writes = has_files(v) };
 
-        assert(v->hold);
-        if (!v->is_disk)
-                return 0;
-        r = volume_job_admit(j, v, ret, err);
+        if (json_get(v->args, "snapshot"))
+                return COPY_DIRECTLY;
+        if (is_announced) {
+                const Lease *l = &v->records->lease;
+
+                source.is_active = lease_holds(l, v->core->node);
+                source.is_in_doubt |=
+                        v->records->is_shared_disk || lease_is_shared(l) || (lease_is_held(l) && !source.is_active);
+        }
+        if (!v->has_stopped_writers)
+                return volume_access_pick_copy_method(&source);
+        return source.shows_writes && (source.is_active || source.is_in_doubt) ? COPY_WATCHING_CTIME : COPY_DIRECTLY;
+}
+
+static int refuse_copy(const VolumeJob *v, struct storaged_error *err)
+{
+        if (v->writer.code < 0)
+                return error_set(err, v->writer.code, "%s", v->writer.text);
+        return error_set(err, -EBUSY,
+                         MSG(SOURCE_MAY_BE_WRITTEN,
+                             "volume '%s' can't be copied, because another node may write to it: run the command on "
+                             "the node that has it active, with quorum, or take a snapshot and name it with --snapshot"),
+                         v->volid);
+}
+
+/* Refuses the old volume of a move without its lock: it is a template or an image, or the lock can't be had. */
+static int check_source_unlocked(Job *j, const VolumeJob *v, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+
+        if (guard_is_slow() || job_read_records(j, v->volid, &records, &ignored) < 0)
+                return job_check_stop(j, err);
+        return volume_access_check_source(records, err);
+}
+
+/* Takes the volume's lock for a moment, to check the access and to show the operation lock to the other nodes. */
+static int announce_read(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        int r = volume_job_admit(j, v, NULL, err);
+
+        /* Guests may start and stop while a snapshot is read. */
+        if (r == ACCESS_GRANT && pick_method(v, true) == COPY_FROM_SNAPSHOT) {
+                v->hold = op_lock_free(v->hold);
+                r = op_lock_new(v->core, v->volid, OP_LOCK_READ_CONSTANT, v->op->name, &v->hold);
+        }
         if (r == ACCESS_GRANT)
                 r = job_op_lock_publish(j, v->hold, v->lock, err);
         v->lock = cluster_lock_release(v->lock);
+        return r;
+}
+
+int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        VolumeJob *v = request;
+        enum copy_method method;
+        int r;
+
+        (void) ret;
+        assert(v->hold);
+        if (!v->is_disk)
+                return check_source_unlocked(j, v, err);
+        r = announce_read(j, v, err);
         if (r < 0 && !may_read_unannounced(v, r))
                 return r;
-        if (r >= 0 && has_unseen_writer(v))
+        if (r < 0)
+                TRY(check_source_unlocked(j, v, err));
+        if (r >= 0 && v->writer.code == 0 && has_unseen_writer(v))
                 return lease_refuse(&v->records->lease, err);
-        may_be_in_use = r < 0 || lease_is_held(&v->records->lease) || v->records->is_shared_disk;
-        r = has_files(v) && !json_get(v->args, "snapshot") ? get_ctime(j, v, &v->source_ctime, err) : 0;
-        if (r < 0 || !may_be_in_use)
-                return r;
-        warn_of_writers(j, v);
-        if (v->source_ctime == 0)
+        method = pick_method(v, r >= 0);
+        if (method == COPY_REFUSED)
+                return refuse_copy(v, err);
+        if (method == COPY_FROM_SNAPSHOT)
+                JSON_SET(v->args, J_BOOL01("temporary-snapshot", true));
+        if (has_files(v) && !json_get(v->args, "snapshot"))
+                TRY(get_ctime(j, v, &v->source_ctime, err));
+        if (method != COPY_WATCHING_CTIME || v->source_ctime == 0)
                 return 0;
         /*
          * Wait a second, because the ctime counts whole seconds, and a write in the same second would not change it.
@@ -391,6 +445,15 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
          */
         TRY(job_sleep(j, USEC_PER_SEC, err));
         return check_ctime(j, v, err);
+}
+
+/* Whether the copy is right even if another node has started a guest without our knowing. */
+static bool survives_cut_off(const VolumeJob *v)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+
+        return !v->is_disk || v->has_stopped_writers || v->source_ctime != 0 || (s && !s->is_shared) ||
+               json_get(v->args, "snapshot") || json_get(v->args, "temporary-snapshot");
 }
 
 int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
@@ -405,8 +468,7 @@ int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_er
                 return r;
         if (finished == -ESTALE || !is_cut_off(finished))
                 return error_set(err, finished, "%s", why.text);
-        warn_of_writers(j, v);
-        return check_ctime(j, v, err);
+        return survives_cut_off(v) ? check_ctime(j, v, err) : refuse_copy(v, err);
 }
 
 int volume_lock_snapshots(Core *c, const char *storage, const char *volname, OpLock **ret, struct storaged_error *err)

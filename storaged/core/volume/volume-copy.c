@@ -22,6 +22,7 @@
 #include "core/nodes/far-import.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -104,7 +105,7 @@ static int pick_stream(Copy *copy, const Type *from, const Type *to, json_object
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(VOLUME_FORMAT_CANNOT_COPIED, "volume of format '%s' can't be copied"),
                                  format ? format : "?");
-        if (!json_get_string(row, "parent") && !copy->is_rebuilt)
+        if (!json_get_string(row, "parent") && !copy->is_rebuilt && !json_get(copy->request->args, "snapshot"))
                 stream = first_taken(f->exports_with_snapshots, to, true);
         copy->with_snapshots = stream != NULL;
         if (!stream)
@@ -320,6 +321,10 @@ static int export_here(Job *j, void *data, struct storaged_error *err)
 
         if (!from || !args)
                 return from ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : err->code;
+        if (json_get(copy->request->args, "snapshot"))
+                JSON_SET(args, J_STRING("snapshot", json_get_string(copy->request->args, "snapshot")));
+        if (json_get(copy->request->args, "temporary-snapshot"))
+                JSON_SET(args, J_BOOL01("temporary-snapshot", true));
         r = job_worker(j, from->type, from, &call, NULL, err);
         if (copy->node && (r == -EPIPE || r == -ECONNRESET)) {
                 job_log(j, "%s", err->text);

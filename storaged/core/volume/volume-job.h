@@ -100,6 +100,9 @@ struct VolumeJob {
         sd_event_source *delay; /* if the operation has not ended by then, the answer is the UPID */
         OpLock *hold;
         int64_t source_ctime;          /* with OP_READS: what it must still be at the end; or 0 */
+        bool has_stopped_writers;      /* with OP_READS: as in VolumeCall */
+        bool has_unasked_guest;        /* with OP_READS: a guest that takes no lease is on a node that is silent */
+        struct storaged_error writer;  /* with OP_READS: names a guest that may write, if the check has found one */
         int stream_fd;                 /* the worker's end of a stream from or to another node; or -EBADF */
         char *body;                    /* the worker's answer, kept during the last step */
         struct storaged_error failure; /* likewise */

@@ -866,6 +866,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
         };
         j->is_patient = is_patient(call);
         j->is_repeated = call->is_repeated;
+        j->has_stopped_writers = call->has_stopped_writers;
         j->access.has_op_lock = call->has_op_lock;
         j->access.is_move = call->is_move;
         j->lock = call->lock ? TAKE(*call->lock) : NULL;

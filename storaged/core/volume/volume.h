@@ -54,6 +54,7 @@ typedef struct VolumeCall {
         json_object *args;   /* borrowed; may be NULL */
         const char *user;    /* NULL: root@pam */
         bool is_part;        /* of a larger task: it gets no task of its own */
+        bool has_stopped_writers; /* VOLUME_EXPORT: the caller has seen to it that no guest writes */
         bool is_move;        /* by a move, so marks do not apply */
         bool has_op_lock;    /* by the caller of volume_lock_snapshots() */
         bool is_repeated;    /* after a crash */

@@ -159,6 +159,8 @@ int call_export(Call *c)
         if (r < 0)
                 return r;
         spec.with_snapshots = json_get_bool(c->args, "with_snapshots", false);
+        if (json_get_bool(c->args, "temporary-snapshot", false))
+                spec.snapshot = STORAGED_SNAPSHOT_NOW;
         r = spec.base ? c->ops->export_difference(c->self, &vol, &spec, fd, c->err)
                       : c->ops->export_stream(c->self, &vol, spec.stream_format, spec.snapshot, spec.with_snapshots, fd,
                                               c->err);

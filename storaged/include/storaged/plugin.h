@@ -435,7 +435,14 @@ enum storaged_trait {
          * run in a worker of their own, report progress, and release the storage's lock meanwhile, with `lock`.
          */
         STORAGED_TRAIT_ZEROES_NEW_SPACE = 1 << 13,
+        /*
+         * export_stream and export_difference accept STORAGED_SNAPSHOT_NOW in place of a snapshot's name. They then
+         * send the same stream as for the current state, but read it from a temporary snapshot, since a guest writes.
+         */
+        STORAGED_TRAIT_EXPORT_SNAPSHOTS = 1 << 14,
 };
+
+#define STORAGED_SNAPSHOT_NOW "."
 
 /*
  * What the core needs to know about a type to find, move and fence its volumes. It is data, because the core also asks

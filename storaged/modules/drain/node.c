@@ -142,7 +142,7 @@ int drain_delete_old(Job *j, const Drain *d, const DrainVolume *v, struct storag
         assert(d->is_begun && v->volid);
         if (str_eq(v->node, job_get_core(j)->node))
                 return job_move_delete_old(j, v->volid, err);
-        /* Check for users first: unlike job_move_delete_old(), a plain DELETE only warns of a stopped guest. */
+        /* Check for users first: a plain DELETE overlooks some references that job_move_delete_old() minds. */
         TRY(job_check_in_use(j, v->volid, v->node, IN_USE_DISCARD, err));
         return call_node(j, &call, NULL, err);
 }

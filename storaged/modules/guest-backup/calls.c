@@ -127,6 +127,7 @@ static int export_volume(Job *j, const BackupCall *from, int *fd, struct storage
                                   .volname = strchr(from->volid, ':') + 1,
                                   .args = from->args,
                                   .is_part = true,
+                                  .has_stopped_writers = true,
                                   .stream_fd = fd };
         JobCall *wait = job_call_new(j, err, "reading %s", from->volid);
 

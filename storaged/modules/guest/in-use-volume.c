@@ -226,6 +226,13 @@ static int note_rename(Job *j, Checked *g, struct storaged_error *err)
         return job_rename_note(j, g->volid, json_get_uint(g->request->args, "vmid", 0), guests, err);
 }
 
+/* Proxmox VE, which asks with "reclaim", frees a disk before it removes that disk from the guest's configuration. */
+static bool may_free_named_disk(const VolumeJob *request)
+{
+        return json_get_bool(request->args, "force", false) || json_get_bool(request->args, "reclaim", false) ||
+               !json_get_bool(request->args, "if-unused", true);
+}
+
 static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory again = { 0 };
@@ -249,6 +256,8 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
                         r = prepare_follower(j, g, guest, n, err);
                 if (verdict != IN_USE_PASS && json_get_bool(g->request->args, "if-unused", false))
                         return in_use_refuse_configured(guest, n, g->volid, err);
+                if (verdict == IN_USE_WARN && intent == IN_USE_FREE && !may_free_named_disk(g->request))
+                        return in_use_refuse_unforced(guest, n, g->volid, err);
                 if (verdict == IN_USE_WARN &&
                     str_printf(
                             &line,
@@ -315,9 +324,27 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
         return job_inventory(j, &g->query, &g->guests, err);
 }
 
+/* Tells the core about a guest that may write to the volume while it is copied. */
+static void note_writers(Job *j, Checked *g)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        VolumeJob *request = g->request;
+
+        INVENTORY_EACH (guest, &g->guests)
+                GUEST_EACH_DISK_REF (n, guest) {
+                        if (!disk_ref_is_on(n, g->volid) || !n->is_drive || n->is_readonly)
+                                continue;
+                        if (!guest->is_unasked && disk_ref_is_in_use(guest, n))
+                                (void) in_use_refuse_written(guest, n, g->volid, &request->writer);
+                        /* The lease tells whether a guest on a silent node runs, unless that guest takes none. */
+                        if (guest->is_unasked && guest->owner != GUEST_LIBVIRT && disk_ref_is_drive(n))
+                                request->has_unasked_guest |= job_managed_get(j, request->storage, &ignored) <= 0;
+                }
+}
+
 /*
- * Refuses to read a volume while a guest writes to one of its snapshot files, which then has newer data. Nodes that
- * don't answer are ignored, since they must not prevent a backup.
+ * Finds the guests that write to the source of a copy. Refuses while one writes to a snapshot file of the volume, which
+ * then has newer data. A node that does not answer is no reason to refuse here, since it must not prevent a backup.
  */
 static int check_source_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -328,8 +355,10 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
         AUTO_JSON *snapshots = NULL;
 
         (void) ret;
-        if (job_volume(j, &list, &snapshots, &ignored) >= 0 && json_count_rows(snapshots) > 0)
+        if (!g->request->has_stopped_writers ||
+            (job_volume(j, &list, &snapshots, &ignored) >= 0 && json_count_rows(snapshots) > 0))
                 (void) job_inventory(j, &q, &g->guests, &ignored);
+        note_writers(j, g);
         INVENTORY_EACH (guest, &g->guests)
                 GUEST_EACH_DISK_REF (n, guest) {
                         bool writes_to_snapshot =
@@ -646,7 +675,8 @@ static bool is_concerned(const VolumeJob *request)
         if (request->is_repeated && storage_get_volume_group(s))
                 return false;
         if (volume_op_has(request->op, OP_READS))
-                return may_have_chain(request) && !json_get(args, "snapshot");
+                return !json_get(args, "snapshot") &&
+                       (may_have_chain(request) || (request->is_disk && !request->has_stopped_writers));
         if (is_upload(request))
                 return json_get_string(args, "filename") && !str_eq(json_get_string(args, "content"), "backup");
         if (is_op(request, VOLUME_ACTIVATE))

@@ -38,6 +38,30 @@ int in_use_refuse_configured(const Guest *g, const DiskRef *n, const char *volid
                          volid, describe_slot(n, slot), g->id);
 }
 
+int in_use_refuse_unforced(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
+{
+        char slot[SLOT_MAX];
+
+        return error_set(err, -EBUSY,
+                         PUBLIC_MSG(VOLUME_NAMED_NEEDS_FORCE,
+                                    "volume '%s' is %s of guest %s on node %s: remove it from the guest first, or "
+                                    "destroy it anyway with --force",
+                                    volume, text, value, node),
+                         volid, describe_slot(n, slot), g->id, g->node);
+}
+
+int in_use_refuse_written(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
+{
+        char slot[SLOT_MAX];
+
+        return error_set(err, -EBUSY,
+                         PUBLIC_MSG(SOURCE_IS_WRITTEN,
+                                    "volume '%s' can't be copied while guest %s (%s) on node %s may write to it: stop "
+                                    "the guest, or take a snapshot and name it with --snapshot",
+                                    volume, value, text, node),
+                         volid, g->id, describe_slot(n, slot), g->node);
+}
+
 static enum in_use_verdict refuse_in_use(const Guest *g, const DiskRef *n, const char *volid,
                                          struct storaged_error *err)
 {

@@ -32,6 +32,10 @@ enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_
                                  const DiskRef **ret_disk_ref, struct storaged_error *err);
 /* Fails with -EBUSY, and names the guest's reference `n`, which has to go first. */
 int in_use_refuse_configured(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err);
+/* Refuses to free a disk that a stopped guest names. */
+int in_use_refuse_unforced(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err);
+/* Refuses to copy a disk of a running guest. */
+int in_use_refuse_written(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err);
 /*
  * Fails with -EBUSY if a guest's use of the volume forbids the operation, or if the operation would break an overlay.
  * For a move, overlays are left to the move's planning, which reports them itself.

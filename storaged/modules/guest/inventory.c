@@ -398,6 +398,8 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         /* Read the backing files of these guests' disks here, because their nodes have not answered. */
         if (others.guests.n > 0)
                 TRY(job_add_foreign_layers(j, q, &others, err));
+        if (q->volid)
+                alloc_check(inventory_add_alias_ids(job_get_core(j), q->volid, &others) >= 0);
         INVENTORY_EACH (g, &others)
                 alloc_check(inventory_add(ret, g) >= 0);
         return 0;

@@ -71,6 +71,11 @@ int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct s
 /* The guests of this node. */
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /*
+ * Gives the id `volid` to each reference to the same volume on an alias of its storage. That goes by the volume's name,
+ * since a pool has no inode numbers, and an SMB client may invent them.
+ */
+int inventory_add_alias_ids(Core *c, const char *volid, Inventory *v);
+/*
  * Reads the guests of all nodes that the query selects.
  *
  * If a node is offline, does not answer, or is not a cluster member, its guests are read from the <vmid>.conf files and

@@ -830,23 +830,19 @@ static bool is_needed_by_any(const Inventory *v, const char *volid)
         return false;
 }
 
-/*
- * Recognizes a file that is open through another mount of the same share by its volume name, since an SMB client may
- * invent inode numbers.
- */
-static int add_alias_ids(Core *c, const char *volid, Inventory *v)
+int inventory_add_alias_ids(Core *c, const char *volid, Inventory *v)
 {
         AUTO(strlist_deinit) StrList storage_aliases = STRLIST_INIT;
         char storage[STORAGE_ID_MAX];
         const char *volname;
         const StorageConfig *s =
                 volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
-        if (s && storage_get_server(s))
+        if (s)
                 TRY(storage_aliases_list(c, storage, &storage_aliases));
         VEC_EACH (alias, &storage_aliases)
                 INVENTORY_EACH (g, v)
                         GUEST_EACH_DISK_REF (n, g) {
-                                if (!n->is_attached || !volid_is_on(n->volid, *alias) || disk_ref_is_on(n, volid))
+                                if (!volid_is_on(n->volid, *alias) || disk_ref_is_on(n, volid))
                                         continue;
                                 if (str_eq(volname_canonical(strchr(n->volid, ':') + 1), volname_canonical(volname)))
                                         strlist_append(&n->aliases, volid);
@@ -874,7 +870,7 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
         if (r >= 0)
                 r = job_recall_unresolved(j, q, &l.found, err);
         if (r >= 0 && q->volid)
-                r = add_alias_ids(job_get_core(j), q->volid, &l.found);
+                r = inventory_add_alias_ids(job_get_core(j), q->volid, &l.found);
         ret->lacks_layers |= l.found.lacks_layers;
         if (r < 0)
                 return r == -ENOMEM ? error_oom(err) : r;

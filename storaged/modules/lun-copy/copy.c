@@ -190,8 +190,12 @@ int job_lun_copy_show(Job *j, const char *wwids, json_object **ret, struct stora
         TRY(job_lun_copy_find(j, wwids, &copy, err));
         TRY(job_lun_copy_act(j, &copy, "copy-list", &(struct storaged_pair) { 0 }, &answer, err));
         original = job_lun_copy_list_original(j, &copy);
-        JSON_EACH (row, json_get(answer, "volumes"))
-                JSON_SET(row, J_IF(original, J_BOOL01("exists", json_get(original, json_get_string(row, "volume")))));
+        JSON_EACH (row, json_get(answer, "volumes")) {
+                json_object *now = json_get(original, json_get_string(row, "volume"));
+
+                JSON_SET(row, J_IF(original, J_BOOL01("exists", lun_copy_is_same_disk(row, now))));
+                json_object_object_del(row, "layer-ids");
+        }
         *ret = JSON_OBJECT(J_VALUE("luns", to_array(&copy.wwids)), J_STRING("vg", copy.vg),
                            J_VALUE("storages", to_array(&copy.storages)), J_UINT("time", copy.time),
                            J_COPY("volumes", answer));

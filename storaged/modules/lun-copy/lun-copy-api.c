@@ -46,6 +46,8 @@ static const ParamSpec restore_params[] = {
                .max_length = 127),
         OPTION(RestoreSpec, replace, "replace", PARAM_BOOLEAN,
                "Switch the stopped guest to the new volumes. The old ones are kept."),
+        OPTION(RestoreSpec, force, "force", PARAM_BOOLEAN,
+               "Replace a disk although the copy may have another guest's disk under its name."),
         OPTION(RestoreSpec, is_dry_run, "dry-run", PARAM_BOOLEAN, "Only make the checks, and show the plan."),
         OPTION_INTEGER(RestoreSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT,
                        OPTION_GIVEN(RestoreSpec, has_bwlimit)),

@@ -3,6 +3,8 @@
 #include "api/route.h"
 #include "core/module.h"
 #include "modules/lun-copy/devices.h"
+#include "modules/lun-copy/freed-names.h"
+#include "modules/lun-copy/record-kinds.h"
 
 extern const Route lun_copy_routes[]; /* defined in lun-copy-api.c */
 
@@ -10,5 +12,6 @@ const Module lun_copy_module = {
         .name = "lun-copy",
         .needs = MODULE_NEEDS("guest", "move", "san"),
         .routes = MODULE_ROUTES(lun_copy_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&lun_copy_devices_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&lun_copy_devices_background_task, &freed_names_background_task),
+        .records = lun_copy_record_kinds,
 };

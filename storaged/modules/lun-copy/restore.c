@@ -18,6 +18,7 @@
 #include "core/job/thread.h"
 #include "modules/guest/guest.h"
 #include "modules/lun-copy/devices.h"
+#include "modules/lun-copy/freed-names.h"
 #include "modules/lun-copy/replace.h"
 #include "modules/lun-copy/rules.h"
 #include "modules/move/file.h"
@@ -98,9 +99,30 @@ static int choose_disk(Restore *r, json_object *copied, const DiskRef *disk, str
         return 0;
 }
 
+/* Keeps the guest from getting the disk of an earlier guest, which had the same name. */
+static int check_identities(Job *j, Restore *r, json_object *copied, struct storaged_error *err)
+{
+        AUTO_JSON *original = job_lun_copy_list_original(j, &r->copy), *freed = NULL;
+
+        TRY(job_freed_names_read(j, &freed, err));
+        VEC_EACH (name, &r->volumes) {
+                const bool was_given_up = freed_names_get_time(freed, r->copy.vg, *name) > r->copy.time;
+                AUTO(freep) char *doubt =
+                        lun_copy_doubt_identity(json_get(copied, *name), json_get(original, *name), was_given_up);
+
+                if (doubt && r->spec->replace && !r->spec->force)
+                        return error_set_param(err, -EINVAL, "replace",
+                                               MSG(COPY_OTHER_DISK_NEEDS_FORCE,
+                                                   "the disks of guest %s are not replaced without --force: %s"),
+                                               r->guest->id, doubt);
+                add_warning(r, TAKE(doubt));
+        }
+        return 0;
+}
+
 static int choose_disks_of_guest(Job *j, Restore *r, struct storaged_error *err)
 {
-        AUTO_JSON *listing = NULL, *copied = NULL, *original = NULL;
+        AUTO_JSON *listing = NULL, *copied = NULL;
 
         TRY(job_lun_copy_read_guest(j, r->spec->guest, &r->guests, &r->guest, err));
         if (r->spec->replace)
@@ -120,10 +142,7 @@ static int choose_disks_of_guest(Job *j, Restore *r, struct storaged_error *err)
                                            "this copy has no disk that guest %s has now: choose "
                                            "from `pvesm lun-copy show` with --volume"),
                                        r->guest->id);
-        original = job_lun_copy_list_original(j, &r->copy);
-        VEC_EACH (name, &r->volumes)
-                add_warning(r, lun_copy_doubt_identity(json_get(copied, *name), json_get(original, *name)));
-        return 0;
+        return check_identities(j, r, copied, err);
 }
 
 /* A volume may also be given by its id on the original storage. */

@@ -12,7 +12,7 @@ typedef struct RestoreSpec {
         const char *user;
         uint32_t vmid; /* 0 keeps the one in each volume's name */
         uint64_t bwlimit;
-        bool has_bwlimit, skip_verify, replace, is_dry_run;
+        bool has_bwlimit, skip_verify, replace, force, is_dry_run;
 } RestoreSpec;
 
 /* Makes all checks. Then a dry run answers with the plan, and a restore turns the job into a task. */

@@ -152,12 +152,28 @@ static const char *format_creation(json_object *row, char buf[static TIME_SIZE])
         return buf;
 }
 
-/* A different time proves nothing, because a merge or a compaction can replace a disk's oldest layer. */
-char *lun_copy_doubt_identity(json_object *copied, json_object *now)
+static bool have_common_layer(json_object *a, json_object *b)
+{
+        JSON_EACH (id_a, json_get(a, "layer-ids"))
+                JSON_EACH (id_b, json_get(b, "layer-ids"))
+                        if (json_object_equal(id_a, id_b))
+                                return true;
+        return false;
+}
+
+bool lun_copy_is_same_disk(json_object *copied, json_object *now)
+{
+        /* A disk that can't be read, on either side, has no layers to compare. */
+        if (!json_get(copied, "layer-ids") || !json_get(now, "layer-ids"))
+                return now != NULL;
+        return have_common_layer(copied, now);
+}
+
+char *lun_copy_doubt_identity(json_object *copied, json_object *now, bool was_given_up)
 {
         char then_text[TIME_SIZE], now_text[TIME_SIZE];
 
-        if (json_get_int(copied, "ctime", 0) == json_get_int(now, "ctime", -1))
+        if (json_get(now, "layer-ids") ? lun_copy_is_same_disk(copied, now) : !was_given_up)
                 return NULL;
         return xasprintf(
                 MSG(COPY_MAYBE_OTHER_DISK, "check that '%s' in the copy is this guest's disk, and not an earlier one "

@@ -14,11 +14,13 @@ int lun_copy_take_identity(LunCopy *copy, json_object *identity, struct storaged
 
 /* Turns the answer of the action copy-list into a new object that has each volume's row under its name. */
 json_object *lun_copy_index_volumes(json_object *listing);
+/* Whether two such rows are the same disk. A name is reused when a disk or a VMID is. `now` may be NULL. */
+bool lun_copy_is_same_disk(json_object *copied, json_object *now);
 /*
- * Returns a warning unless two such rows are known to be the same disk, or NULL. A name is reused when a disk or a VMID
- * is. `now` may be NULL. The caller frees the text.
+ * Returns a text if the copied disk may be an earlier one with the same name, or NULL. The caller frees it. Where the
+ * original can't be read, `was_given_up` decides: the name was freed or renamed after the copy was made.
  */
-char *lun_copy_doubt_identity(json_object *copied, json_object *now);
+char *lun_copy_doubt_identity(json_object *copied, json_object *now, bool was_given_up);
 /* Returns the VMID in a volume's name, or 0. */
 uint32_t lun_copy_get_vmid(const char *volume);
 /*

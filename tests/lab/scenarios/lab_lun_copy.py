@@ -208,7 +208,11 @@ class Restore(CopyCase):
         dry_run = f"pvesm lun-copy restore {WWID} --guest 307 --replace --dry-run 2>&1"
         self.assertNotIn("warning", self.run_on(1, f"pvesm snapshot add {volume} later; {dry_run}"))
         self.assertIn("and not an earlier one with that name",
-                      self.run_on(1, f"pvesm free {volume} > /dev/null 2>&1; pvesm alloc ibm 307 '' 8M; {dry_run}"))
+                      self.run_on(1, f"pvesm free {volume} --force > /dev/null 2>&1; pvesm alloc ibm 307 '' 8M; {dry_run} --force"))
+        self.assertIn("not replaced without --force", self.run_on(1, f"! pvesm lun-copy restore {WWID} --guest 307 --replace 2>&1"))
+        rows = json.loads(self.run_on(1, f"pvesm lun-copy show {WWID} --output-format json"))["volumes"]
+        self.assertEqual([row["exists"] for row in rows if row["volume"] == volume[4:]], [0])
+        self.assertIn(volume[4:], self.run_on(1, "cat /etc/pve/priv/storaged/freed-names.json"))
 
     def test_the_hosts_lvm_does_not_look_into_a_guests_disk(self):
         volume = self.disk(308, kind="raw")
